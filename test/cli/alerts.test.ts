@@ -10,7 +10,7 @@ import { allCodes } from '../../src/cli/codes/codes.js';
 import { FINDING_ALERTS, OTHER_ALERTS } from '../../src/cli/deploy/alert-table.js';
 import { alertRules, anchorOf, type AlertRule } from '../../src/cli/deploy/alerts.js';
 import { dashboard } from '../../src/cli/deploy/dashboard.js';
-import type { ClusterReading } from '../../src/core/serve/cluster-metrics.js';
+import type { ClusterReading } from '../../src/core/serve/metrics/cluster-metrics.js';
 import { startHttpServer } from '../../src/core/serve/server.js';
 import { lineProblem } from '../support/command-lines.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';

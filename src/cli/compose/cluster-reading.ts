@@ -6,7 +6,7 @@ import type { SequencerApi } from '../../core/ports.js';
 import { newest } from '../../core/protocol/configuration.js';
 import type { NodeProbe, NodeRow } from '../../core/view/cluster-view.js';
 import { inspectWithProbes } from '../../core/view/inspect.js';
-import type { ClusterReading, NodeReading } from '../../core/serve/cluster-metrics.js';
+import type { ClusterReading, NodeReading } from '../../core/serve/metrics/cluster-metrics.js';
 import type { Cluster } from './open-cluster.js';
 
 /** `facts`: this sequencer's presence record, for the space on its disk. */

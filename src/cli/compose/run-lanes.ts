@@ -9,7 +9,7 @@ import type { SeqEvent } from '../../core/events.js';
 import { familyOf } from '../../core/generation.js';
 import type { SeqLog } from '../../core/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { FleetMetrics } from '../../core/serve/fleet-metrics.js';
+import { FleetMetrics } from '../../core/serve/metrics/fleet-metrics.js';
 import type { LaneDirectory } from '../../core/serve/lanes.js';
 import { startHttpServer, type HttpServer } from '../../core/serve/server.js';
 import { closeStore } from './close-store.js';

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { SequencerApi } from '../ports.js';
 import { retryAfter } from './envelope.js';
 import { countLanes, type LaneDirectory } from './lanes.js';
-import type { ServerMetrics } from './metrics.js';
+import type { ServerMetrics } from './metrics/metrics.js';
 
 export interface HealthRouteOptions {
   api: SequencerApi;

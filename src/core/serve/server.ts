@@ -16,7 +16,7 @@ import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, isLoopback, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { LANE_PREFIX, laneNeeded, laneOf, lanesRoute, laneUrl, type LaneDirectory } from './lanes.js';
-import { Metrics, type MetricsOptions, type ServerMetrics } from './metrics.js';
+import { Metrics, type MetricsOptions, type ServerMetrics } from './metrics/metrics.js';
 import { FEED_ROUTE, readRoutes } from './read-routes.js';
 import { RecentSubmissions } from './recent-submissions.js';
 import { healthRoutes } from './health-routes.js';

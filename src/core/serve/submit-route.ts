@@ -11,7 +11,7 @@ import { BodyReader } from './body.js';
 import { envelope, failureOf, HttpError, retryAfter, unavailable, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
-import type { ServerMetrics } from './metrics.js';
+import type { ServerMetrics } from './metrics/metrics.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
 import { parseLines, parseSingle, refuseUndeclaredBatch } from './submission.js';

@@ -1,8 +1,8 @@
 // The numbers of a process that runs many lanes, for Prometheus. Totals over all lanes, and how many lanes have which
 // role. There is no label for each lane: a thousand lanes would be a thousand series of everything.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { SeqEvent } from '../events.js';
-import { countLanes, type LaneDirectory } from './lanes.js';
+import type { SeqEvent } from '../../events.js';
+import { countLanes, type LaneDirectory } from '../lanes.js';
 import { BUCKETS, type ServerMetrics } from './metrics.js';
 
 export interface FleetMetricsOptions {

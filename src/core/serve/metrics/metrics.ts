@@ -2,8 +2,8 @@
 // The present state (role, lease, inbox) is read from status() at scrape time, so that a gauge is never older than the
 // scrape. Every sample has the labels `cluster` and `lane`, so that one rule serves several clusters.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { SeqEvent } from '../events.js';
-import type { SequencerStatus } from '../ports.js';
+import type { SeqEvent } from '../../events.js';
+import type { SequencerStatus } from '../../ports.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
 
 const ROLES = ['follower', 'promoting', 'leader', 'stopping'] as const;
