@@ -242,7 +242,7 @@ export function demoHolds(report: DemoReport): boolean {
 }
 
 /** The demo kills the leader, so a follower must be there to take over. Returns what it started for that. */
-async function haveSuccessor(options: DemoOptions): Promise<string[]> {
+export async function haveSuccessor(options: Pick<DemoOptions, 'directory' | 'report' | 'signal'>): Promise<string[]> {
   const { directory, report, signal } = options;
   const state = openState(directory);
   if (state.phase !== 'committed') {
@@ -335,7 +335,13 @@ async function* inParts(file: DemoFile, parts: { after?: Promise<void>; to: numb
   }
 }
 
-async function readBack(options: DemoOptions, prefix: string, from: number, to: number): Promise<Uint8Array[]> {
+/** The items of this demo in the committed blocks `from` to `to` (or to the head), read from the nodes. */
+export async function readBack(
+  options: Pick<DemoOptions, 'nodes' | 'nodeTimeoutMs' | 'signal'>,
+  prefix: string,
+  from: number,
+  to?: number,
+): Promise<Uint8Array[]> {
   const items: Uint8Array[] = [];
   const blocks = tailBlocks({
     nodes: options.nodes,
@@ -343,7 +349,7 @@ async function readBack(options: DemoOptions, prefix: string, from: number, to: 
     clock: systemClock,
     signal: options.signal,
     from,
-    to,
+    ...(to === undefined ? {} : { to }),
     target: '-c lab',
   });
   for await (const block of blocks) {
@@ -375,14 +381,14 @@ function refuseBroken(feed: Feed): void {
 }
 
 /** Whichever comes first: the end of the wait, or the failure of the work. */
-async function alongside<T>(work: Promise<unknown>, wait: Promise<T>): Promise<T> {
+export async function alongside<T>(work: Promise<unknown>, wait: Promise<T>): Promise<T> {
   const failed = new Promise<never>((_, reject) => {
     work.catch(reject);
   });
   return Promise.race([wait, failed]);
 }
 
-function gate(): { opened: Promise<void>; open: () => void } {
+export function gate(): { opened: Promise<void>; open: () => void } {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => {
     open = resolve;

@@ -15,6 +15,8 @@ export interface LabSettings {
   ttlMs: number;
   blockTimeMs: number;
   eager: boolean;
+  /** Every sequencer runs this many lanes, tile-0001 and so on. Absent: the sequencers run the default lane. */
+  lanes?: number;
 }
 
 export const DEFAULT_SETTINGS: LabSettings = {
@@ -25,6 +27,10 @@ export const DEFAULT_SETTINGS: LabSettings = {
   blockTimeMs: 1000,
   eager: false,
 };
+
+/** A fleet has a standby left after a kill. Its lanes rest, so a block is made as soon as there is work. */
+export const FLEET_SETTINGS: LabSettings = { ...DEFAULT_SETTINGS, sequencers: 3, eager: true };
+export const LAB_LANES = 'tile-*';
 
 export type ProcessKind = 'redis' | 'sequencer';
 
@@ -37,6 +43,7 @@ export interface Place {
 
 const MOST_NODES = 9;
 const MOST_SEQUENCERS = 26;
+const MOST_LANES = 10_000;
 
 /** This program, started as a separate process. The file is the same in a clone and in an installed package. */
 export const SELF = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
@@ -49,10 +56,15 @@ export function sequencerNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `seq-${String.fromCharCode(97 + index)}`);
 }
 
+export function laneNames(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `tile-${String(index + 1).padStart(4, '0')}`);
+}
+
 /** Throws SeqError (78) for settings that cannot work. */
 export function checkSettings(settings: LabSettings): void {
   checkCount('nodes', settings.nodes, MOST_NODES);
   checkCount('sequencers', settings.sequencers, MOST_SEQUENCERS);
+  if (settings.lanes !== undefined) checkCount('lanes', settings.lanes, MOST_LANES);
   checkTiming({ ...DEFAULT_TIMING, ttlMs: settings.ttlMs, blockTimeMs: settings.blockTimeMs });
 }
 
@@ -124,6 +136,7 @@ export function sequencerSpec(plan: SequencerPlan): ProcessSpec {
   for (const peer of places.filter((other) => other.kind === 'sequencer' && other.name !== place.name))
     args.push('--peer', urlOf(peer));
   if (settings.eager) args.push('--eager');
+  if (settings.lanes !== undefined) args.push('--lanes', LAB_LANES);
   args.push(...(plan.extraArgs ?? []));
   return {
     name: place.name,
@@ -146,7 +159,7 @@ function cleanEnvironment(directory: string): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(kept), NODE_ENV: 'production', XDG_CONFIG_HOME: join(directory, 'no-config') };
 }
 
-function checkCount(what: string, count: number, most: number): void {
+function checkCount(what: 'nodes' | 'sequencers' | 'lanes', count: number, most: number): void {
   if (Number.isSafeInteger(count) && count >= 1 && count <= most) return;
   throw new SeqError({
     code: 'BAD_LAB_SIZE',
@@ -154,6 +167,6 @@ function checkCount(what: string, count: number, most: number): void {
     message: `--${what} ${count} is not possible: 1 to ${most}`,
     why: 'a lab is a handful of processes on one machine',
     changed: 'nothing',
-    next: [`seq lab up --${what} ${what === 'nodes' ? 3 : 2}`],
+    next: [`seq lab up --${what} ${{ nodes: 3, sequencers: 2, lanes: 100 }[what]}`],
   });
 }

@@ -6,10 +6,13 @@
 import { EXIT, SeqError } from '../core/errors.js';
 import { makeFolder } from '../core/home.js';
 import { isPortTaken } from './answering.js';
+import { fleetLimitMs, waitForLeaders } from './fleet/leaders.js';
 import { freePort } from './free-port.js';
 import {
   checkSettings,
   DEFAULT_SETTINGS,
+  FLEET_SETTINGS,
+  laneNames,
   nodeNames,
   pathsOf,
   sequencerNames,
@@ -29,6 +32,10 @@ import { rowsOf, type ProcessRow } from './status.js';
 export interface LabOutside {
   /** The same bootstrap as `seq cluster init`, on nodes that answer. */
   bootstrap(nodes: { id: string; url: string }[], signal?: AbortSignal): Promise<void>;
+  /** The same as `seq lane add`. Returns how many of the lanes were not there before. */
+  addLanes(state: LabState, names: string[]): Promise<number>;
+  /** Whether the nodes show a leader of the default lane. */
+  isLed(state: LabState): Promise<boolean>;
   /** Makes `seq … -c lab` find these nodes and sequencers. */
   writeContext(nodes: { id: string; url: string }[], sequencerUrls: string[]): Promise<void>;
   /**
@@ -73,7 +80,10 @@ export async function labUp(options: UpOptions): Promise<UpResult> {
 
 async function up(options: UpOptions): Promise<UpResult> {
   const { directory, report } = options;
-  const state = agree(afterRestart(readState(directory)), options.wanted);
+  const there = afterRestart(readState(directory));
+  const state = agree(there, options.wanted);
+  // More lanes are work that an interrupted `up` has to go on with.
+  if (state.phase === 'committed' && state.settings.lanes !== there?.settings.lanes) state.phase = 'bootstrapped';
   const missing = state.processes.some((record) => isToStart(directory, state, record));
   if (missing) {
     // Checked before anything is written: without a Redis server there is no lab.
@@ -107,21 +117,30 @@ async function up(options: UpOptions): Promise<UpResult> {
     recovered = await options.outside.recover(nodes, stores, options.signal);
     report(`recovered: ${recovered.cluster} goes on above height ${recovered.head}`);
   }
+  const lanes = laneNames(state.settings.lanes ?? 0);
+  if (state.phase === 'bootstrapped' && lanes.length > 0)
+    report(`added ${await options.outside.addLanes(state, lanes)} lanes`);
   started.push(...(await startMissing(options, state, 'sequencer')));
   await options.outside.writeContext(nodes, state.processes.filter((record) => record.kind === 'sequencer').map(urlOf));
-  if (recovered !== null) {
-    report(`next commit: height ${await commitAbove(recovered.head, directory, state, options.signal)}`);
+  if (recovered !== null || state.phase === 'bootstrapped') {
+    report(await (lanes.length > 0 ? untilAllLed(options, state, lanes) : untilCommit(options, state, recovered)));
     const { kept: _over, ...rest } = state;
     writeState(directory, { ...rest, phase: 'committed' });
-    return { processes: rowsOf(state), started, settings: state.settings, recovered };
-  }
-  if (state.phase === 'bootstrapped') {
-    const height = await commitAbove(0, directory, state, options.signal);
-    state.phase = 'committed';
-    writeState(directory, state);
-    report(`first commit: height ${height}`);
   }
   return { processes: rowsOf(state), started, settings: state.settings, recovered };
+}
+
+async function untilCommit({ directory, signal }: UpOptions, state: LabState, from: Recovered | null): Promise<string> {
+  const height = await commitAbove(from?.head ?? 0, directory, state, signal);
+  return `${from === null ? 'first' : 'next'} commit: height ${height}`;
+}
+
+/** Lanes without work commit nothing. A fleet is up when all are led, also the default lane, which keeps their list. */
+async function untilAllLed({ outside, signal }: UpOptions, state: LabState, lanes: string[]): Promise<string> {
+  await waitForLeaders(state, lanes, signal);
+  const wait = { what: 'a leader of the default lane', timeoutMs: fleetLimitMs(state), everyMs: 250 };
+  await waitUntil({ ...wait, ...(signal ? { signal } : {}) }, async () => (await outside.isLed(state)) || undefined);
+  return `all ${lanes.length} lanes are led`;
 }
 
 /**
@@ -135,29 +154,31 @@ function afterRestart(there: LabState | null): LabState | null {
 }
 
 /**
- * The lab as wanted: a new one, or the existing one with sequencers added. Throws SeqError (76) when the existing lab
+ * The lab as wanted: a new one, or the existing one with sequencers or lanes added. Throws SeqError (76) when the existing lab
  * differs in anything else.
  */
 function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
   if (there === null) {
-    const settings = { ...DEFAULT_SETTINGS, ...wanted };
+    const settings = { ...(wanted.lanes === undefined ? DEFAULT_SETTINGS : FLEET_SETTINGS), ...wanted };
     checkSettings(settings);
     return withPlaces({ version: 1, settings, phase: 'starting', processes: [] });
   }
   const differing = (Object.keys(wanted) as (keyof LabSettings)[]).filter(
     (name) => wanted[name] !== undefined && wanted[name] !== there.settings[name],
   );
-  const settings = { ...there.settings, sequencers: Math.max(there.settings.sequencers, wanted.sequencers ?? 0) };
-  const refused = differing.filter((name) => name !== 'sequencers' || settings.sequencers !== wanted.sequencers);
+  const settings = { ...there.settings, ...wanted };
+  const grows = (name: keyof LabSettings): boolean =>
+    (name === 'sequencers' || name === 'lanes') && wanted[name]! > (there.settings[name] ?? Infinity);
+  const refused = differing.filter((name) => !grows(name));
   if (refused.length > 0) {
     const differences = refused.map(
-      (name) => `${name} is ${String(there.settings[name])}, not ${String(wanted[name])}`,
+      (name) => `${name} is ${String(there.settings[name] ?? 0)}, not ${String(wanted[name])}`,
     );
     throw new SeqError({
       code: 'LAB_DIFFERS',
       exit: EXIT.precondition,
       message: `the lab that is ${there.kept ? 'kept' : 'up'} has other settings: ` + differences.join('; '),
-      why: 'a lab keeps its settings until it is taken down; only sequencers can be added',
+      why: 'a lab keeps its settings until it is taken down; only sequencers can be added, and lanes to a lab of lanes',
       changed: 'nothing',
       next: there.kept
         ? ['seq lab up', 'or seq lab down, which removes what was kept']

@@ -74,7 +74,7 @@ const ARROWS: Record<string, string> = {
     'core core/log core/protocol',
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
-  lab: 'core core/chain core/nodes core/protocol core/stream core/submit core/view',
+  lab: 'core core/chain core/fleet core/nodes core/protocol core/stream core/submit core/view',
   tui: 'core core/nodes core/protocol core/view',
   commands:
     'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present cli/start ' +

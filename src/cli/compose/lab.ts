@@ -3,6 +3,8 @@
 // configuration can reach them.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { addLanes } from '../../core/fleet/add-lanes.js';
+import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
 import { bootstrap } from '../../core/operate/bootstrap.js';
 import { inspectCluster } from '../../core/view/inspect.js';
 import type { ClusterView } from '../../core/view/cluster-view.js';
@@ -13,6 +15,7 @@ import { urlOf } from '../../lab/plan.js';
 import { openState, type LabState } from '../../lab/state.js';
 import type { LabOutside, Recovered } from '../../lab/up.js';
 import { configPath, readConfig, updateConfig } from '../config/file.js';
+import { fleetOf } from './lanes.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';
 import { probeForRecovery, recoverAsPlanned, rejoin, type Confirming } from './recovery.js';
 import { surroundings } from '../cluster/settings.js';
@@ -59,6 +62,8 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
         await Promise.all([found.close(), ...opened.map((each) => each.close())]);
       }
     },
+    addLanes: (state, names) => withLab(directory, state, (cluster) => addLabLanes(cluster, names, confirming)),
+    isLed: (state) => withLab(directory, state, async (cluster) => (await inspectLab(cluster)).leader !== null),
     writeContext: async (nodes, sequencers) => {
       await updateConfig(configPath(), (config) => ({
         ...config,
@@ -69,6 +74,29 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
       }));
     },
   };
+}
+
+async function withLab<T>(directory: string, state: LabState, work: (cluster: Cluster) => Promise<T>): Promise<T> {
+  const flags = { node: nodeFlags(state), 'node-timeout': BEGIN_LIMIT_MS };
+  const cluster = await openCluster(await surroundings(flags, plainEnvironment(directory)));
+  return work(cluster).finally(() => cluster.close());
+}
+
+async function addLabLanes(cluster: Cluster, names: string[], by: LabConfirming): Promise<number> {
+  const { operator, reason, command, step, changing } = by;
+  const { lanes } = await addLanes({
+    ...(await fleetOf(cluster)),
+    ...{ names, operator, reason, command, step, changing },
+    settings: { ...DEFAULT_AGREED, producer: '' },
+    random: systemRandom,
+    dryRun: false,
+    listWasLost: false,
+  });
+  return lanes.filter(({ how }) => how !== 'listed').length;
+}
+
+function nodeFlags({ processes }: LabState): string[] {
+  return processes.filter(({ kind }) => kind === 'redis').map((record) => `${record.name}=${urlOf(record)}`);
 }
 
 async function recoverLab(
@@ -136,9 +164,7 @@ export async function removeLabContext(nodes: { url: string }[]): Promise<boolea
 
 /** The lab's nodes, open; the caller closes them. */
 export async function openLabCluster(directory: string, state: LabState, signal?: AbortSignal): Promise<Cluster> {
-  const node = state.processes
-    .filter((record) => record.kind === 'redis')
-    .map((record) => `${record.name}=${urlOf(record)}`);
+  const node = nodeFlags(state);
   return openCluster(await surroundings({ node }, plainEnvironment(directory)), signal === undefined ? {} : { signal });
 }
 

@@ -1,7 +1,10 @@
 // The lab's answers: rows of processes, and what was done to one of them. Pure.
 import { quorumOf } from '../../core/config.js';
+import { EXIT } from '../../core/errors.js';
 import type { ActResult } from '../../lab/act.js';
 import type { DemoReport } from '../../lab/demo.js';
+import type { FleetDemoReport } from '../../lab/fleet/demo.js';
+import { LAB_LANES } from '../../lab/plan.js';
 import type { ProcessRow } from '../../lab/status.js';
 import type { Result, Table } from './result.js';
 
@@ -77,4 +80,26 @@ export function demoText(report: DemoReport, holds: boolean): string {
       : `identical: no, from line ${(comparison.firstDifference?.at ?? 0) + 1} on`,
     ...(holds ? [] : ['result: something is off']),
   ].join('\n');
+}
+
+/** The same for many lanes (schemas/lab.demo.lanes.json). */
+export function fleetDemoResult(report: FleetDemoReport): Result {
+  const { file, lanes, killed, successors, gap, differing } = report;
+  const holds = differing.length === 0;
+  return {
+    data: { ...report, holds },
+    text: [
+      `file: ${file.path} (${file.bytes} bytes)`,
+      `items: ${report.items} in ${lanes} lanes`,
+      `killed: ${killed.name} (pid ${killed.pid}), leader of ${killed.lanes} lanes, ${killed.inFlight} lines in flight`,
+      `successors: ${successors.map((one) => `${one.name} leads ${one.lanes}`).join(', ')}`,
+      `gap: ${gap.p50Ms} ms (median) to ${gap.maxMs} ms from the kill to a lane's next receipt; ` +
+        `the lease is ${gap.leaseMs} ms`,
+      `duplicates: ${report.duplicates}`,
+      `lost: ${report.lost}`,
+      holds ? `identical: yes, all ${lanes} lanes, byte for byte` : `identical: no, in ${differing.join(', ')}`,
+    ].join('\n'),
+    next: [`seq status --lanes '${LAB_LANES}' -c lab`, `seq lab start ${killed.name}`, 'seq lab down'],
+    exit: holds ? EXIT.ok : EXIT.no,
+  };
 }

@@ -1,42 +1,59 @@
 import { Args } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { inspectLab, LAB_CONTEXT, openLabCluster, withoutSettings } from '../../cli/compose/lab.js';
-import { demoText } from '../../cli/present/lab.js';
+import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
+import { positiveFlag } from '../../cli/support/flags.js';
 import { EXIT } from '../../core/errors.js';
 import { chooseDemoFile } from '../../lab/demo-file.js';
 import { demoHolds, labDemo } from '../../lab/demo.js';
+import { fleetDemo, labWithLanes } from '../../lab/fleet/demo.js';
 import { askSelf, runSelf } from '../../lab/self.js';
 import { labDirectory, openState } from '../../lab/state.js';
 
 const STATUS_LIMIT_MS = 15_000;
+const DEMO_LANES = 100;
 
 export default class LabDemo extends SeqCommand {
   static override summary =
     'Sequence a real file, kill the leader half-way, and prove that nothing was lost or doubled';
-  static override examples = ['<%= config.bin %> lab demo', '<%= config.bin %> lab demo /usr/share/dict/words'];
+  static override description =
+    'In a lab of lanes the lines are dealt out to the lanes, the process that leads most of them is killed under ' +
+    'that load, and every lane is compared.';
+  static override examples = [
+    '<%= config.bin %> lab demo',
+    '<%= config.bin %> lab demo /usr/share/dict/words',
+    '<%= config.bin %> lab demo --lanes 100',
+  ];
   static override args = { file: Args.string({ description: 'a text file; by default the system package log' }) };
+  static override flags = {
+    lanes: positiveFlag({ description: `so many lanes of seq lab up --lanes (up to ${DEMO_LANES})` }),
+  };
   static override deadline = false;
   static override graceMs = 500;
-  protected readonly kind = 'lab.demo';
+  protected kind = 'lab.demo';
 
   protected async perform(): Promise<Result> {
-    const { args } = await this.parse(LabDemo);
+    const { args, flags } = await this.parse(LabDemo);
     const directory = labDirectory();
-    const state = openState(directory);
+    const state = flags.lanes === undefined ? openState(directory) : labWithLanes(directory, flags.lanes);
     const file = chooseDemoFile(args.file);
     const cluster = await openLabCluster(directory, state, this.signal);
     this.onClose(() => cluster.close());
     this.step('running the demo');
     this.changing('some');
+    const scene = { directory, file, report: (line: string) => this.note(line), signal: this.signal };
+    if (state.settings.lanes !== undefined) {
+      this.kind = 'lab.demo.lanes';
+      const lanes = flags.lanes ?? Math.min(DEMO_LANES, state.settings.lanes);
+      const opener = await cluster.lanes();
+      return fleetDemoResult(await fleetDemo({ ...scene, lanes, openLane: (lane) => opener.open(lane, '') }));
+    }
     const report = await labDemo({
-      directory,
-      file,
+      ...scene,
       nodes: cluster.nodes,
       nodeTimeoutMs: cluster.nodeTimeoutMs,
       inspect: () => inspectLab(cluster),
-      report: (line) => this.note(line),
-      signal: this.signal,
     });
     const holds = demoHolds(report);
     const machine = !['table', 'wide', 'plain', 'csv'].includes(await this.format());

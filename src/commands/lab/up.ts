@@ -7,7 +7,7 @@ import { operatorOf } from '../../cli/support/operator.js';
 import { nextForLab, processTable } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { EXIT } from '../../core/errors.js';
-import type { LabSettings } from '../../lab/plan.js';
+import { LAB_LANES, type LabSettings } from '../../lab/plan.js';
 import { attachSelf } from '../../lab/self.js';
 import { labDirectory } from '../../lab/state.js';
 import { labUp } from '../../lab/up.js';
@@ -17,6 +17,7 @@ export default class LabUp extends SeqCommand {
   static override description = [
     'Returns after the first commit. Run again, it starts only what never started: what was killed stays dead. ' +
       'Sequencers that ended because their cluster was recovered come back with the new generation.',
+    'With --lanes it returns when every lane is led. Run again with more --lanes or --sequencers, it adds them.',
     'A lab that was taken down with --keep comes back with its data as after a power cut: its ' +
       'servers are started, what nodes and stores hold is shown, and one confirmed recovery goes on ' +
       'with it. In a script --yes is enough where nothing can be lost; otherwise --confirm and ' +
@@ -25,11 +26,13 @@ export default class LabUp extends SeqCommand {
   static override examples = [
     '<%= config.bin %> lab up',
     '<%= config.bin %> lab up --yes',
+    '<%= config.bin %> lab up --lanes 1000',
     '<%= config.bin %> lab up --nodes 5 --sequencers 3 --ttl 1s --block-time 200ms --eager',
   ];
   static override flags = {
     nodes: positiveFlag({ description: 'Redis servers r1 … rN (3)' }),
     sequencers: positiveFlag({ description: 'sequencers seq-a, seq-b, … (2)' }),
+    lanes: positiveFlag({ description: 'a fleet: lanes tile-0001 …, run by 3 sequencers with --eager' }),
     persist: Flags.string({
       helpValue: 'none|everysec|always',
       options: ['none', 'everysec', 'always'],
@@ -100,14 +103,15 @@ export default class LabUp extends SeqCommand {
       tables: [processTable(processes)],
       next: [
         ...nextForLab(processes),
-        `seq status -c ${LAB_CONTEXT}`,
-        'seq lab demo',
-        'seq lab kill leader',
+        ...(settings.lanes === undefined
+          ? [`seq status -c ${LAB_CONTEXT}`, 'seq lab demo', 'seq lab kill leader']
+          : [`seq status --lanes '${LAB_LANES}' -c ${LAB_CONTEXT}`, 'seq lab demo', 'seq lab kill seq-a']),
         'seq lab down',
       ],
     };
     if (!flags.watch && !flags.tui) return result;
-    process.exitCode = (await attachSelf(['watch', '-c', LAB_CONTEXT])) ?? EXIT.bug;
+    const lanes = settings.lanes === undefined ? [] : ['--lanes', LAB_LANES];
+    process.exitCode = (await attachSelf(['watch', '-c', LAB_CONTEXT, ...lanes])) ?? EXIT.bug;
     return null;
   }
 }
@@ -116,6 +120,7 @@ function wantedOf(flags: Record<string, unknown>): Partial<LabSettings> {
   const names = {
     nodes: 'nodes',
     sequencers: 'sequencers',
+    lanes: 'lanes',
     persist: 'persist',
     ttl: 'ttlMs',
     'block-time': 'blockTimeMs',
