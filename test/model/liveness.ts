@@ -22,6 +22,13 @@ import { agreedHeight, gateEnds, Next, renewTerm, runAndAnswer, startTerm } from
 
 const MAX_ROUNDS = 60;
 
+/** An admission ends after a commit. A change of members ends the term, and the next term begins an admission anew. */
+function blocksToHeal({ rollbacks, wipes, damages, twins, resizes }: ModelConfig): number {
+  if (resizes > 0 && wipes > 0) return 9;
+  if (rollbacks > 0) return 6;
+  return wipes + damages + twins + resizes > 0 ? 5 : 1;
+}
+
 export class Liveness {
   checks = 0;
   private readonly known = new FingerprintSet(12);
@@ -32,7 +39,7 @@ export class Liveness {
     this.calm = {
       ...cfg,
       terms: cfg.terms + 3,
-      heights: cfg.heights + (cfg.rollbacks > 0 ? 6 : cfg.wipes + cfg.damages + cfg.twins + cfg.resizes > 0 ? 5 : 1),
+      heights: cfg.heights + blocksToHeal(cfg),
       heldReplies: false,
       lazyProposals: false,
     };

@@ -89,6 +89,8 @@ export function drawScenario(seed: number, options: PlanOptions): Scenario {
     });
   let last = healAt;
   if (options.members) {
+    const addresses = new Prng(seed, 'addresses'); // a stream of its own, as above
+    if (addresses.chance(0.5)) for (const one of processes) one.ownAddresses = addresses.chance(0.7);
     const members = new Prng(seed, 'members'); // a stream of its own, as above
     for (let count = members.int(1, 3); count > 0; count--) {
       const at = Math.round(ttl / 3 + members.unit() * (healAt - ttl / 3));

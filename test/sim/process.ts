@@ -9,6 +9,7 @@ import type { ChainStore, Clock } from '../../src/core/ports.js';
 import { batchProducer, largestItem } from '../../src/core/produce/batch.js';
 import { CLUSTER, IDENTITY } from '../support/virtual-cluster.js';
 import { MemoryStore, type MemoryStoreOptions } from '../support/memory-store.js';
+import { ListedPort } from './listed-port.js';
 import { Prng } from './random.js';
 import type { ProcessPlan } from './scenario.js';
 import { Link, SimPort, type Life, type SimNode, type Wire } from './wire.js';
@@ -164,8 +165,8 @@ export class SimProcess {
       pollMs: plan.pollMs,
       pollJitterMs: 0.4 * plan.pollMs,
     };
-    const open = (link: Link): SimPort =>
-      new SimPort(wire, link, life, { ...wire.identity, cluster: identity.cluster });
+    const open = (link: Link, Port = SimPort): SimPort =>
+      new Port(wire, link, life, { ...wire.identity, cluster: identity.cluster });
     const inbox = new Inbox({
       store,
       clock,
@@ -177,7 +178,9 @@ export class SimProcess {
     });
     const sequencer = new Sequencer({
       id: plan.id,
-      nodes: [...this.links.filter((link) => this.isTold(link.node.id)), ...(this.list?.strangers ?? [])].map(open),
+      nodes: [...this.links.filter((link) => this.isTold(link.node.id)), ...(this.list?.strangers ?? [])].map((link) =>
+        open(link, plan.ownAddresses ? ListedPort : SimPort),
+      ),
       openNode: async ({ id, url }) => {
         const known = this.links.find((link) => link.node.id === id);
         const there = wire.servers.get(url);

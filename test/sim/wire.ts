@@ -75,17 +75,30 @@ export class Link {
   readonly onMoved = new Set<() => void>();
   /** The server that the next connection goes to. */
   private address: SimNode;
+  /** The server that the address on the process's own list leads to. */
+  listed: SimNode;
   constructor(
     readonly process: string,
     public node: SimNode,
   ) {
     this.address = node;
+    this.listed = node;
     this.connectedTo = node.server.starts;
     node.links.add(this);
   }
 
   /** From now on the link leads to another server. `kept`: only after the open connection is lost. */
   moveTo(node: SimNode, kept = false): void {
+    this.listed = node;
+    this.follow(node, kept);
+  }
+
+  leadsTo(node: SimNode): boolean {
+    return this.node === node && this.listed === node;
+  }
+
+  /** The process itself turns to another address. Its list stays as it is. */
+  follow(node: SimNode, kept = false): void {
     this.address = node;
     if (!kept) this.reset();
   }
@@ -144,10 +157,10 @@ export class SimPort implements NodePort {
 
   /** `identity`: the generation that the process was started for, or '' for any cluster. */
   constructor(
-    private readonly wire: Wire,
-    private readonly link: Link,
-    private readonly life: Life,
-    private readonly identity = wire.identity,
+    protected readonly wire: Wire,
+    protected readonly link: Link,
+    protected readonly life: Life,
+    protected readonly identity = wire.identity,
   ) {
     const listenThere = (): void => {
       if (!life.alive) return void link.onMoved.delete(listenThere);

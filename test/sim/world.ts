@@ -131,7 +131,7 @@ export async function run(scenario: Scenario): Promise<RunResult> {
             for (const link of who.links) {
               const { id } = link.node;
               const there = who.elsewhere.get(id) ?? nodes.find((one) => one.id === id) ?? link.node;
-              if (link.node !== there) link.moveTo(there);
+              if (!link.leadsTo(there)) link.moveTo(there);
             }
           },
           mayStart: (who, list) => mayStart(who, list, note),
@@ -208,7 +208,7 @@ export async function run(scenario: Scenario): Promise<RunResult> {
       nodes[i] = there;
       for (const { links } of [...processes, ...faulty.operators])
         for (const link of links)
-          if (link.node.id === home.id && servers.isContested(home.id) && link.node !== there) link.moveTo(there);
+          if (link.node.id === home.id && servers.isContested(home.id) && !link.leadsTo(there)) link.moveTo(there);
     });
     for (const one of processes) {
       one.listed = servers.members();
