@@ -12,6 +12,8 @@ interface Timer {
 
 /** After this many timers, the real event loop gets a turn (signals, unhandled rejections). */
 const TURN = 4096;
+/** Queues a microtask without the async resource that `queueMicrotask` makes. */
+const RESOLVED = Promise.resolve();
 
 /**
  * The wall clock of nodes and processes at the start of a run, ms. It is large enough that a clock can be a day behind,
@@ -69,7 +71,7 @@ export class SimClock implements Clock {
           if (!next.quiet) break;
         }
         if (++turn % TURN === 0) setImmediate(step);
-        else queueMicrotask(settled);
+        else void RESOLVED.then(settled);
       };
       setImmediate(step);
     });

@@ -933,8 +933,6 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
     node: record?.node ?? '',
     incarnation: record?.incarnation ?? '',
     pending: record?.pending ?? '',
-    ...(record?.challenge ? { challenge: record.challenge } : {}),
-    ...(record?.movedTo ? { movedTo: record.movedTo } : {}),
     config: stray === '' ? (record?.config ?? '') : '',
     admittedRunId: record?.run ?? '',
     runId: s.runId,
@@ -964,6 +962,9 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
     timeMs: Math.floor(now),
     info: {},
   };
+  // Not spread into the literal: that makes every field after it a slow store.
+  if (record?.challenge) view.challenge = record.challenge;
+  if (record?.movedTo) view.movedTo = record.movedTo;
   if (stray !== '') view.strayConfig = record!.config;
   return view;
 }

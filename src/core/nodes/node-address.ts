@@ -28,6 +28,20 @@ export function showsMemory(shown: Shown, member: Member, cluster: string): bool
   return fitness(shown, member, cluster, true) === 4;
 }
 
+/**
+ * Names may be swapped: the address of one node leads to the server of another. Returns the index of the answer that
+ * shows this member's intact memory although it was asked as another node, or −1.
+ */
+export function shownAsOther(member: Member, cluster: string, answers: readonly (NodeReply<NodeView> | null)[]): number {
+  return answers.findIndex((answer) => {
+    if (answer?.outcome !== 'accepted' || answer.value.admission !== 'foreign') return false;
+    const { node, incarnation, runId, admittedRunId } = answer.value;
+    const bears = answer.value.cluster === cluster && node === member.id && incarnation === member.memory;
+    // A copy bears the same record on another server.
+    return bears && runId === admittedRunId;
+  });
+}
+
 function fitness(shown: Shown, member: Member, cluster: string, hasTheSay: boolean): Fitness {
   if (shown?.outcome !== 'accepted') return 0;
   const { admission, incarnation, pending, node, runId } = shown.value;

@@ -15,7 +15,7 @@ import {
   type Configuration,
   type Version,
 } from '../../protocol/configuration.js';
-import { showsMemory } from '../../nodes/node-address.js';
+import { shownAsOther, showsMemory } from '../../nodes/node-address.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 
@@ -87,7 +87,21 @@ export class Membership {
         ? reply.value.config
         : '',
     );
-    return this.take(this.chosen(shown) ?? this.first(seen), seen);
+    const moved = this.take(this.chosen(shown) ?? this.first(seen), seen);
+    return moved.length > 0 ? moved : this.followSwapped(seen);
+  }
+
+  /** A member that answers at the address of another node is asked there. Returns as `learn` does. */
+  private followSwapped({ replies }: ProbeResult): string[] {
+    const { nodes, cluster } = this.options;
+    const moves: { port: NodePort; url: string }[] = [];
+    nodes.forEach((port, at) => {
+      const member = memberOf(this.configuration, port.id);
+      const url = member && nodes[shownAsOther(member, cluster, replies)]?.url;
+      if (url && url !== port.url && !showsMemory(replies[at] ?? null, member, cluster)) moves.push({ port, url });
+    });
+    for (const { port, url } of moves) port.moveTo?.(url);
+    return moves.map(({ port }) => port.id);
   }
 
   /**
