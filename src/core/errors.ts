@@ -38,7 +38,7 @@ export interface SeqErrorParts {
   changed: 'nothing' | 'some' | 'unknown';
   /** Which nodes changed, when `some`. */
   changedNodes?: string[];
-  /** What to do next: exact commands where there are any. */
+  /** What to do next, in order: exact commands where there are any, else sentences (steps.ts). */
   next: string[];
   retryable?: boolean;
   cause?: unknown;

@@ -11,6 +11,7 @@ import { push, slope, type Sample } from './model-series.js';
 import { panelsOf } from './layout.js';
 import type { Size } from './size.js';
 import { INITIAL_UI, type Ceased, type Data, type NodeTrack, type WatchState } from './model-state.js';
+import { labelOf } from '../core/steps.js';
 
 export type WatchInput =
   | { type: 'probed'; probe: NodeProbe; askedAt: number; at: number }
@@ -390,6 +391,6 @@ function factsOf(view: ClusterView): string[] {
       : `leader ${leader.id}, epoch ${leader.epoch}, on ${leader.nodes.join(', ')}`,
     `committed ${committed === null ? 'unknown' : committed.height}`,
     `nodes ${view.nodes.map((node) => `${node.id} ${node.state}`).join(', ')}`,
-    ...view.next.map((command) => `next: ${command}`),
+    ...view.next.map((step) => `${labelOf(step)}: ${step}`),
   ];
 }

@@ -190,7 +190,9 @@ describe('exit codes', () => {
       runSeq(home, jsonArgs, { env: env ?? {} }),
     ]);
     expect([text.code, text.stdout]).toEqual([code, '']);
-    expect(text.stderr).toMatch(new RegExp(`^${error}: .+\\n {2}why: .+\\n {2}changed: nothing\\n {2}next: .+`));
+    expect(text.stderr).toMatch(
+      new RegExp(`^${error}: .+\\n {2}why: .+\\n {2}changed: nothing\\n(?: {2}advice: [^]+)? {2}next: .+`),
+    );
     expect(json.code).toBe(code);
     const document = JSON.parse(json.stdout) as { error: { code: string } };
     expect(schemaProblems(document)).toEqual([]);

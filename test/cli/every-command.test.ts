@@ -96,7 +96,8 @@ const faults = (answers: readonly Answer[], judge: (answer: Answer) => string[])
         `${answer.stdout.slice(0, 160)}\n  stderr: ${answer.stderr.slice(0, 240)}`,
     ),
   );
-const fiveParts = /^[A-Z][A-Z0-9_]*: .+\n {2}why: .+\n {2}changed: nothing\n {2}next: .+/;
+const fiveParts =
+  /^[A-Z][A-Z0-9_]*: .+\n {2}why: .+\n {2}changed: nothing\n(?: {2}advice: .+\n(?: {11}.+\n)*)? {2}next: .+/;
 const runs = async (cases: readonly Case[], at = home) => runBatch(at, cases);
 
 beforeAll(() => {

@@ -183,8 +183,8 @@ describe('launcher', () => {
     [['status', '--timeout', '5'], 64, '--timeout 5s'],
   ])('typo: seq %j → %i, next: %s', async (args, exit, next) => {
     const { code, stdout } = await runSeq(home, args, { env: { SEQ_OUTPUT: 'json' } });
-    const { error } = JSON.parse(stdout) as { error: { next: string[]; message: string } };
-    expect([code, error.next[0]]).toEqual([exit, next]);
+    const { error } = JSON.parse(stdout) as { error: { next: string[]; advice?: string[]; message: string } };
+    expect([code, next.startsWith('seq ') ? error.next[0] : error.advice?.[0]]).toEqual([exit, next]);
     expect(error.message).toMatch(/did you mean|needs NAME/);
   });
 

@@ -136,7 +136,7 @@ test('--http-client-ca: sequencers and callers with a certificate of it are serv
   const unknown = await runSeq(home, [...submit, '--give-up', '1s'], { input: 'two\n' });
   expect([unknown.code, JSON.parse(unknown.stdout)]).toMatchObject([
     77,
-    { error: { code: 'CERTIFICATE_NEEDED', next: ['--http-cert FILE --http-key FILE'] } },
+    { error: { code: 'CERTIFICATE_NEEDED', advice: ['--http-cert FILE --http-key FILE'] } },
   ]);
   const tail = [
     'stream',

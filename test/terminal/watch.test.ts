@@ -209,7 +209,7 @@ describe('watch: a real terminal', () => {
     if (way !== 'a throw') expect(text).toContain(`code=${code}`);
     else expect(text).toMatch(/boom/);
     if (way === 'a throw in a panel')
-      expect(text).toMatch(/BUG: Error: boom[^\n]*\n {2}why: [^\n]*\n {2}changed: +nothing\n {2}next: /);
+      expect(text).toMatch(/BUG: Error: boom[^\n]*\n {2}why: [^\n]*\n {2}changed: +nothing\n {2}advice: /);
     t.type('stty -a | grep -c " -echo "');
     await t.until('the shell echoes', (s) => s.some((row) => row.trim() === '0'));
   });

@@ -2,13 +2,14 @@
 // strings.
 import type { SeqError } from '../../core/errors.js';
 import type { Envelope, ErrorBody, Meta, Result } from './result.js';
+import { splitSteps, withCommand } from '../../core/steps.js';
 
 /** Numbers with these names may exceed 2^53 in other people's parsers (jq, JavaScript), so they are always strings. */
 const WIDE_NUMBER = /^(height|epoch|floor|head)(From|To)?$|(Height|Epoch|Floor|Head)$/;
 
 /**
  * Makes a value fit for JSON: wide numbers and bigints → strings, bytes → base64, undefined → left out (null in
- * lists).
+ * lists), a list of steps named `next` → its commands, with `advice` beside it.
  */
 export function wire(value: unknown, name = ''): unknown {
   if (typeof value === 'bigint') return value.toString();
@@ -25,6 +26,7 @@ export function wire(value: unknown, name = ''): unknown {
   // Plain loops for speed: a matrix has tens of thousands of fields.
   for (const key of Object.keys(fields))
     if (fields[key] !== undefined && key !== '__proto__') fit[key] = wire(fields[key], key);
+  if (Array.isArray(fit['next'])) Object.assign(fit, splitSteps(fit['next'] as string[]));
   return fit;
 }
 
@@ -46,7 +48,7 @@ function errorBody(error: SeqError): ErrorBody {
     why: error.why,
     changed: error.changed,
     changedNodes: error.changedNodes,
-    next: error.next,
+    ...splitSteps(withCommand(error)),
     retryable: error.retryable,
   };
 }

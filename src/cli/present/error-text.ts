@@ -2,6 +2,7 @@
 import type { SeqError } from '../../core/errors.js';
 import { paint, whole } from './text.js';
 import type { Wrap } from './wrap.js';
+import { labelOf, withCommand } from '../../core/steps.js';
 
 export function renderError(error: SeqError, colour: boolean, wrap: Wrap = whole): string {
   const changed =
@@ -10,12 +11,13 @@ export function renderError(error: SeqError, colour: boolean, wrap: Wrap = whole
       : error.changed === 'unknown'
         ? 'unknown: it may or may not have taken effect'
         : 'nothing';
-  const next = error.next.length > 0 ? error.next : [`seq explain ${error.code}`];
+  const steps = withCommand(error);
+  const labels = steps.map(labelOf).map((label, at, all) => (label === all[at - 1] ? '' : `  ${label}:`));
   const lines = [
     ...wrap(`${paint(error.code, 31, colour)}: `, error.message),
     ...wrap('  why:     ', error.why),
     ...wrap('  changed: ', changed),
-    ...next.flatMap((step, at) => wrap(at === 0 ? '  next:    ' : '           ', step)),
+    ...steps.flatMap((step, at) => wrap(labels[at]!.padEnd('  changed: '.length), step)),
   ];
   return `${lines.join('\n')}\n`;
 }

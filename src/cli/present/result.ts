@@ -42,7 +42,7 @@ export interface Result {
   text?: string;
   /** The text is not prose (a script, a log, a screen): its lines are never broken. */
   asIs?: boolean;
-  /** Exact commands, shown last. */
+  /** Steps, shown last: commands as `next`, sentences as `advice` (core/steps.ts). */
   next?: string[];
   /** They go to stderr for people and into the envelope for machines. */
   warnings?: string[];
@@ -73,6 +73,7 @@ export interface ErrorBody {
   changed: 'nothing' | 'some' | 'unknown';
   changedNodes: string[];
   next: string[];
+  advice?: string[];
   retryable: boolean;
 }
 

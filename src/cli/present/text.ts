@@ -3,6 +3,7 @@
 import type { table as DrawTable } from 'table';
 import type { Cell, Column, Result, Table } from './result.js';
 import type { Wrap } from './wrap.js';
+import { labelOf } from '../../core/steps.js';
 
 export interface TextStyle {
   format: 'table' | 'wide' | 'plain' | 'csv';
@@ -250,7 +251,7 @@ function people(result: Result, style: TextStyle): string[] {
     lines.push(...(lines.length > 0 ? [''] : []), ...prose(result.text.trimEnd(), result.asIs ? whole : wrap));
   if (result.next && result.next.length > 0 && !only) {
     if (lines.length > 0) lines.push('');
-    lines.push(...result.next.flatMap((command) => wrap('next: ', command)));
+    lines.push(...result.next.flatMap((step) => wrap(`${labelOf(step)}: `, step)));
   }
   const { height } = style;
   if (result.verdict && !only && height !== undefined && rowsOf(lines, style.width) >= height) {
@@ -287,7 +288,7 @@ function plain(result: Result, style: TextStyle): string[] {
     lines.push(...table.rows.map((row) => columns.map((column) => flat(row[column.key])).join('\t')));
   }
   if (result.text) lines.push(result.text.trimEnd());
-  if (!only) lines.push(...(result.next ?? []).map((command) => `next\t${command}`));
+  if (!only) lines.push(...(result.next ?? []).map((step) => `${labelOf(step)}\t${step}`));
   return lines;
 }
 

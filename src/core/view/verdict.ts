@@ -15,6 +15,7 @@ import type { OffClock } from './off-clocks.js';
 import type { OtherLeader } from './other-leader.js';
 import type { ClusterView, Finding, LeaderRow, NodeRow, ReasonCode, SummarizeOptions } from './cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
+import { withCommand } from '../steps.js';
 
 type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
   clusters: { id: string; cluster: string }[];
@@ -44,7 +45,8 @@ export function judge(
         ...softFindings(facts, target, options),
       ];
   const order = { CRIT: 0, UNKNOWN: 1, WARN: 2 };
-  if (options.complete !== undefined) for (const finding of findings) finding.next = finding.next.map(options.complete);
+  for (const finding of findings)
+    finding.next = withCommand({ ...finding, next: finding.next.map((step) => options.complete?.(step) ?? step) });
   findings.sort((a, b) => order[a.verdict] - order[b.verdict]);
   const worst = findings[0];
   if (worst !== undefined)
@@ -70,7 +72,10 @@ export function judge(
 function clusterFindings(facts: Facts, target: string, options: SummarizeOptions): Finding[] {
   const broken = [...sharedServers(facts), ...conflictFindings(facts, target), ...secondLeader(facts, target)];
   const unfit =
-    removedLane(facts) ?? otherCluster(facts) ?? notInitialised(facts, target) ?? noQuorum(facts, target, options);
+    removedLane(facts, target) ??
+    otherCluster(facts, target) ??
+    notInitialised(facts, target) ??
+    noQuorum(facts, target, options);
   if (unfit !== null) return [...broken, unfit];
   return [...broken, ...setBackFindings(facts, target, options), ...leaderFindings(facts, target, options)];
 }
@@ -144,16 +149,17 @@ function secondLeader({ otherLeader }: Facts, target: string): Finding[] {
 }
 
 /** Too few nodes are left that could ever lead the lane again. */
-function removedLane(facts: Facts): Finding | null {
+function removedLane(facts: Facts, target: string): Finding | null {
   const { retired, configured, quorum } = facts;
   if (configured - retired.length >= quorum) return null;
   return crit('LANE_REMOVED', `the lane was removed: ${list(retired)} have given it up for good`, retired, [
-    'name another lane (--lane): seq lane ls lists them',
+    'name another lane (--lane)',
+    `seq lane ls${target.replace(/ --lane \S+/, '')}`,
   ]);
 }
 
 /** The nodes belong to another cluster, or to several. */
-function otherCluster(facts: Facts): Finding | null {
+function otherCluster(facts: Facts, target: string): Finding | null {
   const foreign = members(facts).filter((n) => n.state === 'FOREIGN');
   if (facts.answered > 0 && foreign.length === facts.answered)
     return crit(
@@ -171,7 +177,7 @@ function otherCluster(facts: Facts): Finding | null {
     'the nodes belong to different clusters: ' +
       `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
     [...names.values()].flat(),
-    ['name the nodes of one cluster only: seq config show'],
+    ['name the nodes of one cluster only', `seq config show${target}`],
   );
 }
 

@@ -4,6 +4,7 @@ import { age, clean, clockOf, cut, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { ends, line, type Span } from './box.js';
 import { shown, type Data, type Tab, type WatchState } from '../model-state.js';
+import { labelOf } from '../../core/steps.js';
 
 export function badgeTone(verdict: string): Tone {
   return verdict === 'OK'
@@ -127,13 +128,14 @@ export function nextLine(state: WatchState, theme: Theme, width: number): string
   }
   const next = view === null ? '' : (view.next[0] ?? 'nothing to do');
   const more = view !== null && view.next.length > 1 ? `  (+${view.next.length - 1})` : '';
+  const label = ` ${firstLabel(view?.next)}: `;
   const left: Span[] = [
-    { text: ' next: ', tone: 'bold' },
+    { text: label, tone: 'bold' },
     { text: next, tone: view?.next[0] === undefined ? 'dim' : 'accent' },
     { text: more, tone: 'dim' },
   ];
   // A long command is more important than the reminder of the keys.
-  const taken = 7 + widthOf(next) + widthOf(more);
+  const taken = label.length + widthOf(next) + widthOf(more);
   return taken + widthOf(keys) + 1 <= width
     ? ends(theme, left, [{ text: keys, tone: 'dim' }], width)
     : taken + 8 <= width
@@ -162,7 +164,7 @@ export function lastWords(state: WatchState, theme: Theme): string[] {
   return [
     line(theme, [{ text: verdict, tone: badgeTone(verdict) }, { text: `  ${reason}${aged}` }], 1000).trimEnd(),
     `leader: ${leader}`,
-    `next: ${view?.next[0] ?? 'nothing to do'}`,
+    `${firstLabel(view?.next)}: ${view?.next[0] ?? 'nothing to do'}`,
     ...(state.tabs.length < 2
       ? []
       : [`lanes: ${state.tabs.map((tab, at) => laneText(tab, at === state.tab)).join(', ')}`]),
@@ -171,4 +173,8 @@ export function lastWords(state: WatchState, theme: Theme): string[] {
 
 function laneText({ name, verdict }: Tab, shownAbove: boolean): string {
   return `${name === '' ? '(default)' : clean(name)} ${verdict}${shownAbove ? ' (the one above)' : ''}`;
+}
+
+function firstLabel([first]: readonly string[] = []): string {
+  return first === undefined ? 'next' : labelOf(first);
 }
