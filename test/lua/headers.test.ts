@@ -27,7 +27,7 @@ test('lua: the directory holds exactly the scripts of the table', () => {
     readdirSync(dir)
       .filter((file) => file.endsWith('.lua'))
       .sort(),
-  ).toEqual(names.map((name) => `${name}.lua`).sort());
+  ).toEqual([...names, 'each_lane'].map((name) => `${name}.lua`).sort());
 });
 
 describe.each(names)('lua: %s', (name) => {

@@ -1,5 +1,5 @@
 // Many lanes over the connections of one process to one server: what one lane is told is its own, and the server has
-// five connections however many lanes there are.
+// at most six connections however many lanes there are.
 import type { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
@@ -121,4 +121,59 @@ test('shared lines: the connection is lost → every lane sees another generatio
   for (const reply of await Promise.all(waits)) expect(reply.outcome).toBe('unknown');
   [a, b].forEach(({ node }, i) => expect(node.connectionGeneration).toBeGreaterThan(before[i]!));
   await expect.poll(() => a.node.call({ script: 'inspect' }, LIMIT)).toMatchObject({ outcome: 'accepted' });
+});
+
+const extension = { script: 'extend_lock', owner: A, epoch: 1, ttlMs: TTL } as const;
+
+test('shared lines: calls of one moment → one script call, in which each lane is fenced by itself', async () => {
+  const lanes = await Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map((lane) => led(lane, 1)));
+  const together = () => Promise.all(lanes.map(({ node }) => node.call(extension, LIMIT)));
+  await together();
+  await redis.set('seq:b:leader:lock', 'other/1');
+  await redis.set('seq:c:epoch:token', '2');
+  await redis.set('seq:d:block:stream', 'no stream');
+  await redis.hset('seq:e:node:admission', 'run', 'another+memory');
+  await redis.config('RESETSTAT');
+  const replies = await together();
+  expect(await redis.info('commandstats')).toContain('cmdstat_evalsha:calls=1,');
+  expect(replies.map((reply) => (reply.outcome === 'refused' ? reply.reason : reply.outcome))).toEqual([
+    'accepted',
+    'FENCING_ERROR',
+    'FENCING_ERROR',
+    'WRONG_TYPE',
+    'NOT_ADMITTED',
+    'accepted',
+  ]);
+  for (const [i, { node }] of lanes.entries()) expect(await node.call(extension, LIMIT)).toEqual(replies[i]);
+});
+
+test('shared lines: the calls of one lane keep their order among those of others', async () => {
+  const [a, b] = await Promise.all([led('a', 1), led('b', 1)]);
+  const release = { script: 'release_lock', owner: A } as const;
+  await must(b.node, extension);
+  await must(a.node, release);
+  const [, ...own] = await Promise.all([
+    a.node.call(release, LIMIT),
+    b.node.call(extension, LIMIT),
+    b.node.call(release, LIMIT),
+  ]);
+  expect(own).toMatchObject([{ outcome: 'accepted' }, { outcome: 'accepted' }]);
+});
+
+test('shared lines: the user lacks the keys of one lane → that lane alone is refused', async () => {
+  await Promise.all([led('a', 1), led('b', 1)]);
+  await redis.call('ACL', 'SETUSER', 'narrow', 'on', '>pw', '~seq:a:*', '+@all');
+  const as = (lane: string) =>
+    nodeOf({ url: server.url, identity: { ...IDENTITY, lane }, pool, username: 'narrow', password: 'pw' });
+  const replies = await Promise.all(['a', 'b'].map((lane) => as(lane).call(extension, LIMIT)));
+  expect(replies).toMatchObject([{ outcome: 'accepted' }, { reason: 'NOPERM' }]);
+});
+
+test('shared lines: a stream that stays quiet → it is read over a connection of its own, and its entry comes', async () => {
+  const { node, blocks } = await led('a', 1);
+  const waits = node.tail('1-1', 600_000, 10);
+  const readers = async () => String(await redis.client('LIST')).match(/cmd=xread/g)?.length;
+  await expect.poll(readers, { timeout: 60_000 }).toBe(2);
+  await write(node, makeBlock({ height: 2, parent: blocks[0]!.hash, timestamp: 1000, data: Buffer.from('next') }));
+  expect(await waits).toMatchObject({ value: { lastId: '2-1' } });
 });

@@ -45,6 +45,8 @@ export interface ConnectionSettings {
   ownResp?: boolean;
   /** Many lanes use it: what they send at one moment goes out in one piece. */
   gathers?: boolean;
+  /** No call has a shorter limit than this, ms. */
+  leastLimitMs?: number;
 }
 
 export type Answer<T> = { answered: true; value: T } | { answered: false; reply: Refused | Unknown };
@@ -113,7 +115,8 @@ export class Connection {
    * Runs `work` on a connected client. All of it, connecting included, takes at most limitMs. When `work` rejects, an
    * error of the server becomes a reply; any other error means unknown. `at` tells which step `work` waits for.
    */
-  run<T>(limitMs: number, work: Work<T>): Promise<Answer<T>> {
+  run<T>(askedMs: number, work: Work<T>): Promise<Answer<T>> {
+    const limitMs = Math.max(askedMs, this.settings.leastLimitMs ?? 0);
     const startedAt = performance.now();
     if (this.client !== null) return this.attempt(this.client, limitMs, limitMs, work);
     return this.openThrough(limitMs, startedAt).then((session) => {

@@ -14,7 +14,6 @@ import type {
   Refused,
   ReplyTo,
   ScriptName,
-  Step,
 } from '../protocol/types.js';
 import { FastAppend } from './fast-append/fast-append.js';
 import type { WriteCall } from './fast-append/watched-state.js';
@@ -56,9 +55,10 @@ import {
 } from './replies.js';
 import { allRights } from './rights.js';
 import { OwnWire } from './own-resp/own-wire.js';
-import { keysAndArguments, SCRIPTS, scriptText, type Argument, type ScriptContext } from './scripts.js';
+import { keysAndArguments, SCRIPTS, scriptText, type ScriptContext } from './scripts.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
+import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import type { Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
 
@@ -120,14 +120,15 @@ const TAIL_SLACK_MS = 250;
 const RIGHTS_KNOWN_MS = 30_000;
 const RIGHTS_LIMIT_MS = 2000;
 
+/** The script that a bulk connection has loaded. One SCRIPT LOAD is enough for the backfills of all its lanes. */
+const loadedOn = new WeakMap<Wire, ScriptName>();
+
 export class RedisNode implements NodePort {
   readonly id: string;
   private readonly context: ScriptContext;
   private readonly asking: ScriptContext;
   private lines: Lines;
   private readonly listeners = new Map<(hint: Hint) => void, () => void>();
-  /** The script that a bulk connection has loaded. One SCRIPT LOAD is enough for a whole backfill. */
-  private readonly loadedOn = new WeakMap<Wire, ScriptName>();
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
   private readonly tailSize = new ReadSize();
   private inspections = 0;
@@ -182,6 +183,7 @@ export class RedisNode implements NodePort {
    * the bulk connection. So this opens that connection too.
    */
   async prepare(limitMs: number): Promise<void> {
+    if (this.lines.shared?.wasPrepared() === true) return;
     const block = { height: 1, hash: '', parent: '', timestamp: 0, data: Buffer.alloc(0) };
     const calls: NodeCall[] = [
       { script: 'promote_leader', owner: '', expectedEpoch: 0, ttlMs: 1 },
@@ -299,7 +301,8 @@ export class RedisNode implements NodePort {
   }
 
   private once<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
-    return (call.script === 'write_block' ? this.write(call, limitMs) : this.run(call, limitMs)) as Promise<ReplyTo<C>>;
+    const appends = call.script === 'write_block' && this.lines.shared === null;
+    return (appends ? this.write(call, limitMs) : this.run(call, limitMs)) as Promise<ReplyTo<C>>;
   }
 
   private keepWatching(call: NodeCall, reply: NodeReply<unknown>): void {
@@ -315,7 +318,10 @@ export class RedisNode implements NodePort {
   private async run<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
     const context = call.script === 'inspect' ? this.asking : this.context;
     const parts = keysAndArguments(call, context);
-    const answer = await this.calls.run(limitMs, (client, at) => runScript(client, at, call.script, parts));
+    const answer = await (this.lines.shared
+      ?.batchesFor(call.script)
+      .run(context.identity.lane, call.script, parts, limitMs) ??
+      this.calls.run(limitMs, (client, at) => runScript(client, at, scriptText(call.script), parts)));
     return this.scriptReply(call.script, answer) as ReplyTo<C>;
   }
 
@@ -323,8 +329,8 @@ export class RedisNode implements NodePort {
     let append: FastAppend | undefined;
     return this.writes
       .run(limitMs, (client, at) => {
-        if (this.options.fastAppend === false || this.lines.shared !== null || !(client instanceof OwnWire))
-          return runScript(client, at, call.script, keysAndArguments(call, this.context));
+        if (this.options.fastAppend === false || !(client instanceof OwnWire))
+          return runScript(client, at, scriptText(call.script), keysAndArguments(call, this.context));
         append = this.appends.get(client);
         if (append === undefined) this.appends.set(client, (append = new FastAppend(client, this.context)));
         return append.write(call, () => {
@@ -355,22 +361,22 @@ export class RedisNode implements NodePort {
     );
     const answers: Answer<unknown>[] = [];
     const whole = await this.bulk.run(limitMs, async (client, at) => {
-      if (this.loadedOn.get(client) !== script) {
+      if (loadedOn.get(client) !== script) {
         at.step = 'load';
-        await loadScript(client, script);
-        this.loadedOn.set(client, script);
+        await loadScript(client, scriptText(script));
+        loadedOn.set(client, script);
       }
       at.step = 'call';
       await Promise.all(
         client.together(() =>
           calls.map(async (call, index) => {
-            const { keys, args } = keysAndArguments(call, this.context);
+            const parts = keysAndArguments(call, this.context);
             try {
-              answers[index] = { answered: true, value: await evalScript(client, script, keys, args) };
+              answers[index] = { answered: true, value: await evalScript(client, scriptText(script), parts) };
             } catch (error) {
               if (!isErrorReply(error)) throw error;
               const flushed = isNoScript(error);
-              if (flushed) this.loadedOn.delete(client); // nothing ran: the next batch loads it again
+              if (flushed) loadedOn.delete(client); // nothing ran: the next batch loads it again
               answers[index] = {
                 answered: false,
                 reply: flushed ? unknown('load', 'its scripts were flushed') : parseErrorReply(error.message),
@@ -575,7 +581,7 @@ export class RedisNode implements NodePort {
       if (named !== '' && identity.cluster !== '' && named !== identity.cluster) {
         return { outcome: 'refused', reason: 'WRONG_CLUSTER', detail: { why: 'cluster', actual: named } };
       }
-      const info = parseInfo(`${text(server)}\n${text(replication)}`);
+      const info = infoOf(server, replication);
       const admitted =
         incarnation !== null && pending === null && run !== null && text(run) === memoryOf(info, text(run));
       return {
@@ -636,35 +642,13 @@ function saysRestarted(reply: NodeReply<unknown>): boolean {
   return reply.outcome === 'accepted' && (reply.value as Partial<NodeView> | null)?.admission === 'restarted';
 }
 
-async function runScript(
-  client: Wire,
-  at: { step: Step },
-  script: ScriptName,
-  { keys, args }: { keys: string[]; args: Argument[] },
-): Promise<unknown> {
-  try {
-    return await evalScript(client, script, keys, args);
-  } catch (error) {
-    if (!isNoScript(error)) throw error;
-    at.step = 'load';
-    await loadScript(client, script);
-    at.step = 'call';
-    return evalScript(client, script, keys, args);
-  }
-}
+let lastInfo: { server: unknown; info: Record<string, string> } | undefined;
 
-function evalScript(client: Wire, script: ScriptName, keys: string[], args: Argument[]): Promise<unknown> {
-  return send(client, 'evalsha', [scriptText(script).sha, keys.length, ...keys, ...args]);
-}
-
-async function loadScript(client: Wire, script: ScriptName): Promise<void> {
-  const { lua, sha } = scriptText(script);
-  const loaded = text(await send(client, 'script', ['LOAD', lua]));
-  if (loaded !== sha) throw new Error('SCRIPT LOAD answered with another digest');
-}
-
-function isNoScript(error: unknown): boolean {
-  return isErrorReply(error) && error.message.startsWith('NOSCRIPT');
+/** All lanes of one shared read bring the same answer of INFO. It is parsed once. */
+function infoOf(server: unknown, replication: unknown): Record<string, string> {
+  if (lastInfo === undefined || lastInfo.server !== server || !Buffer.isBuffer(server))
+    lastInfo = { server, info: parseInfo(`${text(server)}\n${text(replication)}`) };
+  return lastInfo.info;
 }
 
 /** Heights that a double cannot hold exactly stand for the ends of the stream. */

@@ -525,7 +525,12 @@ function waitingRequest(pairs: unknown[]): { request?: LeaderRequest } {
 }
 
 /** KEYS and ARGV of one call. */
-export function keysAndArguments(call: NodeCall, context: ScriptContext): { keys: string[]; args: Argument[] } {
+export interface ScriptParts {
+  keys: string[];
+  args: Argument[];
+}
+
+export function keysAndArguments(call: NodeCall, context: ScriptContext): ScriptParts {
   const spec = SCRIPTS[call.script] as ScriptSpec<ScriptName>;
   const keys = spec.keys.map((name) => context.keys[name]);
   // Each sequencer has its own presence key. `inspect` gets the prefix, because it reads the keys through the index.
@@ -549,16 +554,32 @@ export function luaDirectory(): string {
 }
 
 let luaDir: string | undefined;
-const texts = new Map<ScriptName, ScriptText>();
+const texts = new Map<string, ScriptText>();
 
 /** Reads the file once per process, when it is first needed. */
 export function scriptText(name: ScriptName): ScriptText {
-  let known = texts.get(name);
-  if (known === undefined) {
-    luaDir ??= luaDirectory();
-    const lua = readFileSync(join(luaDir, `${name}.lua`), 'utf8');
-    known = { lua, sha: createHash('sha1').update(lua).digest('hex') };
-    texts.set(name, known);
-  }
-  return known;
+  return texts.get(name) ?? keep(name, luaFile(name));
+}
+
+/** The script for many lanes in one call (lua/each_lane.lua). */
+export function eachLaneText(name: ScriptName): ScriptText {
+  const key = `each_lane ${name}`;
+  return (
+    texts.get(key) ??
+    keep(
+      key,
+      luaFile('each_lane').replace(/^-- the script$/m, () => luaFile(name)),
+    )
+  );
+}
+
+function luaFile(name: string): string {
+  luaDir ??= luaDirectory();
+  return readFileSync(join(luaDir, `${name}.lua`), 'utf8');
+}
+
+function keep(key: string, lua: string): ScriptText {
+  const script = { lua, sha: createHash('sha1').update(lua).digest('hex') };
+  texts.set(key, script);
+  return script;
 }

@@ -51,7 +51,7 @@ export class SharedHints {
         mine.add(listener);
         this.listeners.set(channel, all.add(listener));
         this.locks.set(lock, channel);
-        void this.subscribe();
+        if (all.size === 1) void this.subscribe();
         return () => remove(listener);
       },
       close: () => [...mine].forEach(remove),

@@ -1,10 +1,19 @@
-// The connections to one server that many lanes of one process share (docs/decisions/0015): calls, blocks, bulk, tail
-// and hints, five for all lanes. Nobody watches a key on them: the transaction of one lane would end the WATCH of
+// The connections to one server that many lanes of one process share (docs/decisions/0015): calls, blocks, bulk, two
+// tails and hints, six for all lanes. Nobody watches a key on them: the transaction of one lane would end the WATCH of
 // another.
+import type { ScriptName } from '../../protocol/types.js';
 import { Connection, type ConnectionSettings } from '../connection.js';
+import { BatchedCalls } from './batched-calls.js';
 import { SharedHints } from './hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
 import { SharedTail } from './tail.js';
+
+/**
+ * A call waits behind those of other lanes, and two silences in a row cost all lanes the connection. With the limit of
+ * one lane, a burst of takeovers would look like a server that hangs.
+ */
+const LEAST_LIMIT_MS = 500;
+const PREPARED_MS = 1000;
 
 export class SharedLines {
   readonly calls: Connection;
@@ -12,24 +21,39 @@ export class SharedLines {
   readonly bulk: Connection;
   readonly tail: SharedTail;
   readonly hints: SharedHints;
-  private readonly tailing: Connection;
+  private readonly all: Connection[];
+  private readonly batches: { calls: BatchedCalls; writes: BatchedCalls };
+  private preparedAt = -Infinity;
 
   constructor(settings: ConnectionSettings) {
-    const gathers = { ...settings, gathers: true };
-    this.calls = new Connection(gathers);
-    this.writes = new Connection(gathers);
-    this.bulk = new Connection(settings);
-    this.tailing = new Connection(settings);
-    this.tail = new SharedTail(this.tailing);
+    const shared = { ...settings, gathers: true, leastLimitMs: LEAST_LIMIT_MS };
+    const [busy, quiet] = [new Connection(settings), new Connection(settings)];
+    this.calls = new Connection(shared);
+    this.writes = new Connection(shared);
+    this.bulk = new Connection(shared);
+    this.all = [this.calls, this.writes, this.bulk, busy, quiet];
+    this.batches = { calls: new BatchedCalls(this.calls), writes: new BatchedCalls(this.writes) };
+    this.tail = new SharedTail(busy, quiet);
     this.hints = new SharedHints(settings);
   }
 
   get generation(): number {
-    return this.calls.generation + this.writes.generation + this.bulk.generation + this.tailing.generation;
+    return this.all.reduce((sum, line) => sum + line.generation, 0);
+  }
+
+  batchesFor(script: ScriptName): BatchedCalls {
+    return script === 'write_block' ? this.batches.writes : this.batches.calls;
+  }
+
+  /** Whether another lane has just prepared this server. If not, the caller does it now. */
+  wasPrepared(): boolean {
+    if (performance.now() - this.preparedAt < PREPARED_MS) return true;
+    this.preparedAt = performance.now();
+    return false;
   }
 
   close(): void {
-    for (const line of [this.calls, this.writes, this.bulk, this.tailing, this.hints]) line.close();
+    for (const line of [...this.all, this.hints]) line.close();
   }
 }
 

@@ -1,7 +1,8 @@
-// The tails of many lanes over one connection: one XREAD for all streams that somebody waits for. A stream that is
-// asked for while an XREAD waits is part of the next one. So an entry may be seen later than over a connection of its
-// own, by at most BLOCK_MS. No rule of safety depends on when a follower reads.
-import { send, type Answer, type Connection } from '../connection.js';
+// The tails of many lanes: one XREAD for the streams of busy lanes, and one for those that have long been quiet. An
+// XREAD costs by the streams that it names and ends with the first entry, so a busy lane must not share it with a
+// thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next one. No rule of safety
+// depends on when a follower reads.
+import { send, unknown, type Answer, type Connection } from '../connection.js';
 import { list, text } from '../replies.js';
 
 export interface TailQuestion {
@@ -20,46 +21,82 @@ export interface TailRead {
 }
 
 interface Waiting extends TailQuestion {
+  askedAt: number;
   dueAt: number;
   resolve(answer: Answer<TailRead>): void;
 }
 
-/** One XREAD waits at most this long, so that a stream that is asked for meanwhile does not wait longer. */
-const BLOCK_MS = 250;
+/** One XREAD after the other, over one connection. */
+interface Reader {
+  line: Connection;
+  /** By stream. */
+  waiting: Map<string, Waiting>;
+  /** One XREAD waits at most this long, so that a stream that is asked for meanwhile does not wait longer. */
+  blockMs: number;
+  running: boolean;
+}
+
+const BUSY_BLOCK_MS = 50;
+/** A stream is quiet when nothing has come for this long. */
+const QUIET_MS = 1000;
 /** Whoever got entries asks again within this time. Then one XREAD serves all of them. */
 const GATHER_MS = 4;
-const SLACK_MS = 250;
+/** The pause between two XREADs grows with their streams, so that they take a bounded share of the server's time. */
+const PAUSE_MS_A_STREAM = 0.1;
+const SLACK_MS = 1000;
 
 export class SharedTail {
-  private readonly waiting = new Set<Waiting>();
-  private running = false;
+  private readonly busy: Reader;
+  private readonly quiet: Reader;
 
-  constructor(private readonly line: Connection) {}
+  constructor(busy: Connection, quiet: Connection) {
+    this.busy = { line: busy, waiting: new Map(), blockMs: BUSY_BLOCK_MS, running: false };
+    this.quiet = { line: quiet, waiting: new Map(), blockMs: QUIET_MS, running: false };
+  }
 
+  /** A stream has one reader. When it asks anew, its former question ends as unknown. */
   read(question: TailQuestion): Promise<Answer<TailRead>> {
+    const { stream, waitMs } = question;
+    const former = this.busy.waiting.get(stream) ?? this.quiet.waiting.get(stream);
+    if (former) this.settle(former, { answered: false, reply: unknown('call', 'the stream was asked for anew') });
     return new Promise((resolve) => {
-      this.waiting.add({ ...question, dueAt: performance.now() + question.waitMs, resolve });
-      if (this.running) return;
-      this.running = true;
-      void this.run();
+      const askedAt = performance.now();
+      this.busy.waiting.set(stream, { ...question, askedAt, dueAt: askedAt + waitMs, resolve });
+      void this.run(this.busy);
     });
   }
 
-  private async run(): Promise<void> {
-    while (this.waiting.size > 0) {
-      await new Promise((resolve) => setTimeout(resolve, GATHER_MS));
-      await this.readOnce();
-    }
-    this.running = false;
+  private async run(reader: Reader): Promise<void> {
+    if (reader.running) return;
+    reader.running = true;
+    do {
+      await new Promise((resolve) => setTimeout(resolve, GATHER_MS + reader.waiting.size * PAUSE_MS_A_STREAM));
+      // A stream changes over just before the quiet XREAD is sent, so that one of the two always names it.
+      if (reader === this.quiet) this.takeQuiet();
+      else if (!this.quiet.running && this.goneQuiet().length > 0) void this.run(this.quiet);
+      if (reader.waiting.size > 0) await this.readOnce(reader);
+    } while (reader.waiting.size > 0);
+    reader.running = false;
   }
 
-  private async readOnce(): Promise<void> {
-    // A stream is named once: a follower that starts anew may ask while its former question still waits.
-    const asked = [...new Map([...this.waiting].reverse().map((one) => [one.stream, one])).values()];
-    const dueAt = Math.min(...asked.map((one) => one.dueAt));
-    const blockMs = Math.max(1, Math.min(BLOCK_MS, Math.floor(dueAt - performance.now())));
-    const count = Math.min(...asked.map((one) => one.count));
-    const answer = await this.line.stream(blockMs + SLACK_MS, async (client) => {
+  private goneQuiet(): Waiting[] {
+    const now = performance.now();
+    return [...this.busy.waiting.values()].filter((one) => now - one.askedAt > QUIET_MS && one.dueAt - now > QUIET_MS);
+  }
+
+  private takeQuiet(): void {
+    for (const one of this.goneQuiet()) {
+      this.busy.waiting.delete(one.stream);
+      this.quiet.waiting.set(one.stream, one);
+    }
+  }
+
+  private async readOnce(reader: Reader): Promise<void> {
+    const asked = [...reader.waiting.values()];
+    const dueAt = asked.reduce((least, one) => Math.min(least, one.dueAt), Infinity);
+    const blockMs = Math.max(1, Math.min(reader.blockMs, Math.floor(dueAt - performance.now())));
+    const count = asked.reduce((least, one) => Math.min(least, one.count), Infinity);
+    const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
       const read = await send(client, 'xread', [
         ...['COUNT', count, 'BLOCK', blockMs, 'STREAMS'],
         ...asked.map((one) => one.stream),
@@ -86,7 +123,7 @@ export class SharedTail {
   }
 
   private settle(one: Waiting, answer: Answer<TailRead>): void {
-    this.waiting.delete(one);
+    for (const { waiting } of [this.busy, this.quiet]) if (waiting.get(one.stream) === one) waiting.delete(one.stream);
     one.resolve(answer);
   }
 }
