@@ -2,7 +2,7 @@
 // receipt gets it from there. How soon: test/scenarios/hung-disk.test.ts, in virtual time.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { hangDisk, mayHang, type HungDisk } from '../support/hung-disk.js';
+import { hangDisk, mayHang, type HungDisk } from '../../src/lab/chaos/faults/hung-disk.js';
 import { checkAll, logLines, Traffic } from '../support/traffic.js';
 
 const TTL_MS = 1500;

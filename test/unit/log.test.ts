@@ -11,7 +11,7 @@ import { lineOf } from '../../src/core/log/lines.js';
 import { openLog, type LogOptions } from '../../src/core/log/log.js';
 import { redactor } from '../../src/core/log/redact.js';
 import { compileProgram } from '../support/compile.js';
-import { mayHang } from '../support/hung-disk.js';
+import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 
 async function memoryLog(options: Partial<LogOptions> = {}) {
   const lines: Record<string, unknown>[] = [];

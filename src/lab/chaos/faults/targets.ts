@@ -1,10 +1,10 @@
 // What a fault is, and whom it strikes: a sequencer (mostly the leader), a node, a link or several. A fault takes its
 // target exclusively.
-import type { PrivateCluster } from '../private-cluster.js';
-import type { TcpProxy } from '../tcp-proxy.js';
-import type { Client } from './clients.js';
-import type { Prng } from './prng.js';
-import type { Memory } from './memory.js';
+import type { PrivateCluster } from '../../private-cluster.js';
+import type { TcpProxy } from '../../tcp-proxy.js';
+import type { Client } from '../clients.js';
+import type { Prng } from '../prng.js';
+import type { Memory } from '../memory.js';
 import type { SmallDisk } from './small-disk.js';
 
 export interface Setting {

@@ -1,6 +1,6 @@
 // Faults of who the nodes are and what time it is: single processes have it wrong (docs/PROTOCOL.md sections 6 and 8).
 // An address leads to another server, a list is edited, a clock is hours off.
-import type { PrivateCluster } from '../private-cluster.js';
+import type { PrivateCluster } from '../../private-cluster.js';
 import { openControl } from './control.js';
 import { aNodeThatMayForget, aSequencer, revive, sleep, type Fault } from './targets.js';
 

@@ -4,13 +4,13 @@
 import { readdirSync, statfsSync, statSync, truncateSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import type { PrivateCluster } from '../private-cluster.js';
-import type { TcpProxy } from '../tcp-proxy.js';
+import type { PrivateCluster } from '../../private-cluster.js';
+import type { TcpProxy } from '../../tcp-proxy.js';
 import { openControl } from './control.js';
-import { MEMBER_FAULTS } from './member-faults.js';
-import { RESIZE } from './resize-fault.js';
-import type { Memory } from './memory.js';
-import type { Prng } from './prng.js';
+import { MEMBER_FAULTS } from './members.js';
+import { RESIZE } from './resize.js';
+import type { Memory } from '../memory.js';
+import type { Prng } from '../prng.js';
 import { aNode, aNodeThatMayForget, aPlace, aSequencer, proxiesAt, revive, sleep, type Fault } from './targets.js';
 
 const MIB = 1024 * 1024;
