@@ -1,7 +1,7 @@
 // A TLS connection that waiting cannot fix: the cause names the setting. Real handshakes.
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
-import { createServer as createPlain, type AddressInfo, type Server } from 'node:net';
+import { createServer as createPlain, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer, type TlsOptions } from 'node:tls';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -62,4 +62,35 @@ test.each<[string, Scene, RegExp]>([
     connection.close();
     listening.close();
   }
+});
+
+// A second error without a listener is an uncaught exception.
+test.each(['a node', 'a sentinel'])('tls: %s sends a broken record, then a reset → unknown, no crash', async (peer) => {
+  const broken = Buffer.concat([Buffer.from([23, 3, 3, 0, 32]), Buffer.alloc(32)]);
+  let raw: Socket;
+  const server = createServer({ cert: pem('good.crt'), key: pem('good.key') }, (socket) => {
+    // The client answers the broken record with an alert.
+    socket.on('error', () => raw.destroyed || raw.resetAndDestroy());
+    socket.once('data', () => (peer === 'a node' ? socket.write('+PONG\r\n') : raw.write(broken)));
+  });
+  server.on('connection', (socket: Socket) => (raw = socket)).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const uncaught: Error[] = [];
+  const note = (error: Error) => uncaught.push(error);
+  process.on('uncaughtExceptionMonitor', note);
+  const connection = new Connection({
+    address: parseNodeUrl(`rediss://${address}`),
+    tls: { ca: pem('ca.crt') },
+    ...(peer === 'a sentinel' && { sentinel: { name: 'main', nodes: [address] } }),
+  });
+  const answer = await connection.run(20_000, async (client) => {
+    raw.write(broken); // while no call waits
+    await new Promise<void>((lost) => connection.onLost(lost));
+    return client.send('ping', []);
+  });
+  connection.close();
+  await new Promise((closed) => server.close(closed));
+  process.off('uncaughtExceptionMonitor', note);
+  expect([answer, uncaught]).toMatchObject([{ answered: false, reply: { outcome: 'unknown' } }, []]);
 });

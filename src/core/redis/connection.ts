@@ -7,6 +7,7 @@ import type { Refused, Step, Unknown } from '../protocol/types.js';
 import { fairDeadline, idleDeadline } from './deadline.js';
 import { parseErrorReply } from './replies.js';
 import { assertMaster, sentinelOptions, type SentinelSettings } from './sentinel.js';
+import { containSocketErrors } from './socket-errors.js';
 import { tlsCause } from '../tls-causes.js';
 import type { NodeUrl } from './url.js';
 import { OwnWire } from './own-resp/own-wire.js';
@@ -277,7 +278,7 @@ export class Connection {
       if (this.opening === opening) this.opening = null;
       return Promise.resolve({ failed: unknown('connect', 'the connection is closed') });
     }
-    const redis = new Redis(clientOptions(settings, connectLimitMs, this.attempts++));
+    const redis = containSocketErrors(new Redis(clientOptions(settings, connectLimitMs, this.attempts++)));
     let lastError: Error | null = null;
     const client = settings.ownResp === false ? new ClientWire(redis) : new OwnWire(redis, settings.gathers);
     redis.on('error', (error: Error) => {

@@ -1,0 +1,28 @@
+// ioredis listens for the first error of a socket only. A TLS socket can report more: a record that does not decrypt,
+// then the reset that follows. An error without a listener ends the process.
+import type { Socket } from 'node:net';
+import type { Redis } from 'ioredis';
+
+/** What is used of ioredis' connectors. Only the one for Sentinel makes clients of its own. */
+interface Connector {
+  connectToSentinel?: (...args: unknown[]) => Redis;
+}
+
+/**
+ * Makes every error of the client's socket end that socket and nothing else; also for the short connections with which
+ * it asks sentinels. Call it in the turn of the event loop that made the client.
+ */
+export function containSocketErrors(redis: Redis): Redis {
+  // No event tells of the socket before its handshake is over, so the assignment is watched.
+  let stream: Socket | undefined;
+  Object.defineProperty(redis, 'stream', {
+    get: () => stream,
+    set: (socket: Socket) => {
+      stream = socket.on('error', () => socket.destroy());
+    },
+  });
+  const { connector } = redis as unknown as { connector: Connector };
+  const toSentinel = connector.connectToSentinel?.bind(connector);
+  if (toSentinel !== undefined) connector.connectToSentinel = (...args) => containSocketErrors(toSentinel(...args));
+  return redis;
+}
