@@ -27,7 +27,7 @@ export default class Chaos extends SeqCommand {
       'exactly once where their receipts say and in order, epochs rising, nodes identical, one ' +
       'append-only log.',
     'A seed repeats the faults, not the timing of the machine. On a busy machine give a longer ' +
-      '--ttl; --node-timeout is two fifths of it unless given.',
+      '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
     '',
     'Redis servers lose their memory one after the other: a quorum always keeps it, and a server ' +
       'counts again only once it was re-admitted. More at once is outside what the protocol promises ' +
@@ -53,6 +53,11 @@ export default class Chaos extends SeqCommand {
     nodes: positiveFlag({ description: 'Redis servers (3)' }),
     sequencers: positiveFlag({ description: 'sequencers (3)' }),
     ttl: durationFlag({ description: 'lease (500ms)' }),
+    tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
+    producer: Flags.option({
+      options: ['batch', 'exec'] as const,
+      description: 'exec: a child of each sequencer makes the blocks (batch)',
+    })(),
     keep: Flags.boolean({ description: 'keep logs, history and stores also when all went well' }),
   };
   static override deadline = false;
@@ -82,6 +87,8 @@ export default class Chaos extends SeqCommand {
         nodes: flags.nodes ?? 3,
         sequencers: flags.sequencers ?? 3,
         nodeTimeoutMs: flags['node-timeout'] ?? Math.floor(ttlMs * 0.4),
+        tls: flags.tls === true,
+        producer: flags.producer ?? 'batch',
         signal: this.signal,
         report: (line) => this.note(line),
         ...chaosOutside(),

@@ -47,6 +47,8 @@ const MOST_LANES = 10_000;
 
 /** This program, started as a separate process. The file is the same in a clone and in an installed package. */
 export const SELF = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
+/** The child of `seq chaos --producer exec`. */
+export const JOURNAL = join(SELF, '../../examples/journal.mjs');
 
 export function nodeNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `r${index + 1}`);

@@ -37,6 +37,12 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   runArgs?: string[];
   /** Further lines of every redis.conf. */
   redisLines?: string[];
+  /** Every server has a second port, with TLS, which sequencers and `ask` use. `redisLines` name its certificate. */
+  tls?: boolean;
+  /** Further variables of every sequencer and command. */
+  env?: Readonly<Record<string, string>>;
+  /** Where a process writes its log, if not straight into its file. */
+  logTo?: (name: string) => string | undefined;
   /** false: nodes stay pristine and no sequencer is started. */
   bootstrap?: boolean;
 }
@@ -74,6 +80,7 @@ export class PrivateCluster {
   /** Servers beside the cluster's own. */
   private readonly spares: Place[] = [];
   private readonly edited = new Map<string, EditedStart>();
+  private readonly tlsPorts = new Map<string, number>();
   private readonly keepDirectory: boolean;
 
   private constructor(private readonly options: PrivateClusterOptions) {
@@ -105,6 +112,11 @@ export class PrivateCluster {
     return this.places.filter((place) => place.kind === 'redis');
   }
 
+  /** The nodes, and the servers beside them. */
+  get servers(): Place[] {
+    return [...this.nodes, ...this.spares];
+  }
+
   get sequencers(): Place[] {
     return this.places.filter((place) => place.kind === 'sequencer');
   }
@@ -116,6 +128,11 @@ export class PrivateCluster {
 
   url(name: string): string {
     return urlOf(this.place(name));
+  }
+
+  /** The address by which a sequencer reaches the server or the proxy at this port. */
+  nodeUrlAt(port: number): string {
+    return `${this.options.tls === true ? 'rediss' : 'redis'}://127.0.0.1:${port}`;
   }
 
   port(name: string): number {
@@ -192,7 +209,9 @@ export class PrivateCluster {
     mkdirSync(paths.data, { recursive: true, mode: 0o700 });
     if (place.kind === 'redis') {
       const text = redisConfig({ port: place.port, dataDirectory: paths.data, persist: this.settings.persist });
-      writeFileSync(paths.config, `${text}${(this.options.redisLines ?? []).map((line) => `${line}\n`).join('')}`);
+      const tls = this.tlsPorts.has(name) ? [`tls-port ${this.servingPort(name)}`] : [];
+      const lines = [...tls, ...(this.options.redisLines ?? [])];
+      writeFileSync(paths.config, `${text}${lines.map((line) => `${line}\n`).join('')}`);
     }
     const spec =
       place.kind === 'redis'
@@ -202,15 +221,13 @@ export class PrivateCluster {
             place,
             places: this.places,
             settings: this.settings,
-            extraArgs: [...(this.options.runArgs ?? []), ...(this.edited.get(name)?.args ?? [])],
+            extraArgs: withFlags(this.options.runArgs ?? [], this.edited.get(name)?.args ?? []),
             nodeUrl: (sequencer, node) =>
-              this.edited.get(sequencer)?.nodes?.[node.name] ??
-              this.proxies.get(`${sequencer}/${node.name}`)?.url ??
-              urlOf(node),
-            env: this.edited.get(name)?.env ?? {},
+              this.edited.get(sequencer)?.nodes?.[node.name] ?? this.wayTo(node.name, sequencer),
+            env: { ...this.options.env, ...this.edited.get(name)?.env },
           });
     for (const startedAt = performance.now(); ; await delay(50)) {
-      const identity = await spawnDetached(spec);
+      const identity = await spawnDetached({ ...spec, logFile: this.options.logTo?.(name) ?? spec.logFile });
       this.identities.set(name, identity);
       if (options.wait === false) return;
       try {
@@ -248,18 +265,19 @@ export class PrivateCluster {
     else this.edited.set(sequencer, edited);
   }
 
-  /** Starts an empty server beside the cluster, and returns its port. It keeps its name and port for the next time. */
+  /** Starts an empty server beside the cluster, and returns its port for sequencers. It keeps name and port. */
   async startSpare(name: string): Promise<number> {
     let place = this.spares.find((spare) => spare.name === name);
     if (place === undefined) {
-      const [port] = await freePorts(1);
+      const [port, tlsPort] = await freePorts(2);
+      if (this.options.tls === true) this.tlsPorts.set(name, tlsPort!);
       place = { name, kind: 'redis', port: port! };
       this.spares.push(place);
     }
     if (this.state(name) !== 'dead') await this.kill(name);
     this.removeData(name);
     await this.startProcess(name);
-    return place.port;
+    return this.servingPort(name);
   }
 
   /** The proxy between the two. The cluster must have been started with `proxies`. */
@@ -375,7 +393,7 @@ export class PrivateCluster {
 
   /** Runs a command of this program against these nodes. Returns the `data` of its envelope. */
   ask(args: readonly string[], limitMs = 20_000): Promise<unknown> {
-    return askSelf([...args, ...this.nodeFlags.flatMap((node) => ['--node', node])], {
+    return askSelf([...args, ...this.nodes.flatMap(({ name }) => ['--node', `${name}=${this.wayTo(name)}`])], {
       env: this.environment(),
       limitMs,
     });
@@ -386,6 +404,7 @@ export class PrivateCluster {
     const kept = Object.entries(process.env).filter(([name]) => !/^(SEQ_|VITEST|NODE_OPTIONS$)/.test(name));
     return {
       ...Object.fromEntries(kept),
+      ...this.options.env,
       NODE_ENV: 'production',
       XDG_CONFIG_HOME: join(this.directory, 'no-config'),
       XDG_STATE_HOME: join(this.directory, 'no-state'),
@@ -425,20 +444,20 @@ export class PrivateCluster {
       ...nodeNames(this.settings.nodes).map((name): [string, ProcessKind] => [name, 'redis']),
       ...sequencerNames(this.settings.sequencers).map((name): [string, ProcessKind] => [name, 'sequencer']),
     ];
-    const ports = await freePorts(names.length);
+    const ports = await freePorts(names.length + (this.options.tls === true ? this.settings.nodes : 0));
     this.places.push(...names.map(([name, kind], at) => ({ name, kind, port: ports[at]! })));
+    ports.slice(names.length).forEach((port, at) => this.tlsPorts.set(this.nodes[at]!.name, port));
     await this.startAll(this.nodes);
     if (this.options.proxies === true) {
       for (const sequencer of this.sequencers) {
         for (const node of this.nodes)
-          this.proxies.set(`${sequencer.name}/${node.name}`, await startTcpProxy(node.port));
+          this.proxies.set(`${sequencer.name}/${node.name}`, await startTcpProxy(this.servingPort(node.name)));
       }
-      for (const node of this.nodes) this.proxies.set(`${AGREED}/${node.name}`, await startTcpProxy(node.port));
+      for (const node of this.nodes)
+        this.proxies.set(`${AGREED}/${node.name}`, await startTcpProxy(this.servingPort(node.name)));
     }
     if (this.options.bootstrap === false) return;
-    const agreed = this.nodes.map(
-      (node) => `${node.name}=${this.proxies.get(`${AGREED}/${node.name}`)?.url ?? urlOf(node)}`,
-    );
+    const agreed = this.nodes.map((node) => `${node.name}=${this.wayTo(node.name, AGREED)}`);
     await askSelf(
       [
         ...['cluster', 'init', '--node-timeout', '2s', ...agreedArgs(this.options.runArgs ?? [])],
@@ -483,6 +502,16 @@ export class PrivateCluster {
     });
   }
 
+  /** The port of a server that sequencers use. */
+  private servingPort(server: string): number {
+    return this.tlsPorts.get(server) ?? this.port(server);
+  }
+
+  /** The address of a node: that of the proxy of `user`, if it has one. */
+  private wayTo(node: string, user = ''): string {
+    return this.nodeUrlAt(this.proxies.get(`${user}/${node}`)?.port ?? this.servingPort(node));
+  }
+
   private place(name: string): Place {
     const place = [...this.places, ...this.spares].find((other) => other.name === name);
     if (place === undefined)
@@ -495,6 +524,12 @@ export class PrivateCluster {
     if (identity === undefined) throw new Error(`${name} was never started`);
     return identity;
   }
+}
+
+/** Adds flags to the arguments of `seq run`. The command of a child, after `--`, stays last. */
+function withFlags(runArgs: readonly string[], flags: readonly string[]): string[] {
+  const end = runArgs.includes('--') ? runArgs.indexOf('--') : runArgs.length;
+  return [...runArgs.slice(0, end), ...flags, ...runArgs.slice(end)];
 }
 
 /** The arguments of `seq run` that the cluster fixes when it is made. */

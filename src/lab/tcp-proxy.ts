@@ -16,7 +16,12 @@ interface DirectionFault {
   link?: SlowLink;
   /** This share of the chunks has one bit flipped, as bytes that a network corrupts. */
   flip?: number;
+  /** A connection is reset when more bytes than this come without one in the other direction: a long message. */
+  cutAboveBytes?: number;
 }
+
+/** Unused time that a slow link makes up for, like a token bucket: a late timer must not cost it capacity. */
+const BURST_MS = 20;
 
 /** A link of a rate. Bytes of all its connections take turns, a packet each. */
 export class SlowLink {
@@ -25,7 +30,7 @@ export class SlowLink {
 
   /** When the link has carried so many bytes more. */
   carried(bytes: number): number {
-    this.freeAt = Math.max(this.freeAt, performance.now()) + (1000 * bytes) / this.bytesPerS;
+    this.freeAt = Math.max(this.freeAt, performance.now() - BURST_MS) + (1000 * bytes) / this.bytesPerS;
     return this.freeAt;
   }
 }
@@ -38,6 +43,8 @@ interface Link {
   server: Socket;
   /** Swallows everything permanently, whatever else the proxy does. */
   silent: boolean;
+  /** Bytes since the other direction last sent some. */
+  inARow: Record<Direction, number>;
 }
 
 export interface TcpProxy {
@@ -164,7 +171,7 @@ class LoopbackProxy implements TcpProxy {
       return;
     }
     const server = connect({ host: '127.0.0.1', port: this.redirected ?? this.target, noDelay: true });
-    const link: Link = { client, server, silent: false };
+    const link: Link = { client, server, silent: false, inARow: { up: 0, down: 0 } };
     this.links.add(link);
     server.on('error', () => this.end(link));
     client.once('close', () => this.end(link));
@@ -182,7 +189,10 @@ class LoopbackProxy implements TcpProxy {
   private pass(direction: Direction, link: Link, from: Socket, to: Socket): void {
     let queue: Promise<void> = Promise.resolve();
     from.on('data', (whole: Buffer) => {
-      const { link: slow } = this.faults[direction];
+      const { link: slow, cutAboveBytes = Infinity } = this.faults[direction];
+      link.inARow[direction === 'up' ? 'down' : 'up'] = 0;
+      link.inARow[direction] += whole.length;
+      if (link.inARow[direction] > cutAboveBytes) return this.end(link);
       if (slow === undefined) return forward(whole);
       from.pause();
       queue = queue.then(async () => {

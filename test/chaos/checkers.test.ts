@@ -310,6 +310,14 @@ describe('chaos checkers', () => {
     for (const anomaly of anomalies) expect(anomaly.witness.length).toBeGreaterThan(0);
   });
 
+  test('chaos checkers: a child that missed a block → found at the block that it made', () => {
+    const history = good();
+    const chain = history.chain.map((one) => ({ ...one, after: '' }));
+    expect(checkHistory({ ...history, chain })).toMatchObject([
+      { checker: 'children saw the chain', witness: [{ height: 2 }] },
+    ]);
+  });
+
   test('chaos checkers: overlapping operations → no anomaly, whatever their order', () => {
     const history = instead(item('b', 1, 20, 75, [2, 0]), item('a', 2, 40, 100, [2, 1]))(good());
     expect(checkHistory(add(head(50, 95, 1))(history))).toEqual([]);

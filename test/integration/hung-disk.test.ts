@@ -10,7 +10,7 @@ let lab: PrivateCluster;
 let disk: HungDisk | undefined;
 
 beforeAll(async () => {
-  if (mayHang) lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: 100 });
+  if (mayHang()) lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: 100 });
 });
 afterAll(async () => {
   await disk?.release();
@@ -20,7 +20,7 @@ afterAll(async () => {
 const other = (name: string): string => lab.sequencers.find((one) => one.name !== name)!.name;
 const health = async (name: string, path: string) => lab.http(name, 'GET', path, {});
 
-test.skipIf(!mayHang)('hung disk: the leader hands over, 0 receipts lost', async () => {
+test.skipIf(!mayHang())('hung disk: the leader hands over, 0 receipts lost', async () => {
   const leader = await lab.waitForLeader();
   const next = other(leader);
   const client = new Traffic(lab, 'hang');
@@ -62,7 +62,7 @@ test.skipIf(!mayHang)('hung disk: the leader hands over, 0 receipts lost', async
   await checkAll(lab, [client]);
 });
 
-test.skipIf(!mayHang)('hung disk: SIGTERM → it ends without its store, and the store opens again', async () => {
+test.skipIf(!mayHang())('hung disk: SIGTERM → it ends without its store, and the store opens again', async () => {
   const leader = await lab.waitForLeader();
   const client = new Traffic(lab, 'stop');
   await client.more(5);

@@ -1,17 +1,17 @@
-// Ten minutes of chaos with three nodes and two with five, a seed of this commit each.
+// Ten minutes of chaos with three nodes and two with five, TLS and children, a seed of this commit each.
 import { expect, test } from 'vitest';
 import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
 
 test.each([
-  ['10m', '3'],
-  ['2m', '5'],
+  ['10m', '3', []],
+  ['2m', '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
 ])(
-  'chaos: %s of every fault, %s nodes → no anomaly',
-  async (duration, nodes) => {
+  'chaos: %s of every fault, %s nodes %j → no anomaly',
+  async (duration, nodes, more) => {
     const seed = seedOfCommit() + Number(nodes);
     process.stdout.write(`chaos seed ${seed}\n`);
     const { ran, document } = await runChaosCommand(
-      ['--duration', duration, '--nodes', nodes, '--seed', String(seed)],
+      ['--duration', duration, '--nodes', nodes, '--seed', String(seed), ...more],
       1_500_000,
     );
     expect(ran.code).toBe(0);

@@ -244,7 +244,7 @@ describe('log', () => {
     child.stdout.destroy();
   });
 
-  test.skipIf(!mayHang)(
+  test.skipIf(!mayHang())(
     'log: the disk of a log file hangs → the writer is not blocked, and says what is lost',
     async () => {
       const file = join(mkdtempSync(join(tmpdir(), 'seq-log-')), 'log');

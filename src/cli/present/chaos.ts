@@ -1,4 +1,5 @@
 // The report of a chaos run: verdict, injected faults, counts, and each anomaly with its witness. Pure.
+import { FAULTS } from '../../lab/chaos/faults/index.js';
 import type { ChaosReport } from '../../lab/chaos/run.js';
 import type { Cell, Result } from './result.js';
 
@@ -24,7 +25,11 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
   const facts: [string, Cell][] = [
     ['seed', report.seed],
     ['ran for', `${(report.durationMs / 1000).toFixed(1)} s`],
-    ['cluster', `${report.nodes} nodes, ${report.sequencers} sequencers, ttl ${report.ttlMs} ms`],
+    [
+      'cluster',
+      `${report.nodes} nodes, ${report.sequencers} sequencers, ttl ${report.ttlMs} ms` +
+        `${report.tls ? ', TLS' : ''}${report.producer === 'exec' ? ', exec children' : ''}`,
+    ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
     ['re-admissions', counts.readmissions],
@@ -40,6 +45,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
         `nodes ${spread(healing.nodesMs)}`,
     ],
     ['longest time without a commit', `${report.longestGapMs} ms`],
+    ['with a healthy quorum', `${report.stalls.longestMs} ms; ${report.stalls.overTwoLeases} × above two leases`],
     [
       'machine',
       `timers late by ${report.machine.worstLateMs} ms at worst, slow for ` +
@@ -87,15 +93,21 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
             },
           ]),
     ],
-    next:
-      kept === null
-        ? []
-        : [
-            `seq chaos --seed ${report.seed} --duration ${Math.ceil(report.durationMs / 1000)}s --keep`,
-            `less ${kept}/history.ndjson`,
-            `less ${kept}/logs/seq-a.log`,
-          ],
+    next: kept === null ? [] : [again(report), `less ${kept}/history.ndjson`, `less ${kept}/logs/seq-a.log`],
   };
+}
+
+/** The command that repeats the run: what a seed draws depends on all of these. */
+function again(report: ChaosReport): string {
+  const faults = report.faults.map(({ fault }) => fault).join(',');
+  return [
+    `seq chaos --seed ${report.seed} --duration ${Math.ceil(report.durationMs / 1000)}s --keep`,
+    `--nodes ${report.nodes} --sequencers ${report.sequencers}`,
+    `--ttl ${report.ttlMs}ms --node-timeout ${report.nodeTimeoutMs}ms`,
+    ...(report.tls ? ['--tls'] : []),
+    ...(report.producer === 'exec' ? ['--producer exec'] : []),
+    ...(faults === FAULTS.map(({ name }) => name).join(',') ? [] : [`--faults ${faults || 'none'}`]),
+  ].join(' ');
 }
 
 /** Median and maximum. */

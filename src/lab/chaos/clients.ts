@@ -15,6 +15,8 @@ export interface ClientOptions {
   record: Recorder;
   /** An answer that takes longer counts as unknown. */
   limitMs: number;
+  /** Multiplies the pauses between two requests. */
+  pace: number;
   /** When it aborts, clients send no new items. */
   finish: AbortSignal;
   /** When it aborts, clients give up their unfinished items. */
@@ -52,7 +54,7 @@ export class Client {
           : Array.from({ length: prng.int(1, MOST_BATCH) }, () => this.make(true, prng.int(0, 200)));
       await this.sendUntilCommitted(batch);
       for (const item of batch) this.done(item);
-      await rest(prng.int(5, 60), finish);
+      await rest(this.options.pace * prng.int(5, 60), finish);
     }
   }
 
@@ -86,7 +88,7 @@ export class Client {
         this.judge(answer);
       }
       this.done(item);
-      await rest(prng.int(20, 150), finish);
+      await rest(this.options.pace * prng.int(20, 150), finish);
     }
   }
 
@@ -138,7 +140,7 @@ export class Client {
       if (open.every(({ outcome }) => outcome === 'committed')) return;
       this.at = (this.at + prng.int(1, Math.max(1, urls.length - 1))) % urls.length;
       // Resending big bodies at once would overload the machine.
-      await rest(body.length > MIB / 2 ? prng.int(500, 1500) : prng.int(20, 120), giveUp);
+      await rest(body.length > MIB / 2 ? prng.int(500, 1500) : this.options.pace * prng.int(20, 120), giveUp);
     }
   }
 

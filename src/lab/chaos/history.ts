@@ -121,6 +121,8 @@ export interface ChainBlock {
   parent: Hash;
   epoch: Epoch;
   items: { token: string; digest: string }[];
+  /** In a block of examples/journal.mjs: its digest over the blocks that it had applied. */
+  after?: string;
 }
 export interface FinalStore {
   who: string;

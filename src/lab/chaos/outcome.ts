@@ -30,6 +30,11 @@ export async function readStore(
 
 function chainBlock({ height, hash, parent, epoch, data }: CommittedBlock): ChainBlock {
   const content = decodeBlockData(data);
+  if (content.format === 'exec') {
+    const { after, titles } = JSON.parse(Buffer.from(content.data).toString()) as { after: string; titles: string[] };
+    const taken = content.taken.map(({ digest }, at) => ({ token: titles[at] ?? '(no title)', digest }));
+    return { height, hash, parent, epoch, items: taken, after };
+  }
   const items =
     content.format === 'items'
       ? content.items.map((item) => ({ token: tokenOf(item.data), digest: itemDigest(item.data) }))

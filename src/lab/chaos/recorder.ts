@@ -9,7 +9,9 @@ export class Recorder {
   /** The highest block that any reader received, and when the last new height arrived. */
   highest = 0;
   longestGapMs = 0;
-  private highestAt = 0;
+  highestAt = 0;
+  /** When the last status that each sequencer gave was asked for. */
+  readonly answeredAt = new Map<string, number>();
   /** The highest block that each reader received. */
   readonly reached = new Map<string, number>();
   /** Who leads according to the sequencers themselves. If two claim it, the one with the higher epoch. */
@@ -58,6 +60,7 @@ export class Recorder {
 
   status(entry: StatusRead): void {
     this.add(entry);
+    this.answeredAt.set(entry.who, entry.from);
     const leads = entry.role === 'leader' && entry.leaseMs > 0;
     if (leads && entry.epoch > (this.leader?.epoch ?? 0)) {
       if (this.leader?.name !== entry.who)

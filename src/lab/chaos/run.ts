@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { genesisHash } from '../../core/chain/block.js';
 import type { NodePort } from '../../core/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
-import { pathsOf, sequencerNames } from '../plan.js';
+import { JOURNAL, pathsOf, sequencerNames } from '../plan.js';
 import { checkHistory } from './checkers/index.js';
 import { Client } from './clients.js';
 import { Prng } from './prng.js';
@@ -19,6 +19,9 @@ import { LoopLag } from './loop-lag.js';
 import { readNode, readStore, type OpenStore } from './outcome.js';
 import { readFeedOf, readHeads, readNodes, readStatus, rest } from './readers.js';
 import { Recorder } from './recorder.js';
+import { Credentials } from './faults/credentials.js';
+import { LogPipe } from './faults/log-pipe.js';
+import { Stalls } from './stalls.js';
 import { rounds } from './schedule.js';
 import type { Fault, Setting, Standing } from './faults/targets.js';
 import { mountSmallDisk, type SmallDisk } from './faults/small-disk.js';
@@ -34,6 +37,10 @@ export interface ChaosOptions {
   sequencers: number;
   ttlMs: number;
   nodeTimeoutMs: number;
+  /** Sequencers reach the nodes over TLS. */
+  tls: boolean;
+  /** `exec`: a child of each sequencer makes the blocks. */
+  producer: 'batch' | 'exec';
   signal: AbortSignal;
   report(line: string): void;
   /** Opens the nodes, given as `ID=URL`, without proxies. The returned value closes them. */
@@ -57,6 +64,9 @@ export interface ChaosReport {
   nodes: number;
   sequencers: number;
   ttlMs: number;
+  nodeTimeoutMs: number;
+  tls: boolean;
+  producer: ChaosOptions['producer'];
   rounds: number;
   faults: FaultCount[];
   counts: {
@@ -79,6 +89,8 @@ export interface ChaosReport {
    */
   healing: { commitMs: number[]; followersMs: number[]; nodesMs: number[]; boundMs: number };
   longestGapMs: number;
+  /** Times without a commit although a sequencer, a quorum and the links between them were healthy. */
+  stalls: { longestMs: number; overTwoLeases: number };
   /**
    * How late this process's timers were at worst, and how long they were slow in total: the machine's share of every
    * delay.
@@ -114,6 +126,11 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const disk = smallDisk(options, record);
   const closers: (() => Promise<void> | void)[] = [() => record.close(), () => disk?.unmount()];
   try {
+    const credentials = new Credentials(directory, options.tls);
+    await credentials.introduce(async () => undefined);
+    const piped = options.faults.includes('stuck-log') ? sequencerNames(options.sequencers) : [];
+    const logPipes = new Map(piped.map((name) => [name, new LogPipe(pathsOf(directory, name).log)]));
+    closers.push(() => logPipes.forEach((pipe) => pipe.close()));
     const cluster = await PrivateCluster.start({
       directory,
       nodes: options.nodes,
@@ -123,27 +140,33 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       blockTimeMs: blockTimeOf(options),
       eager: new Prng(seed, 'eager').chance(0.5),
       proxies: true,
-      runArgs: [
-        '--node-timeout',
-        `${options.nodeTimeoutMs}ms`,
-        '--max-block-bytes',
-        '5MiB',
-        '--retain-blocks',
-        '150',
-        '--retain-bytes',
-        '16MiB',
-        '--log-level',
-        'debug',
-      ],
+      runArgs: runArgsOf(options),
+      tls: options.tls,
+      env: credentials.env,
+      redisLines: credentials.redisLines,
+      logTo: (name) => logPipes.get(name)?.path,
     });
     closers.push(() => cluster.close());
     const opened = await options.openNodes(cluster.nodeFlags, directory);
     closers.push(() => opened.close());
     const { nodes, cluster: clusterName } = opened;
-    return await new Run({ options, cluster, nodes, clusterName, record, disk }).all();
+    return await new Run({ options, cluster, nodes, clusterName, record, disk, credentials, logPipes }).all();
   } finally {
     for (const close of closers.reverse()) await close();
   }
+}
+
+function runArgsOf({ nodeTimeoutMs, producer }: ChaosOptions): string[] {
+  return [
+    ...['--node-timeout', `${nodeTimeoutMs}ms`, '--log-level', 'debug'],
+    ...['--max-block-bytes', '5MiB', '--retain-blocks', '150', '--retain-bytes', '16MiB'],
+    ...(producer === 'exec' ? ['--producer', 'exec', '--', process.execPath, JOURNAL] : []),
+  ];
+}
+
+/** Faults come by the lease, and so do requests: a longer lease is the same run in slow motion. */
+function paceOf({ ttlMs }: ChaosOptions): number {
+  return Math.max(1, ttlMs / 500);
 }
 
 /** Two block times and a node timeout must fit into the lease. */
@@ -163,18 +186,17 @@ function smallDisk(options: ChaosOptions, record: Recorder): SmallDisk | null {
 interface Stood {
   standing: Standing;
   /** Releases its locks. */
-  free(afterMs?: number): void;
+  free(effects: Pick<Standing, 'afterMs' | 'lingersMs'>): void;
   healing: Promise<void> | null;
 }
 
-/** What a run works with once it is open. `disk` null: no small disk can be made here. */
-interface Opened {
+/** What a run works with once it is open. */
+interface Opened extends Pick<Setting, 'disk' | 'credentials' | 'logPipes'> {
   options: ChaosOptions;
   cluster: PrivateCluster;
   nodes: readonly NodePort[];
   clusterName: string;
   record: Recorder;
-  disk: SmallDisk | null;
 }
 
 class Run {
@@ -186,12 +208,17 @@ class Run {
   private readonly setting: Setting;
   private readonly clients: Client[];
   private readonly big: Client;
+  private readonly unkeyed: Client;
   private readonly finish = new AbortController();
   private readonly giveUp = new AbortController();
   private readonly readersEnd = new AbortController();
   /** Processes that we ended, or whose end a fault explains, and until when (ms since the start). */
   private readonly expected = new Map<string, number>();
   private readonly grace = new Map<string, number>();
+  /** Processes and links, and until when their last fault had an effect. */
+  private readonly unwellUntil = new Map<string, number>();
+  private readonly stalls: Stalls;
+  private readonly stalled = { longestMs: 0, overTwoLeases: 0 };
   private readonly boundMs: number;
   private readonly loopLag: LoopLag;
   private roundsDone = 0;
@@ -203,7 +230,7 @@ class Run {
   private readonly clusterName: string;
   private readonly record: Recorder;
 
-  constructor({ options, cluster, nodes, clusterName, record, disk }: Opened) {
+  constructor({ options, cluster, nodes, clusterName, record, ...tools }: Opened) {
     this.options = options;
     this.cluster = cluster;
     this.nodes = nodes;
@@ -212,6 +239,10 @@ class Run {
     const { seed, ttlMs, nodeTimeoutMs } = options;
     this.boundMs = 20_000 + 40 * ttlMs;
     this.loopLag = new LoopLag(nodeTimeoutMs / 4);
+    this.stalls = new Stalls(
+      sequencerNames(options.sequencers),
+      nodes.map(({ id }) => id),
+    );
     this.memory = new Memory(nodes, 1000, (node) => {
       this.readmissions++;
       record.note(`${node} was re-admitted`);
@@ -223,12 +254,14 @@ class Run {
         urls,
         record,
         limitMs: Math.max(3000, 8 * ttlMs),
+        pace: paceOf(options),
         prng: new Prng(seed, `client ${name}`),
         finish: this.finish.signal,
         giveUp: this.giveUp.signal,
       });
     this.clients = Array.from({ length: KEYED_CLIENTS }, (_, at) => client(`client-${at + 1}`));
     this.big = client('big');
+    this.unkeyed = client('unkeyed');
     this.setting = {
       cluster,
       memory: this.memory,
@@ -237,7 +270,8 @@ class Run {
       leader: () =>
         record.leader !== null && cluster.state(record.leader.name) === 'running' ? record.leader.name : null,
       big: this.big,
-      disk,
+      exec: options.producer === 'exec',
+      ...tools,
     };
     for (const fault of options.faults) this.counts.set(fault, { fault, injected: 0, skipped: 0, why: '' });
   }
@@ -252,8 +286,11 @@ class Run {
     options.signal.addEventListener('abort', stop, { once: true });
     memory.start();
     const readers = this.startReaders();
-    const clients = [...this.clients.map((client) => client.keyed()), this.big.big(), this.unkeyed()];
-    const guard = setInterval(() => this.recordEnded(), 100);
+    const clients = [...this.clients.map((client) => client.keyed()), this.big.big(), this.unkeyed.unkeyed()];
+    const guard = setInterval(() => {
+      this.recordEnded();
+      this.sampleStalls();
+    }, 100);
     try {
       await cluster.waitForLeader(30_000);
       record.note(
@@ -286,22 +323,25 @@ class Run {
     return [
       ...sequencers.map(({ name, url }) => readFeedOf(name, url, record, signal)),
       ...sequencers.map(({ name, url }) => readStatus(name, url, STATUS_EVERY_MS, record, signal)),
-      readHeads(sequencers, HEAD_EVERY_MS, new Prng(options.seed, 'heads'), record, signal),
+      readHeads(sequencers, HEAD_EVERY_MS * paceOf(options), new Prng(options.seed, 'heads'), record, signal),
       readNodes(this.nodes, options.nodeTimeoutMs, record, signal),
     ];
   }
 
-  private unkeyed(): Promise<void> {
-    const { options, cluster, record } = this;
-    return new Client({
-      name: 'unkeyed',
-      urls: cluster.sequencers.map(({ name }) => cluster.url(name)),
-      record,
-      limitMs: Math.max(3000, 8 * options.ttlMs),
-      prng: new Prng(options.seed, 'client unkeyed'),
-      finish: this.finish.signal,
-      giveUp: this.giveUp.signal,
-    }).unkeyed();
+  /** Healthy is what no fault holds. A sequencer must have answered since, and a node must have its memory. */
+  private sampleStalls(): void {
+    const { record, cluster, options } = this;
+    const now = record.now();
+    const stall = this.stalls.sample(now, record.highestAt, (part) => {
+      if (this.locks.has(part) || this.memory.without.includes(part)) return false;
+      const seenAt = cluster.sequencers.some(({ name }) => name === part) ? (record.answeredAt.get(part) ?? 0) : now;
+      return seenAt > (this.unwellUntil.get(part) ?? 0);
+    });
+    if (stall === null || this.finish.signal.aborted) return;
+    this.stalled.longestMs = Math.max(this.stalled.longestMs, stall.ms);
+    if (stall.ms <= 2 * options.ttlMs) return;
+    this.stalled.overTwoLeases++;
+    record.note(`stalled: no commit for ${stall.ms} ms, while ${stall.able} and a quorum were healthy`);
   }
 
   /** Rounds of faults, each with its healing and its check, until the time is over. */
@@ -343,9 +383,11 @@ class Run {
     for (const lock of aimed.locks) this.locks.add(lock);
     const processes = new Set(this.cluster.places.map(({ name }) => name));
     for (const lock of aimed.locks) if (processes.has(lock)) this.expected.set(lock, Infinity);
-    const free = (afterMs = 0): void => {
+    this.sampleStalls();
+    const free: Stood['free'] = ({ afterMs = 0, lingersMs = 0 }) => {
       for (const lock of aimed.locks) {
         this.locks.delete(lock);
+        this.unwellUntil.set(lock, Math.max(this.record.now() + lingersMs, this.unwellUntil.get(lock) ?? 0));
         if (!processes.has(lock)) continue;
         // A later fault must not shorten the time in which an earlier one may still have effects.
         const until = Math.max(this.record.now() + afterMs, this.grace.get(lock) ?? 0);
@@ -363,7 +405,7 @@ class Run {
       this.standing.add(stood);
       setTimeout(() => void this.heal(stood), standing.holdMs).unref();
     } catch (error) {
-      free(LATE_END_MS); // the signal may have been sent even so
+      free({ afterMs: LATE_END_MS }); // the signal may have been sent even so
       skip((error as Error).message);
       this.record.note(`${fault.name} on ${aimed.target} failed: ${(error as Error).message}`);
     }
@@ -380,7 +422,7 @@ class Run {
       })
       .finally(() => {
         this.standing.delete(stood);
-        stood.free(stood.standing.afterMs);
+        stood.free(stood.standing);
       });
     return stood.healing;
   }
@@ -486,6 +528,8 @@ class Run {
     if (options.signal.aborted) return;
     for (const { name } of cluster.places) {
       if (this.expected.get(name) === Infinity || this.restarting.has(name) || cluster.state(name) !== 'dead') continue;
+      this.unwellUntil.set(name, record.now());
+      this.setting.logPipes.get(name)?.copy();
       const last = cluster
         .log(name, 8)
         .map((line) => line.trim())
@@ -515,6 +559,7 @@ class Run {
     }
     const alarms = new Map<string, { count: number; first: string }>();
     for (const { name } of cluster.sequencers) {
+      this.setting.logPipes.get(name)?.copy();
       const facts = await readLogFacts(name, cluster.logFile(name));
       for (const entry of facts.entries) record.add(entry);
       for (const [code, { count, first }] of facts.alarms) {
@@ -554,6 +599,9 @@ class Run {
       nodes: options.nodes,
       sequencers: options.sequencers,
       ttlMs: options.ttlMs,
+      nodeTimeoutMs: options.nodeTimeoutMs,
+      tls: options.tls,
+      producer: options.producer,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],
       counts: {
@@ -577,6 +625,7 @@ class Run {
         boundMs: this.boundMs,
       },
       longestGapMs: Math.round(record.longestGapMs),
+      stalls: this.stalled,
       machine: { worstLateMs: Math.round(this.loopLag.worstMs), slowMs: Math.round(this.loopLag.slowMs) },
       alarms: [...alarms].map(([code, { count, first }]) => ({ code, count, first })),
       anomalies,

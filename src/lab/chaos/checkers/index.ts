@@ -1,6 +1,7 @@
 // All checkers of a chaos run. Each is pure: history → anomalies with their witness.
 import type { Anomaly, Checker, History } from '../history.js';
 import { chainLinks, nodesIdentical, oneBlockPerHeight, readersInOrder, storesNeverGoBack } from './chain.js';
+import { childrenSawTheChain } from './children.js';
 import { clientOrder, itemsAsTold } from './items.js';
 import { linearizable } from './linearizable.js';
 import { everyKeyedItemAnswered, healsInTime, noTrouble } from './liveness.js';
@@ -14,6 +15,7 @@ const CHECKERS: readonly Checker[] = [
   nodesIdentical,
   itemsAsTold,
   clientOrder,
+  childrenSawTheChain,
   epochsUnique,
   epochsRise,
   linearizable,

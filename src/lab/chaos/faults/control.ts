@@ -24,6 +24,12 @@ export function openControl(port: number, limitMs = 3000): Promise<Control> {
   });
 }
 
+/** One command on a connection of its own. */
+export async function command(port: number, ...words: string[]): Promise<void> {
+  const control = await openControl(port);
+  await control.send(...words).finally(() => control.close());
+}
+
 function control(socket: Socket, limitMs: number): Control {
   let received = Buffer.alloc(0);
   let waiting: { resolve(value: RedisValue): void; reject(error: Error): void } | null = null;

@@ -1,12 +1,17 @@
-// A disk that hangs, for one real process: strace delays every sync. Where strace may not trace, the tests that need it
-// are skipped, and vitest counts them.
+// A disk that hangs, for one real process: strace delays every sync.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 
 const SYNCS = 'fsync,fdatasync,msync,sync_file_range';
 const HELD_BACK_US = 100_000_000;
 
-export const mayHang = spawnSync('strace', ['-o', '/dev/null', '-e', `trace=${SYNCS}`, 'true']).status === 0;
+let traces: boolean | undefined;
+
+/** Whether strace is there and may trace. */
+export function mayHang(): boolean {
+  traces ??= spawnSync('strace', ['-o', '/dev/null', '-e', `trace=${SYNCS}`, 'true']).status === 0;
+  return traces;
+}
 
 export interface HungDisk {
   /** The disk works again, and the delayed syncs go on. */

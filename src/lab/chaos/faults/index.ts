@@ -6,7 +6,8 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { PrivateCluster } from '../../private-cluster.js';
 import type { TcpProxy } from '../../tcp-proxy.js';
-import { openControl } from './control.js';
+import { command, openControl } from './control.js';
+import { DEPLOYMENT_FAULTS } from './deployment.js';
 import { MEMBER_FAULTS } from './members.js';
 import { RESIZE } from './resize.js';
 import type { Memory } from '../memory.js';
@@ -148,6 +149,7 @@ export const FAULTS: readonly Fault[] = [
           `clock of ${target} jumps ${forward ? 'forward' : 'back'}: ${keys} TTL keys ` +
           `${forward ? 'expire' : `live ${10 * ttlMs} ms longer`}`,
         holdMs: 0,
+        lingersMs: forward ? 0 : 10 * ttlMs,
         heal: async () => undefined,
       };
     },
@@ -268,6 +270,7 @@ export const FAULTS: readonly Fault[] = [
   },
   ...MEMBER_FAULTS,
   RESIZE,
+  ...DEPLOYMENT_FAULTS,
   {
     name: 'flood',
     help:
@@ -388,9 +391,4 @@ async function jump(port: number, laterMs: number | null): Promise<number> {
   } finally {
     control.close();
   }
-}
-
-async function command(port: number, ...words: string[]): Promise<void> {
-  const control = await openControl(port);
-  await control.send(...words).finally(() => control.close());
 }

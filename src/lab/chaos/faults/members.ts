@@ -68,7 +68,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
               gone();
               throw error;
             });
-      const url = `redis://127.0.0.1:${port}`;
+      const url = cluster.nodeUrlAt(port);
       const only = prng.pick(cluster.nodes).name;
       const listed =
         kind === 'elsewhere'
@@ -130,7 +130,7 @@ function otherOf(node: string): string {
 async function startOther(cluster: PrivateCluster, node: string, replica: boolean): Promise<number> {
   const port = await cluster.startSpare(otherOf(node));
   if (!replica) return port;
-  const control = await openControl(port);
+  const control = await openControl(cluster.port(otherOf(node)));
   try {
     await control.send('REPLICAOF', '127.0.0.1', cluster.port(node));
     for (let tries = 0; tries < 200; tries++) {

@@ -12,6 +12,8 @@ const AGAIN_MS = 500;
  * being made, too: that took more than 100 s on a machine whose leases ran out by themselves.
  */
 const LIMIT_MS = 300_000;
+/** The command is a process that has just started on a busy machine: the usual 100 ms for a node are too few. */
+const LIMITS = ['--node-timeout', '2s', '--timeout', '20s'];
 
 export const RESIZE: Fault = {
   name: 'resize',
@@ -23,7 +25,7 @@ export const RESIZE: Fault = {
     const joined = (async () => {
       for (const id of added) {
         const port = await cluster.startSpare(id);
-        await resize(cluster, ['--add', `${id}=redis://127.0.0.1:${port}`], due);
+        await resize(cluster, ['--add', `${id}=${cluster.nodeUrlAt(port)}`], due);
       }
     })();
     joined.catch(() => undefined); // told by the healing
@@ -46,7 +48,7 @@ export const RESIZE: Fault = {
 async function resize(cluster: PrivateCluster, change: string[], due: { at: number }): Promise<void> {
   for (;;) {
     try {
-      await cluster.ask(['cluster', 'resize', ...change, '--yes', '--reason', 'chaos', '--timeout', '10s'], 40_000);
+      await cluster.ask(['cluster', 'resize', ...change, '--yes', '--reason', 'chaos', ...LIMITS], 60_000);
       return;
     } catch (error) {
       const code = error instanceof SeqError ? error.code : 'BUG';

@@ -5,6 +5,8 @@ import type { TcpProxy } from '../../tcp-proxy.js';
 import type { Client } from '../clients.js';
 import type { Prng } from '../prng.js';
 import type { Memory } from '../memory.js';
+import type { Credentials } from './credentials.js';
+import type { LogPipe } from './log-pipe.js';
 import type { SmallDisk } from './small-disk.js';
 
 export interface Setting {
@@ -17,6 +19,11 @@ export interface Setting {
   big: Client;
   /** The sequencer whose store is on a small file system of its own. Null where that is not possible. */
   disk: SmallDisk | null;
+  credentials: Credentials;
+  /** By sequencer. Empty in a run without `stuck-log`. */
+  logPipes: ReadonlyMap<string, LogPipe>;
+  /** Children make the blocks. */
+  exec: boolean;
 }
 
 /** A fault in effect. `heal` ends it. It is always called once, perhaps before its time has come. */
@@ -25,6 +32,8 @@ export interface Standing {
   holdMs: number;
   /** How long after the healing a process of its target may still end because of the fault. Default 0. */
   afterMs?: number;
+  /** How long after the healing its target is not healthy yet. Default 0. */
+  lingersMs?: number;
   heal(): Promise<void>;
   /** What is promised: a healing that fails is an anomaly. */
   mustHeal?: boolean;

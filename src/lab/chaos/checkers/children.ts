@@ -1,0 +1,15 @@
+// Did the child that made a block get every block before it, once and in order? See examples/journal.mjs.
+import { createHash } from 'node:crypto';
+import type { Anomaly, History } from '../history.js';
+
+export function childrenSawTheChain({ chain }: History): Anomaly[] {
+  let digest = '';
+  for (const { height, hash, after } of chain) {
+    if (after !== undefined && after !== digest) {
+      const what = `the child that made block ${height} had applied other blocks than the chain has below it`;
+      return [{ checker: 'children saw the chain', what, witness: [{ height, after, expected: digest }] }];
+    }
+    digest = createHash('sha256').update(digest).update(hash).digest('hex');
+  }
+  return [];
+}
