@@ -5,7 +5,6 @@ import {
   closeSync,
   copyFileSync,
   existsSync,
-  ftruncateSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -34,6 +33,7 @@ import { compileProgram } from '../support/compile.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { CONTAINER, mayContain } from '../support/namespaces.js';
+import { inflateStore } from '../support/sparse-store.js';
 
 let base: string;
 let dir: string;
@@ -586,16 +586,9 @@ test('store: of 100 GiB → opens, grows and is read, with hardly any memory', a
   const first = await store();
   for (let height = 1; height <= 50; height++) await first.append(maker.block(keyed(`k${height}`)));
   await first.close();
-  // The last page moves up, as if all between had been written: a sparse file takes no room on the disk.
   const path = join(dir, 'chain.mdb');
-  const PAGE = 4096;
   const size = 100 * 1024 ** 3;
-  const fd = openSync(path, 'r+');
-  const last = Buffer.alloc(8);
-  last.writeBigUInt64LE(BigInt(size / PAGE - 1));
-  for (const meta of [0, PAGE]) writeSync(fd, last, 0, 8, meta + 144);
-  ftruncateSync(fd, size);
-  closeSync(fd);
+  inflateStore(path, size);
 
   const before = process.memoryUsage().rss;
   const chain = await store();
