@@ -1,7 +1,9 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { aimed } from '../cli/support/next.js';
-import { BUNDLE_FLAG } from '../cli/support/flags.js';
+import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags.js';
+import { otherLanesWarning } from '../cli/compose/fleet/other-lanes.js';
+import type { Fleet } from '../cli/compose/fleet/read-lanes.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
@@ -23,7 +25,7 @@ export default class Doctor extends SeqCommand {
   static override description =
     'Reads only. Rights are tried with ACL DRYRUN (nothing is run). --acl prints the rule that gives ' +
     'a user exactly what seq needs; it needs no server that runs. In an ACL file, the line begins with user ' +
-    'instead of ACL SETUSER.';
+    'instead of ACL SETUSER. --lanes adds the findings of many lanes, each kind once.';
   static override examples = [
     '<%= config.bin %> doctor -c prod',
     '<%= config.bin %> doctor --exit-code -o json',
@@ -31,6 +33,7 @@ export default class Doctor extends SeqCommand {
   ];
   static override flags = {
     ...BUNDLE_FLAG,
+    ...LANES_FLAG,
     acl: Flags.boolean({ description: 'print the ACL rule, and nothing else' }),
     'exit-code': Flags.boolean({ description: 'exit 1 when there is a finding of severity WARN or CRIT' }),
   };
@@ -48,7 +51,8 @@ export default class Doctor extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Doctor);
-    const cluster = flags.acl ? await this.clusterIfNamed() : await this.cluster();
+    const fleet = flags.lanes === undefined || flags.acl ? null : await this.fleet(flags.lanes);
+    const cluster = fleet?.cluster ?? (flags.acl ? await this.clusterIfNamed() : await this.cluster());
     if (cluster === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? ''));
     this.step('checking every node');
     // Each node is asked two questions, one after the other. A node that hangs must leave time to report the others.
@@ -82,6 +86,7 @@ export default class Doctor extends SeqCommand {
       ttlMs: (await this.setting('ttl', asDuration, DEFAULT_TIMING.ttlMs)).value,
       target,
       judged: judged.findings,
+      ofLanes: fleet === null ? [] : await laneFindings(fleet, checked),
       retainBytes: (await this.setting('retain-bytes', asSize, DEFAULT_LIMITS.retainBytes)).value,
       maxBlockBytes: (await this.setting('max-block-bytes', asSize, DEFAULT_LIMITS.maxBlockBytes)).value,
     });
@@ -97,10 +102,20 @@ export default class Doctor extends SeqCommand {
         reason: worst === undefined || verdict === 'OK' ? 'no finding that needs a change' : whatIsWrong(worst),
         reasonCode: verdict === 'OK' ? 'OK' : verdict === judged.verdict ? judged.reasonCode : 'FINDINGS',
       },
+      warnings: fleet === null && verdict === 'OK' ? await otherLanesWarning(cluster, this.signal) : [],
       next: nextOf(judged.next, findings),
       exit: flags['exit-code'] && verdict !== 'OK' ? EXIT.no : EXIT.ok,
     };
   }
+}
+
+/** A list that cannot be read is a finding: the findings about the servers tell why. */
+async function laneFindings(fleet: Fleet, checked: readonly CheckedNode[]): Promise<DoctorFinding[]> {
+  const list = await fleet.list().catch((error: unknown) => {
+    if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
+    return { entries: [], silent: [], doubt: error };
+  });
+  return (await import('../core/fleet/report/doctor.js')).diagnoseLanes(fleet.reader, list, factsOf(checked));
 }
 
 async function withCheckup(

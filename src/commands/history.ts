@@ -1,6 +1,6 @@
 import { SeqCommand } from '../cli/command/base-command.js';
 import { secretsOf } from '../cli/support/operator.js';
-import { READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
+import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
 import { historyResult } from '../cli/present/cluster/history.js';
 import type { Result } from '../cli/present/result.js';
 import { askOptions } from '../cli/compose/target.js';
@@ -12,17 +12,19 @@ export default class HistoryCommand extends SeqCommand {
     'Show who led when: epoch, heights, duration, gap before it, why it ended; and what operators changed';
   static override description =
     'Terms come from the blocks that the nodes retain, changes from their audit records. What ' +
-    'nobody recorded is said to be so.';
+    'nobody recorded is said to be so. --lanes shows the newest terms and changes of many lanes together.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {
     ...READ_FLAGS,
+    ...LANES_FLAG,
     limit: positiveFlag({ default: 20, description: 'terms and changes at most, newest first' }),
   };
   protected readonly kind = 'history';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(HistoryCommand);
+    if (flags.lanes !== undefined) return this.performLanes(flags.lanes, flags.limit);
     const cluster = await this.cluster();
     this.step('reading the retained blocks and the audit records');
     const progress = this.longReading('read');
@@ -36,5 +38,17 @@ export default class HistoryCommand extends SeqCommand {
     });
     progress.end();
     return historyResult(history);
+  }
+
+  private async performLanes(pattern: string, limit: number): Promise<Result> {
+    const [fleet, { readFleetHistory }] = await Promise.all([
+      this.fleet(pattern),
+      import('../core/fleet/report/history.js'),
+    ]);
+    const progress = this.longReading('read', 'lanes');
+    const asked = { limit, progress: progress.at, clean: cleaner(secretsOf(fleet.cluster)) };
+    const history = await readFleetHistory(fleet.reader, await fleet.list(), asked);
+    progress.end();
+    return historyResult(history, { byLane: true });
   }
 }

@@ -1,13 +1,10 @@
-import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { fleetOf, listedLanes, refuseLaneFlag } from '../cli/compose/lanes.js';
+import { withOtherLanes } from '../cli/compose/fleet/other-lanes.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
-import { FUEL_FLAGS, READ_FLAGS } from '../cli/support/flags.js';
+import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
-import { lanesResult } from '../cli/present/cluster/lanes.js';
 import type { Result } from '../cli/present/result.js';
 import { everyNamed, startCommands, targetFlags } from '../cli/compose/target.js';
-import { lanePattern } from '../core/fleet/pattern.js';
 import { inspectCluster } from '../core/view/inspect.js';
 import { refuseNoAnswer } from '../core/view/no-answer.js';
 
@@ -16,7 +13,8 @@ export default class Status extends SeqCommand {
   static override description = [
     'Asks every node once, in parallel; one that does not answer is a row, and costs --node-timeout at most.',
     '--on shows the rows of some nodes alone; the verdict is that of the whole cluster.',
-    '--lanes judges many lanes: one verdict for all of them, and a row for each, the worst first.',
+    '--lanes judges many lanes: one verdict for all of them, the worst first, and who leads how many. Without it ' +
+      'the verdict is that of the default lane, and an OK says how the other lanes are.',
     'Exits 0 whenever there is something to report, however bad: without a quorum the verdict is ' +
       'CRIT. Only when not one node answered, or nothing could be asked, it exits 69.',
   ].join('\n');
@@ -29,16 +27,13 @@ export default class Status extends SeqCommand {
   static override flags = {
     ...READ_FLAGS,
     ...FUEL_FLAGS,
-    lanes: Flags.string({
-      helpValue: 'PATTERN[,PATTERN]',
-      description: 'many lanes, as seq lane ls --sort trouble (* is any text, ? one character)',
-    }),
+    ...LANES_FLAG,
   };
   protected kind = 'status';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Status);
-    if (flags.lanes !== undefined) return this.performLanes(flags.lanes, flags);
+    if (flags.lanes !== undefined) return this.performLanes(flags.lanes);
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);
     const cluster = await this.cluster();
@@ -57,17 +52,17 @@ export default class Status extends SeqCommand {
     const result = statusResult(view, shown);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
-    return result;
+    return view.verdict === 'OK' ? withOtherLanes(result, cluster, this.signal) : result;
   }
 
-  private async performLanes(pattern: string, flags: { lane?: string | undefined }): Promise<Result> {
+  private async performLanes(pattern: string): Promise<Result> {
     this.kind = 'lane.ls';
-    refuseLaneFlag(flags);
-    lanePattern(pattern);
-    await this.surroundings();
-    const { target, ...fleet } = await fleetOf(await this.cluster({ lane: '' }));
-    this.step('asking every node about its lanes');
-    return lanesResult(await listedLanes(fleet, pattern), 'trouble', target);
+    const [fleet, { surveyFleet }, { fleetStatusResult }] = await Promise.all([
+      this.fleet(pattern),
+      import('../core/fleet/report/survey.js'),
+      import('../cli/present/fleet/survey.js'),
+    ]);
+    return fleetStatusResult(await surveyFleet(fleet.reader, await fleet.list('closed too')), await this.isBrief());
   }
 
   private async performFuel(cluster: FuelCluster): Promise<Result> {

@@ -3,13 +3,19 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
 import { asDuration } from '../cli/config/settings.js';
+import { otherLanes } from '../cli/compose/fleet/other-lanes.js';
+import type { Fleet } from '../cli/compose/fleet/read-lanes.js';
+import { LANES_FLAG } from '../cli/support/flags.js';
 import { everyNamed, startCommands, targetFlags } from '../cli/compose/target.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
-import { parseCondition, waitFor } from '../core/report/wait.js';
-import { EXIT } from '../core/errors.js';
+import { parseCondition, waitFor, type Waited, type WaitOptions } from '../core/report/wait.js';
+import { EXIT, SeqError } from '../core/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
+
+type Asked = Pick<WaitOptions, 'condition' | 'timeoutMs' | 'onChange'>;
+type Outcome = Omit<Waited, 'view'> & Pick<Result, 'meta'> & { next: string[] };
 
 export default class Wait extends SeqCommand {
   static override summary = 'Wait until the cluster is as wanted';
@@ -19,6 +25,7 @@ export default class Wait extends SeqCommand {
       "restarted. epoch>E: the leader's epoch is above E.",
     'Already true is success. Exits 1 when it is not so at --timeout (10s); nodes that do not answer ' +
       'are waited for like anything else.',
+    'With --lanes it must be so in every open lane that fits. restart-safe of the default lane covers all lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',
@@ -28,6 +35,7 @@ export default class Wait extends SeqCommand {
   static override ownsTimeout = true;
   static override flags = {
     for: Flags.string({ required: true, helpValue: 'CONDITION', description: CONDITIONS.join(' | ') }),
+    ...LANES_FLAG,
   };
   protected readonly kind = 'wait';
 
@@ -40,32 +48,52 @@ export default class Wait extends SeqCommand {
         CONDITIONS.map((text) => `--for '${text}'`),
       );
     const timeoutMs = (await this.setting('timeout', asDuration, 10_000)).value;
-    const cluster = await this.cluster();
+    const onChange = (text: string): void => {
+      if (flags.verbose) this.note(text);
+    };
+    const asked = { condition, timeoutMs, onChange };
     this.step(`waiting for ${flags.for}`);
-    const { met, now, waitedMs, view } = await waitFor({
-      nodes: everyNamed(cluster),
-      limitMs: cluster.nodeTimeoutMs,
-      clock: systemClock,
-      signal: this.signal,
-      timeoutMs,
-      target: targetFlags(cluster.settings, cluster.nodes),
-      expectedCluster: cluster.settings.cluster,
-      ...startCommands(cluster.settings),
-      condition,
-      onChange: (text) => {
-        if (flags.verbose) this.note(text);
-      },
-    });
+    const { met, now, waitedMs, next, meta } = await (flags.lanes === undefined
+      ? this.waitForOne(asked)
+      : this.waitForMany(await this.fleet(flags.lanes), asked));
     return {
-      data: { condition: flags.for, result: met ? 'met' : 'not-met', waitedMs, now, next: met ? [] : view.next },
-      next: met ? [] : view.next,
+      data: { condition: flags.for, result: met ? 'met' : 'not-met', waitedMs, now, next },
+      next,
       facts: [
         [met ? 'met' : 'not met', flags.for],
         ['now', now],
         ['waited', formatDuration(waitedMs)],
       ],
       exit: met ? EXIT.ok : EXIT.no,
-      meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
+      ...(meta ? { meta } : {}),
     };
+  }
+
+  private async waitForOne(asked: Asked): Promise<Outcome> {
+    const cluster = await this.cluster();
+    const { view, ...waited } = await waitFor({
+      nodes: everyNamed(cluster),
+      limitMs: cluster.nodeTimeoutMs,
+      clock: systemClock,
+      signal: this.signal,
+      target: targetFlags(cluster.settings, cluster.nodes),
+      expectedCluster: cluster.settings.cluster,
+      ...startCommands(cluster.settings),
+      ...asked,
+    });
+    const meta = { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum };
+    // A restart takes its memory from every lane of the server.
+    const others = waited.met && asked.condition.is === 'restart-safe' ? await otherLanes(cluster, this.signal) : null;
+    if (others === null) return { ...waited, next: waited.met ? [] : view.next, meta };
+    const all = await this.waitForMany(others, { ...asked, timeoutMs: asked.timeoutMs - waited.waitedMs });
+    return { ...all, waitedMs: waited.waitedMs + all.waitedMs, meta };
+  }
+
+  private async waitForMany(fleet: Fleet, asked: Asked): Promise<Outcome> {
+    // Silent nodes are waited for. A pattern that fits no lane is a mistake.
+    await fleet.list().catch((error: unknown) => {
+      if (!(error instanceof SeqError && error.retryable)) throw error;
+    });
+    return (await import('../core/fleet/report/wait.js')).waitForLanes(fleet.reader, asked);
   }
 }

@@ -154,8 +154,8 @@ function afterRestart(there: LabState | null): LabState | null {
 }
 
 /**
- * The lab as wanted: a new one, or the existing one with sequencers or lanes added. Throws SeqError (76) when the existing lab
- * differs in anything else.
+ * The lab as wanted: a new one, or the existing one with sequencers or lanes added. Throws SeqError (76) when the
+ * existing lab differs in anything else.
  */
 function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
   if (there === null) {

@@ -34,7 +34,8 @@ const ARROWS: Record<string, string> = {
   'core/bench': 'core core/chain core/nodes core/operate core/protocol',
   'core/submit': 'core core/nodes',
   // Which lanes there are. Every lane is a cluster's chain of its own: it is made, judged and retired as one.
-  'core/fleet': 'core core/nodes core/operate core/protocol core/view',
+  'core/fleet': 'core core/nodes core/operate core/protocol',
+  'core/fleet/report': 'core core/fleet core/nodes core/protocol core/report core/view',
 
   // The outside: each of these knows one package or one format (see "each known to one folder").
   'core/redis': 'core core/chain core/dialect-fuel core/protocol',
@@ -54,21 +55,21 @@ const ARROWS: Record<string, string> = {
   'cli/support': 'cli/present core core/log core/nodes core/protocol',
   'cli/config': 'cli/support core',
   'cli/present':
-    'core core/bench core/bundle core/chain core/dialect-fuel core/fleet core/operate core/protocol core/recovery core/repair ' +
+    'core core/bench core/bundle core/chain core/dialect-fuel core/fleet core/fleet/report core/operate core/protocol core/recovery core/repair ' +
     'core/report core/stream core/submit core/view lab',
   'cli/stream': 'cli/present cli/support core',
   'cli/submit': 'cli/support core core/chain core/nodes core/submit',
   // Which cluster is meant: settings, secrets, identity. Opens nothing.
   'cli/cluster': 'cli/config cli/support core core/protocol core/view',
   'cli/compose':
-    'cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core core/bundle core/chain core/dialect-fuel core/fleet core/log core/nodes ' +
+    'cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core core/bundle core/chain core/dialect-fuel core/fleet core/fleet/report core/log core/nodes ' +
     'core/operate core/produce core/protocol core/recovery core/sequencer core/sequencer/lead core/sequencer/warmup ' +
     'core/serve core/store core/stream core/view lab',
   'cli/compose/open-cluster.ts':
     'cli/cluster cli/config core core/dialect-fuel core/nodes core/protocol core/redis core/view',
   'cli/command':
     'cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support core ' +
-    'core/dialect-fuel core/log core/nodes core/repair core/report core/view',
+    'core/dialect-fuel core/fleet core/fleet/report core/log core/nodes core/repair core/report core/view',
   'cli/start':
     'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support ' +
     'core core/log core/protocol',
@@ -78,7 +79,7 @@ const ARROWS: Record<string, string> = {
   tui: 'core core/nodes core/protocol core/view',
   commands:
     'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present cli/start ' +
-    'cli/stream cli/submit cli/support core core/bench core/bundle core/dialect-fuel core/fleet core/log core/nodes core/operate ' +
+    'cli/stream cli/submit cli/support core core/bench core/bundle core/dialect-fuel core/fleet core/fleet/report core/log core/nodes core/operate ' +
     'core/protocol core/repair core/report core/serve core/stream core/submit core/view lab tui',
   client: 'core core/chain core/nodes core/protocol core/submit',
   'index.ts': 'client core core/protocol',

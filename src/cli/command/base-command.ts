@@ -22,6 +22,7 @@
 import { Command, Config, type Interfaces } from '@oclif/core';
 import { EXIT, SeqError } from '../../core/errors.js';
 import type { Surroundings } from '../cluster/settings.js';
+import type { Fleet } from '../compose/fleet/read-lanes.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { asChoice, asDuration, asText, setting, type Setting } from '../config/settings.js';
@@ -134,15 +135,43 @@ export abstract class SeqCommand extends Command {
     return this.nodes.open(request);
   }
 
+  /** The lanes of `--lanes`. */
+  protected async fleet(pattern: string): Promise<Fleet> {
+    (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
+    const [{ Fleet }, cluster] = await Promise.all([
+      import('../compose/fleet/read-lanes.js'),
+      this.cluster({ lane: '' }),
+    ]);
+    this.step('asking every node about its lanes');
+    return Fleet.open(cluster, pattern, this.signal);
+  }
+
+  /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
+  protected async eachLane(
+    pattern: string,
+    work: (lane: Cluster) => Promise<Result>,
+    which?: 'closed too',
+  ): Promise<Result> {
+    const fleet = await this.fleet(pattern);
+    const progress = this.longReading('read', 'lanes');
+    const shown = { progress: progress.at, brief: await this.isBrief() };
+    return fleet.runEach(await fleet.list(which), work, shown).finally(() => progress.end());
+  }
+
+  /** A person reads the answer, and did not ask for its rows alone: a long list may be cut. */
+  protected async isBrief(): Promise<boolean> {
+    return (await this.format()) === 'table' && !this.given['quiet'];
+  }
+
   /** The nodes of the other dialect, when the settings say so. Null: the nodes hold this program's own keys. */
   protected fuel(): Promise<FuelCluster | null> {
     return this.nodes.openFuel();
   }
 
   /** Shows the progress of a long read on stderr. The progress line is removed at the end, also after an error. */
-  protected longReading(what: string): StreamProgress {
+  protected longReading(what: string, unit?: string): StreamProgress {
     void import('../support/lean-heap.js').then(({ keepHeapLean }) => keepHeapLean());
-    const progress = new StreamProgress(what, Boolean(this.given['quiet']), writeErr);
+    const progress = new StreamProgress(what, Boolean(this.given['quiet']), writeErr, unit);
     this.onClose(() => progress.end());
     return progress;
   }

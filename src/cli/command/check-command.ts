@@ -2,18 +2,25 @@
 // that cannot judge (bad arguments, no configuration, its own failure) ends with 3, so that a pager never takes it for
 // an answer.
 import { EXIT, SeqError } from '../../core/errors.js';
-import { runChecks } from '../../core/report/check-read.js';
+import { runChecks, type CheckOptions } from '../../core/report/check-read.js';
 import { CHECKS, type CheckName, type Thresholds } from '../../core/view/check-answer.js';
 import { SeqCommand } from './base-command.js';
 import { toSeqError, usageError } from '../support/failure.js';
-import { countFlag, FUEL_FLAGS, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
+import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
 import { Interrupted } from '../support/interrupt.js';
 import { writeOut } from '../support/output.js';
 import { checkResult, nagiosFailure } from '../present/cluster/check.js';
 import type { Result } from '../present/result.js';
+import { otherLanesWarning } from '../compose/fleet/other-lanes.js';
+import type { Cluster } from '../compose/open-cluster.js';
 import { askOptions } from '../compose/target.js';
 
-export const CHECK_FLAGS = { ...READ_FLAGS, ...FUEL_FLAGS, output: outputFlag(['nagios', 'prometheus']) };
+export const CHECK_FLAGS = {
+  ...READ_FLAGS,
+  ...FUEL_FLAGS,
+  ...LANES_FLAG,
+  output: outputFlag(['nagios', 'prometheus']),
+};
 export const MARGIN_FLAGS = {
   'margin-warn': countFlag({ description: 'WARNING when fewer nodes than that may still be lost (1)' }),
   'margin-crit': countFlag({ description: 'CRITICAL when fewer nodes than that may still be lost (0)' }),
@@ -37,7 +44,9 @@ type Given = Partial<
     'margin-warn' | 'margin-crit' | 'lag-warn' | 'lag-crit' | 'nodes-warn' | 'nodes-crit' | 'depth',
     number | undefined
   >
->;
+> & { lanes?: string };
+
+type Asked = Pick<CheckOptions, 'checks' | 'limits' | 'depth'>;
 
 export abstract class CheckCommand extends SeqCommand {
   static override readsFuel = true;
@@ -47,30 +56,56 @@ export abstract class CheckCommand extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(this.ctor as typeof CheckCommand);
     const given = flags as unknown as Given;
-    const limits = thresholds(given);
+    const checks = this.what === 'all' ? CHECKS : [this.what];
+    const asked = { checks, limits: thresholds(given), depth: given.depth ?? 20 };
+    if (given.lanes !== undefined) return this.checkLanes(given.lanes, asked);
     const fuel = await this.fuel();
     if (fuel !== null) {
       this.step(`checking ${this.what}`);
       const { checkFuel } = await import('../../core/dialect-fuel/check.js');
-      const { view, answers } = await checkFuel(
-        { ...fuel, signal: this.signal },
-        this.what === 'all' ? CHECKS : [this.what],
-        limits,
-        given.depth ?? 20,
-      );
+      const { view, answers } = await checkFuel({ ...fuel, signal: this.signal }, checks, asked.limits, asked.depth);
       return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers);
     }
     const cluster = await this.cluster();
+    const result = await this.checkOne(cluster, asked);
+    if (this.what !== 'all' || result.exit !== EXIT.ok) return result;
+    return { ...result, warnings: await otherLanesWarning(cluster, this.signal) };
+  }
+
+  private async checkOne(cluster: Cluster, asked: Asked): Promise<Result> {
     this.step(`checking ${this.what}`);
     const { view, answers } = await runChecks({
       ...askOptions(cluster),
+      ...asked,
       strangers: cluster.strangers.map(({ port }) => port),
       signal: this.signal,
-      checks: this.what === 'all' ? CHECKS : [this.what],
-      limits,
-      depth: given.depth ?? 20,
     });
     return checkResult(this.what, view, answers);
+  }
+
+  private async checkLanes(pattern: string, asked: Asked): Promise<Result> {
+    const [fleet, { checkLanes }, { verdictTable }] = await Promise.all([
+      this.fleet(pattern),
+      import('../../core/fleet/report/check.js'),
+      import('../present/fleet/each-lane.js'),
+    ]);
+    const { cluster } = fleet;
+    let list;
+    try {
+      list = await fleet.list();
+    } catch (error) {
+      // Nodes that cannot even show their lanes are CRITICAL, as they are without --lanes.
+      if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
+      const own = await this.checkOne(cluster, asked);
+      if (own.exit !== EXIT.critical) throw error;
+      return own;
+    }
+    const { answers, whole, lanes } = await checkLanes(fleet.reader, list, asked);
+    const nodes = { configured: cluster.nodes.length, answered: cluster.answers(), quorum: cluster.quorum };
+    const of = { ...nodes, cluster: cluster.identity.cluster, reasonCode: whole.reasonCode };
+    const { data, tables = [], ...result } = checkResult(this.what, of, answers);
+    if (lanes.length > 0) tables.push(verdictTable(lanes, await this.isBrief()));
+    return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes } };
   }
 
   override async catch(thrown: Error & { exitCode?: number }): Promise<void> {

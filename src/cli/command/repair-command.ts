@@ -11,6 +11,7 @@ import { SeqCommand } from './base-command.js';
 import { commandLine, confirmChange, type Change } from '../support/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { expectationOf } from '../support/expectation.js';
+import { LANES_FLAG } from '../support/flags.js';
 import { operatorOf } from '../support/operator.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
 import type { Result } from '../present/result.js';
@@ -52,6 +53,11 @@ export const REPAIR_FLAGS = {
   }),
 };
 
+/** A chosen block belongs to one lane. */
+export const REPAIR_LANES_FLAG = {
+  lanes: { ...LANES_FLAG.lanes, exclusive: [...LANES_FLAG.lanes.exclusive!, 'choose-block'] },
+};
+
 export interface RepairFlags {
   'choose-block'?: string[] | undefined;
   peer?: string[] | undefined;
@@ -60,6 +66,7 @@ export interface RepairFlags {
   'dry-run'?: boolean | undefined;
   'from-bundle'?: string | undefined;
   quiet?: boolean | undefined;
+  lanes?: string | undefined;
 }
 
 export interface ApplyFlags extends RepairFlags {
@@ -81,7 +88,8 @@ export abstract class RepairCommand extends SeqCommand {
     cluster: Cluster,
     flags: RepairFlags,
   ): EvidenceOptions & RepairWish & { endProgress: () => void } {
-    const progress = this.longReading('read');
+    // Of many lanes the lanes are counted, not the heights of each.
+    const progress = flags.lanes === undefined ? this.longReading('read') : { at: () => {}, end: () => {} };
     return {
       ...askOptions(cluster),
       lane: cluster.identity.lane,
@@ -89,7 +97,7 @@ export abstract class RepairCommand extends SeqCommand {
       signal: this.signal,
       choose: flags['choose-block'] ?? [],
       without: flags['without-store'] ?? [],
-      command: commandLine(this.id ?? '', this.argv) + (flags['dry-run'] === true ? ' --dry-run' : ''),
+      command: this.commandFor(cluster, this.id ?? '') + (flags['dry-run'] === true ? ' --dry-run' : ''),
       progress: progress.at,
       endProgress: () => progress.end(),
       archives: (view) =>
@@ -102,6 +110,13 @@ export abstract class RepairCommand extends SeqCommand {
           onClose: (close) => this.onClose(close),
         }),
     };
+  }
+
+  /** This command line as command `id`, with the one lane in place of `--lanes`: a repair is confirmed lane by lane. */
+  protected commandFor({ identity }: Cluster, id: string): string {
+    const at = this.argv.findIndex((arg) => /^--lanes(=|$)/.test(arg));
+    const words = this.argv[at] === '--lanes' ? 2 : 1;
+    return commandLine(id, at < 0 ? this.argv : this.argv.toSpliced(at, words, '--lane', identity.lane));
   }
 
   /** The options for carrying out a repair or undoing it. */

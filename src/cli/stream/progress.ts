@@ -14,6 +14,7 @@ export class StreamProgress {
     private readonly what: string,
     private readonly quiet: boolean,
     private readonly say: (text: string) => void,
+    private readonly unit = 'heights',
   ) {}
 
   readonly at = (done: number, total: number): void => {
@@ -27,7 +28,7 @@ export class StreamProgress {
       }
     } else if (now - this.saidAt >= LINE_EVERY_MS && now - this.startedAt >= LINE_EVERY_MS) {
       this.saidAt = now;
-      this.say(`${this.what}: ${done} of ${total} heights (${Math.floor((100 * done) / Math.max(1, total))} %)\n`);
+      this.say(`${this.what}: ${done} of ${total} ${this.unit} (${Math.floor((100 * done) / Math.max(1, total))} %)\n`);
     }
   };
 
@@ -45,7 +46,7 @@ export class StreamProgress {
     this.bar = new progress.SingleBar(
       {
         stream: process.stderr,
-        format: `${this.what} {bar} {percentage} % of {total} heights`,
+        format: `${this.what} {bar} {percentage} % of {total} ${this.unit}`,
         barsize: 16,
         clearOnComplete: true,
         fps: 5,

@@ -137,6 +137,15 @@ export const BUNDLE_FLAG = {
   }),
 };
 
+/** For commands that can look at many lanes at once: `await this.fleet(flags.lanes)`. */
+export const LANES_FLAG = {
+  lanes: Flags.string({
+    helpValue: 'PATTERN[,PATTERN]',
+    exclusive: ['lane', 'on', 'from-bundle', 'dialect'],
+    description: 'every lane that fits (* is any text, ? one character)',
+  }),
+};
+
 /** Commands that only read: `static override flags = { ...READ_FLAGS, … }`. */
 export const WATCH_FLAGS = {
   watch: Flags.boolean({ helpGroup: 'WATCH', description: 'repeat until stopped' }),

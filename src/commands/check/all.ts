@@ -15,6 +15,7 @@ export default class CheckAll extends CheckCommand {
   static override examples = [
     '<%= config.bin %> check all -o nagios',
     '<%= config.bin %> check all -o json --timeout 3s',
+    "<%= config.bin %> check all --lanes 'tile-*'",
   ];
   static override flags = { ...CHECK_FLAGS, ...DEPTH_FLAGS, ...LAG_FLAGS, ...MARGIN_FLAGS, ...NODES_FLAGS };
   protected readonly what = 'all';

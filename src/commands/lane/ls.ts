@@ -1,37 +1,45 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { fleetOf, listedLanes, refuseLaneFlag } from '../../cli/compose/lanes.js';
-import { WATCH_FLAGS } from '../../cli/support/flags.js';
-import { lanesResult, type LaneOrder } from '../../cli/present/cluster/lanes.js';
+import { refuseLaneFlag } from '../../cli/compose/lanes.js';
+import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
+import { listResult } from '../../cli/present/fleet/survey.js';
 import type { Result } from '../../cli/present/result.js';
-import { lanePattern } from '../../core/fleet/pattern.js';
+import { surveyFleet, type LaneOrder } from '../../core/fleet/report/survey.js';
+
+const RATE_MS = 250;
+const SORTED_RATE_MS = 2000;
 
 export default class LaneLs extends SeqCommand {
-  static override summary = 'List the lanes of the cluster: state, leader, epoch, height, verdict';
+  static override summary = 'List the lanes of the cluster: state, leader, epoch, height, rate, lag, verdict';
   static override description =
     'Every open lane is judged as seq status judges it. The default lane is not in the list. Removed lanes are not ' +
-    'shown.';
+    'shown. The rate is in blocks a second, measured over about 250 ms; with --sort rate over 2 s. -o ndjson prints ' +
+    'a line for each lane.';
   static override examples = [
     '<%= config.bin %> lane ls',
     "<%= config.bin %> lane ls -c prod --lanes 'tile-*' --sort trouble",
+    '<%= config.bin %> lane ls --leader seq-a --sort rate',
   ];
   static override flags = {
     ...WATCH_FLAGS,
-    lanes: Flags.string({
-      helpValue: 'PATTERN[,PATTERN]',
-      description: 'only lanes that fit (* is any text, ? one character)',
+    ...LANES_FLAG,
+    sort: Flags.string({
+      helpValue: 'name|trouble|rate',
+      options: ['name', 'trouble', 'rate'],
+      description: 'order (name)',
     }),
-    sort: Flags.string({ helpValue: 'name|trouble', options: ['name', 'trouble'], description: 'order (name)' }),
+    leader: Flags.string({ helpValue: 'ID', description: 'only the rows of lanes that this sequencer leads' }),
   };
   protected readonly kind = 'lane.ls';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(LaneLs);
     refuseLaneFlag(flags);
-    if (flags.lanes !== undefined) lanePattern(flags.lanes);
-    await this.surroundings();
-    const { target, ...fleet } = await fleetOf(await this.cluster({ lane: '' }));
-    this.step('asking every node about its lanes');
-    return lanesResult(await listedLanes(fleet, flags.lanes), (flags.sort ?? 'name') as LaneOrder, target);
+    const fleet = await this.fleet(flags.lanes ?? '*');
+    const list = await (flags.lanes === undefined ? fleet.reader.list() : fleet.list('closed too'));
+    await fleet.requireCertain(list);
+    const order = (flags.sort ?? 'name') as LaneOrder;
+    const survey = await surveyFleet(fleet.reader, list, order === 'rate' ? SORTED_RATE_MS : RATE_MS);
+    return listResult(survey, order, flags.leader);
   }
 }

@@ -1,8 +1,8 @@
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { planResult } from '../../cli/present/stream/repair.js';
 import type { Result } from '../../cli/present/result.js';
-import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
-import { commandLine } from '../../cli/support/confirm.js';
+import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/repair/repair.js';
 
 export default class RepairPlan extends RepairCommand {
@@ -12,23 +12,28 @@ export default class RepairPlan extends RepairCommand {
   static override description =
     "Reads every node's stream, hashes included, and changes nothing. The digest stands for the " +
     'evidence as well as for the steps: `repair apply --confirm DIGEST` refuses when either is ' +
-    'another one.';
+    'another one. --lanes finds the lanes that need a repair; each is repaired with its own digest.';
   static override examples = [
     '<%= config.bin %> repair plan -c lab',
     '<%= config.bin %> repair plan --choose-block 9f3c21aa',
     '<%= config.bin %> repair plan -o json',
   ];
-  static override flags = { ...READ_FLAGS, ...REPAIR_FLAGS };
-  protected readonly kind = 'repair.plan';
+  static override flags = { ...READ_FLAGS, ...REPAIR_LANES_FLAG, ...REPAIR_FLAGS };
+  protected kind = 'repair.plan';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(RepairPlan);
-    const cluster = await this.cluster();
+    if (flags.lanes === undefined) return this.plan(await this.cluster(), flags);
+    this.kind = 'lanes';
+    return this.eachLane(flags.lanes, (lane) => this.plan(lane, flags));
+  }
+
+  private async plan(cluster: Cluster, flags: RepairFlags): Promise<Result> {
     this.step('reading what every node holds');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);
     options.endProgress();
-    const result = planResult(plan, options.target, commandLine('repair:apply', this.argv));
+    const result = planResult(plan, options.target, this.commandFor(cluster, 'repair:apply'));
     return { ...result, meta: { nodesAnswered: evidence.view.answered } };
   }
 }

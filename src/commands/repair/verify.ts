@@ -1,7 +1,8 @@
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { provenResult } from '../../cli/present/stream/repair.js';
 import type { Result } from '../../cli/present/result.js';
-import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
+import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/repair/repair.js';
 import { verifyStreams } from '../../core/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
@@ -17,15 +18,21 @@ export default class RepairVerify extends RepairCommand {
   ];
   static override flags = {
     ...READ_FLAGS,
+    ...REPAIR_LANES_FLAG,
     peer: REPAIR_FLAGS.peer,
     store: REPAIR_FLAGS.store,
     ...CALLER_FLAGS,
   };
-  protected readonly kind = 'repair.verify';
+  protected kind = 'repair.verify';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(RepairVerify);
-    const cluster = await this.cluster();
+    if (flags.lanes === undefined) return this.verify(await this.cluster(), flags);
+    this.kind = 'lanes';
+    return this.eachLane(flags.lanes, (lane) => this.verify(lane, flags));
+  }
+
+  private async verify(cluster: Cluster, flags: RepairFlags): Promise<Result> {
     const options = this.evidenceOptions(cluster, flags);
     this.step('reading what every node holds');
     const { plan, evidence } = await plannedRepair(options);

@@ -1,14 +1,19 @@
+import { join } from 'node:path';
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
-import { RANGE_FLAGS } from '../../cli/support/flags.js';
+import { LANES_FLAG, RANGE_FLAGS } from '../../cli/support/flags.js';
 import { secretsOf } from '../../cli/support/operator.js';
 import { exportResult } from '../../cli/present/bundle.js';
 import type { Result } from '../../cli/present/result.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { targetFlags } from '../../cli/compose/target.js';
-import { exportBundle } from '../../core/bundle/export.js';
+import { exportBundle, type ExportOptions } from '../../core/bundle/export.js';
 import { FORMAT, VERSION } from '../../core/bundle/format.js';
 import { BundleWriter } from '../../core/bundle/writer.js';
+import { makeFolder } from '../../core/home.js';
+
+type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
 
 export default class StreamExport extends SeqCommand {
   static override summary =
@@ -19,6 +24,7 @@ export default class StreamExport extends SeqCommand {
     'Without --from and --to it is all that the nodes retain; the newest 64 heights are in it in any ' +
       'case. The file holds the items in the blocks, unless --no-payloads: hashes can be proven all ' +
       'the same.',
+    'With --lanes, --file names a folder, and each lane is written to LANE.bundle in it. Closed lanes are included.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream export -c lab',
@@ -33,19 +39,46 @@ export default class StreamExport extends SeqCommand {
       description: 'where to write it (seq-CLUSTER-TIME.bundle here); never over a file that is there',
     }),
     ...RANGE_FLAGS,
+    ...LANES_FLAG,
     'no-payloads': Flags.boolean({ description: 'leave the content of the blocks out' }),
   };
-  protected readonly kind = 'stream.export';
+  protected kind = 'stream.export';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(StreamExport);
     if (flags.from !== undefined && flags.to !== undefined && flags.to < flags.from)
       throw usageError(`--to ${flags.to} is below --from ${flags.from}`, ['give the lower height as --from']);
+    const stamp = new Date().toISOString().replace(/[:.]/g, '-');
+    if (flags.lanes !== undefined) return this.exportLanes(flags.lanes, flags.file ?? `seq-lanes-${stamp}`, flags);
     const cluster = await this.cluster();
+    const path = flags.file ?? `seq-${cluster.identity.cluster || 'nodes'}-${stamp}.bundle`;
+    const progress = this.longReading('read');
+    return this.export(cluster, path, flags, progress.at).finally(() => progress.end());
+  }
+
+  /** The verdict of a lane is that of its export, not of its state. */
+  private async exportLanes(pattern: string, folder: string, flags: Wanted): Promise<Result> {
+    this.kind = 'lanes';
+    const exportLane = async (lane: Cluster): Promise<Result> => {
+      makeFolder(folder, 0o700);
+      const path = join(folder, `${lane.identity.lane}.bundle`);
+      const { warnings = [], ...result } = await this.export(lane, path, flags, () => undefined);
+      const reason = [`written to ${path}`, ...warnings].join('; ');
+      if (warnings.length > 0) return { ...result, verdict: { verdict: 'WARN', reasonCode: 'NODE_DOWN', reason } };
+      return { ...result, verdict: { verdict: 'OK', reasonCode: 'OK', reason } };
+    };
+    const result = await this.eachLane(pattern, exportLane, 'closed too');
+    return { ...result, data: { folder, ...(result.data as object) }, facts: [['folder', folder]] };
+  }
+
+  private async export(
+    cluster: Cluster,
+    path: string,
+    flags: Wanted,
+    progress: ExportOptions['progress'],
+  ): Promise<Result> {
     const { settings, identity, nodes, nodeTimeoutMs, clock } = cluster;
     const madeAtMs = clock.wall();
-    const stamp = new Date(madeAtMs).toISOString().replace(/[:.]/g, '-');
-    const path = flags.file ?? `seq-${identity.cluster === '' ? 'nodes' : identity.cluster}-${stamp}.bundle`;
     const payloads = !flags['no-payloads'];
     const writer = await BundleWriter.create(
       path,
@@ -68,7 +101,6 @@ export default class StreamExport extends SeqCommand {
     let written: { bytes: number; sha256: string } | null = null;
     try {
       this.step(`reading every node into ${path}`);
-      const progress = this.longReading('read');
       const exported = await exportBundle({
         nodes,
         limitMs: nodeTimeoutMs,
@@ -77,12 +109,11 @@ export default class StreamExport extends SeqCommand {
         target: targetFlags(settings, nodes),
         expectedCluster: identity.cluster,
         payloads,
-        progress: progress.at,
+        progress,
         write: (line) => writer.write(line),
         ...(flags.from === undefined ? {} : { from: flags.from }),
         ...(flags.to === undefined ? {} : { to: flags.to }),
       });
-      progress.end();
       written = await writer.finish();
       return exportResult(exported, { path, payloads, ...written });
     } finally {

@@ -1,11 +1,12 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { FUEL_FLAGS, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags.js';
+import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import { verifyResult } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { verifyStreams } from '../../core/stream/verify.js';
+import { verifyStreams, type VerifyOptions } from '../../core/stream/verify.js';
 import { EXIT } from '../../core/errors.js';
 
 export default class StreamVerify extends SeqCommand {
@@ -26,6 +27,7 @@ export default class StreamVerify extends SeqCommand {
     ...READ_FLAGS,
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
+    ...LANES_FLAG,
     'exit-code': Flags.boolean({
       description: 'always so: exit 1 when there is a violation, 69 when too few nodes could be read',
     }),
@@ -34,23 +36,34 @@ export default class StreamVerify extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(StreamVerify);
+    if (flags.lanes !== undefined) {
+      this.kind = 'lanes';
+      return this.eachLane(flags.lanes, (lane) => this.verify(lane, flags, () => undefined));
+    }
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);
     const cluster = await this.cluster();
+    this.step('reading and proving the streams of every node');
+    const progress = this.longReading('verified');
+    return this.verify(cluster, flags, progress.at).finally(() => progress.end());
+  }
+
+  private async verify(
+    cluster: Cluster,
+    flags: Record<'from' | 'to', number | undefined>,
+    progress: VerifyOptions['progress'],
+  ): Promise<Result> {
     const options = askOptions(cluster);
     const { target } = options;
     const only = cluster.settings.on === null ? {} : { only: new Set(cluster.asked.map((node) => node.id)) };
-    this.step('reading and proving the streams of every node');
-    const progress = this.longReading('verified');
     const verified = await verifyStreams({
       ...options,
       signal: this.signal,
-      progress: progress.at,
+      progress,
       ...only,
       ...(flags.from === undefined ? {} : { from: flags.from }),
       ...(flags.to === undefined ? {} : { to: flags.to }),
     });
-    progress.end();
     const result = verifyResult(verified, target);
     const exit = verified.total > 0 ? EXIT.no : result.verdict?.verdict === 'UNKNOWN' ? EXIT.noQuorum : EXIT.ok;
     return { ...result, exit };

@@ -4,7 +4,7 @@ import type { NodePort } from '../ports.js';
 import { judgeCheck } from './check.js';
 import type { CheckAnswer, CheckName, Thresholds } from '../view/check-answer.js';
 import { inspectWithProbes } from '../view/inspect.js';
-import type { ClusterView, StartCommands } from '../view/cluster-view.js';
+import type { ClusterView, NodeProbe, StartCommands } from '../view/cluster-view.js';
 import { heldRange, readChunks } from '../stream/chunks.js';
 import { readStrays, type Stray } from '../stream/strays.js';
 import { rowsOf, type MatrixOptions, type MatrixRow } from '../stream/matrix.js';
@@ -22,6 +22,15 @@ export async function runChecks(options: CheckOptions): Promise<{ view: ClusterV
   const { nodes, strangers } = options;
   const { view, probes: all } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers], twice: true });
   const probes = all.filter(({ id }) => nodes.some((node) => node.id === id));
+  return { view, answers: await checksOf(options, view, probes) };
+}
+
+/** The same for a cluster whose members were just probed. */
+export async function checksOf(
+  options: Omit<CheckOptions, 'strangers'>,
+  view: ClusterView,
+  probes: NodeProbe[],
+): Promise<CheckAnswer[]> {
   const rows: MatrixRow[] = [];
   let strays: Stray[] = [];
   const held = heldRange(probes);
@@ -33,5 +42,5 @@ export async function runChecks(options: CheckOptions): Promise<{ view: ClusterV
   }
   if (options.checks.includes('stream')) strays = (await readStrays({ ...options, probes })).found;
   const seen = { view, probes, rows, strays, target: options.target };
-  return { view, answers: options.checks.map((check) => judgeCheck(check, seen, options.limits)) };
+  return options.checks.map((check) => judgeCheck(check, seen, options.limits));
 }

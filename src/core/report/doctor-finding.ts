@@ -10,7 +10,7 @@ export interface DoctorFinding {
   severity: Severity;
   /**
    * One of: cluster, version, eviction, memory, persistence, fsync, disk, notify, clock, rights, latency, uptime,
-   * admission, epoch, replica, reach, sequencers.
+   * admission, epoch, replica, reach, sequencers, lanes.
    */
   check: string;
   /** '' when it concerns the whole cluster. */
@@ -36,4 +36,6 @@ export interface DoctorOptions {
   target: string;
   /** What the one judge says of the cluster: `seq status` says the same. */
   judged?: readonly Finding[];
+  /** What was found in other lanes on the same servers. */
+  ofLanes?: readonly DoctorFinding[];
 }

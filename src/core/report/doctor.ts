@@ -19,6 +19,7 @@ export function diagnose(nodes: readonly CheckedNode[], options: DoctorOptions):
   const noCluster = views.every(({ admission }) => admission === 'pristine');
   const found = [
     ...ofJudge(options.judged ?? []),
+    ...(options.ofLanes ?? []),
     ...nodes.flatMap((node) => ofNode(node, options, noCluster)),
     ...((options.judged ?? []).some(({ code }) => code === 'NODE_FENCED') ? [] : ofEpochs(nodes, options.target)),
     ...ofClocks(nodes, options),

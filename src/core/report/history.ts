@@ -13,6 +13,8 @@ import { TermOwners, UNKNOWN_LEADER } from './terms.js';
 import { rowsOf, type MatrixOptions, type MatrixRow } from '../stream/matrix.js';
 
 export interface Term {
+  /** Only in the history of many lanes. */
+  lane?: string;
   epoch: Epoch;
   /** `?` where the nodes do not agree who led. */
   leader: string;
@@ -41,7 +43,7 @@ export interface Term {
 type AuditRecord = Record<string, string>;
 
 export interface History {
-  view: ClusterView;
+  view: Omit<ClusterView, 'reasonCode'> & { reasonCode: string };
   range: { from: Height; to: Height } | null;
   /** Newest first. */
   terms: Term[];

@@ -1,6 +1,6 @@
 // The demo of a fleet. The lines of a file are dealt out to many lanes, and all lanes are written at once. The process
-// that leads most of them is killed under that load. Then every lane is read from the nodes and compared with its lines.
-// Each lane gets its lines in three parts: one before the kill, one that is under way at the kill, one after it.
+// that leads most of them is killed under that load. Then every lane is read from the nodes and compared with its
+// lines. Each lane gets its lines in three parts: one before the kill, one that is under way at the kill, one after it.
 import { setMaxListeners } from 'node:events';
 import { EXIT, SeqError } from '../../core/errors.js';
 import { inTurns, type OpenLane } from '../../core/fleet/lane-nodes.js';

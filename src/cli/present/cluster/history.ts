@@ -5,9 +5,11 @@ import type { Result } from '../result.js';
 import { isoTime } from '../text.js';
 import { rangeData } from '../range.js';
 
-export function historyResult({ view, range, terms, changes }: History): Result {
+export function historyResult({ view, range, terms, changes }: History, { byLane = false } = {}): Result {
+  const laneColumn = byLane ? [{ key: 'lane' }] : [];
   const rows = terms.map(({ openMs: _, ...term }) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
   const shown = changes.map((record) => ({
+    ...(byLane ? { lane: record['lane'] ?? '' } : {}),
     at: Number(record['at'] ?? 0),
     what: record['what'] ?? '',
     kind: record['kind'] ?? '',
@@ -32,6 +34,7 @@ export function historyResult({ view, range, terms, changes }: History): Result 
     tables: [
       {
         columns: [
+          ...laneColumn,
           { key: 'epoch', align: 'right' },
           { key: 'leader' },
           { key: 'heights' },
@@ -42,6 +45,7 @@ export function historyResult({ view, range, terms, changes }: History): Result 
           { key: 'ended' },
         ],
         rows: rows.map((t) => ({
+          lane: t.lane,
           epoch: t.epoch,
           leader: t.leader,
           heights: `${t.heightFrom}-${t.heightTo}`,
@@ -57,6 +61,7 @@ export function historyResult({ view, range, terms, changes }: History): Result 
         runs: 'at',
         columns: [
           { key: 'at' },
+          ...laneColumn,
           { key: 'what' },
           { key: 'by' },
           { key: 'reason', prose: true },

@@ -1,9 +1,8 @@
-// `seq lane add|ls|rm` → lines before the question, and Result. Pure. The names in `data` are a contract
-// (schemas/lane.add.json, schemas/lane.ls.json, schemas/lane.rm.json).
+// `seq lane add|rm` → lines before the question, and Result. Pure. The names in `data` are a contract
+// (schemas/lane.add.json, schemas/lane.rm.json).
 import { namesText, type Added, type AddLanesDone } from '../../../core/fleet/add-lanes.js';
-import type { LaneRow, LanesListed } from '../../../core/fleet/list-lanes.js';
 import type { RemoveLanesDone, RemovePlan } from '../../../core/fleet/remove-lanes.js';
-import type { Result, Verdict } from '../result.js';
+import type { Result } from '../result.js';
 
 const HOW: Record<Added, string> = {
   made: 'made and listed',
@@ -39,69 +38,6 @@ interface Around {
   /** As it was given, without --dry-run. */
   command: string;
   target: string;
-}
-
-const WORST: readonly Verdict[] = ['CRIT', 'UNKNOWN', 'WARN', 'OK'];
-
-export type LaneOrder = 'name' | 'trouble';
-
-export function lanesResult({ lanes, silent }: LanesListed, order: LaneOrder, target: string): Result {
-  const rows = order === 'name' ? lanes : [...lanes].sort(worstFirst);
-  const [worst] = [...lanes].sort(worstFirst);
-  const open = lanes.filter(({ state }) => state === 'open');
-  const well = open.filter(({ verdict }) => verdict === 'OK').length;
-  return {
-    data: { lanes: rows.map((row) => ({ ...row })) },
-    verdict:
-      worst === undefined
-        ? { verdict: 'OK', reason: 'the cluster has no lanes besides the default one', reasonCode: 'OK' }
-        : {
-            verdict: worst.verdict,
-            reason:
-              worst.verdict === 'OK'
-                ? `${well} of ${open.length} open lanes are well`
-                : `${well} of ${open.length} open lanes are well; ${worst.name}: ${worst.reason}`,
-            reasonCode: worst.reasonCode,
-          },
-    tables: [
-      {
-        columns: [
-          { key: 'lane' },
-          { key: 'state' },
-          { key: 'leader' },
-          { key: 'epoch', align: 'right' },
-          { key: 'height', align: 'right' },
-          { key: 'sequencers', align: 'right' },
-          { key: 'verdict' },
-          { key: 'code' },
-          { key: 'by', wide: true },
-        ],
-        rows: rows.map((row) => ({
-          lane: row.name,
-          state: row.state,
-          leader: row.leader ?? '-',
-          epoch: row.epoch,
-          height: row.height,
-          sequencers: row.sequencers,
-          verdict: row.verdict,
-          code: row.reasonCode,
-          by: row.by,
-        })),
-      },
-    ],
-    items: rows,
-    warnings: silent.map(({ node, why }) => `${node} did not show its lanes: ${why}`),
-    next:
-      worst === undefined
-        ? [`seq lane add tile-1 tile-2 ${target}`.trim()]
-        : worst.verdict === 'OK'
-          ? []
-          : [`seq status --lane ${worst.name} ${target}`.trim()],
-  };
-}
-
-function worstFirst(a: LaneRow, b: LaneRow): number {
-  return WORST.indexOf(a.verdict) - WORST.indexOf(b.verdict) || (a.name < b.name ? -1 : 1);
 }
 
 export function removeText({ lanes }: RemovePlan): string {

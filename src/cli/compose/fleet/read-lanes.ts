@@ -1,0 +1,104 @@
+// `--lanes PATTERN` of the commands that only read: which lanes are meant, and how a command for one lane runs for
+// each.
+import { EXIT, SeqError } from '../../../core/errors.js';
+import { lanePattern } from '../../../core/fleet/pattern.js';
+import { LaneReader, type LaneList, type ReadLane } from '../../../core/fleet/report/reader.js';
+import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
+import type { Result } from '../../present/result.js';
+import { fleetOf, LANE_LIMIT_MS } from '../lanes.js';
+import type { Cluster } from '../open-cluster.js';
+import { startCommands, targetFlags } from '../target.js';
+
+/** Whole streams are read. */
+const STREAMS_AT_ONCE = 8;
+const RUN_OF_ONE = /^(seq run .*) --lane \S+/;
+
+/** The lanes of a cluster that fit a pattern. */
+export class Fleet {
+  private constructor(
+    /** Of the default lane. */
+    readonly cluster: Cluster,
+    readonly reader: LaneReader,
+    readonly pattern: string,
+  ) {}
+
+  /** Asks no node. Throws BAD_LANE for a pattern that no lane can fit. */
+  static async open(cluster: Cluster, pattern: string, signal: AbortSignal): Promise<Fleet> {
+    const { nodes, clock, settings, identity } = cluster;
+    const lanes = await cluster.lanes();
+    const commands = startCommands(settings);
+    const reader = new LaneReader({
+      ...{ nodes, clock, signal },
+      ...commands,
+      // Whoever looks at many lanes does not want to start a process for each.
+      complete: (line) => commands.complete!(line.replace(RUN_OF_ONE, `$1 --lanes '${pattern}'`)),
+      cluster: identity.cluster,
+      limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
+      target: targetFlags(settings, nodes),
+      wanted: lanePattern(pattern),
+      openMember: (member) => lanes.openMember(identity, member),
+      // A lane says itself to which generation of the cluster it belongs.
+      openLane: (lane) => lanes.open(lane, ''),
+      openLaneMember: (lane, member) => lanes.openMember({ cluster: '', lane }, member),
+    });
+    return new Fleet(cluster, reader, pattern);
+  }
+
+  /** At least one lane. Throws LANE_NOT_FOUND when none fits, or the reason why the list cannot be read. */
+  async list(which: 'open' | 'closed too' = 'open'): Promise<LaneList> {
+    const list = await this.reader.list();
+    const entries = list.entries.filter(({ state }) => state === 'open' || which === 'closed too');
+    if (entries.length > 0) return { ...list, entries };
+    await this.requireCertain(list);
+    throw new SeqError({
+      code: 'LANE_NOT_FOUND',
+      exit: EXIT.notFound,
+      message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster fits ${this.pattern}`,
+      why: 'lanes are those that seq lane add has listed',
+      changed: 'nothing',
+      next: ['seq lane ls'],
+    });
+  }
+
+  /** Throws when there is no cluster, or when too few nodes showed the list. */
+  async requireCertain({ doubt }: LaneList): Promise<void> {
+    await fleetOf(this.cluster);
+    if (doubt !== null) throw doubt;
+  }
+
+  /** Runs a command's work for each lane. A lane for which it fails is a row with UNKNOWN, and the others go on. */
+  async runEach(
+    { entries, doubt }: LaneList,
+    work: (lane: Cluster) => Promise<Result>,
+    { progress, brief }: { progress: (done: number, total: number) => void; brief: boolean },
+  ): Promise<Result> {
+    let done = 0;
+    const answer = async (lane: ReadLane): Promise<LaneAnswer> => {
+      const { name } = lane.entry;
+      try {
+        const { verdict, next = [], exit = EXIT.ok } = await work(this.clusterOf(lane));
+        const { verdict: word, reason, reasonCode } = verdict ?? lane.view;
+        return { name, verdict: word, reason, reasonCode, next, exit };
+      } catch (error) {
+        this.reader.options.signal.throwIfAborted();
+        if (!(error instanceof SeqError)) throw error;
+        const { message: reason, code: reasonCode, next, exit } = error;
+        return { name, verdict: 'UNKNOWN', reason, reasonCode, next, exit };
+      } finally {
+        progress((done += 1), entries.length);
+      }
+    };
+    return eachLaneResult(await this.reader.each(entries, answer, STREAMS_AT_ONCE), doubt, brief);
+  }
+
+  /** One lane as `--lane` would open it, for reading. */
+  private clusterOf({ entry: { name: lane }, nodes, view }: ReadLane): Cluster {
+    return {
+      ...this.cluster,
+      ...{ nodes, asked: nodes, strangers: [], views: new Map(), quorum: view.quorum },
+      nodeTimeoutMs: this.reader.options.limitMs,
+      identity: { cluster: view.cluster, lane },
+      settings: { ...this.cluster.settings, lane, cluster: view.cluster },
+    };
+  }
+}

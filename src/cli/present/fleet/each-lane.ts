@@ -1,0 +1,57 @@
+// The answers of one command for many lanes → one Result. Pure. The names in `data` are a contract
+// (schemas/lanes.json).
+import { EXIT, type ExitCode, type SeqError } from '../../../core/errors.js';
+import { judgeWhole, whichLanes, worstFirst, type LaneVerdict, type Whole } from '../../../core/fleet/report/whole.js';
+import type { Result, Table } from '../result.js';
+
+export interface LaneAnswer extends LaneVerdict {
+  /** What the command exits with for this lane alone. */
+  exit: ExitCode;
+}
+
+/** A table for a person has this many lanes. Every other format has all of them. */
+const BRIEF_ROWS = 10;
+
+export function eachLaneResult(answers: readonly LaneAnswer[], doubt: SeqError | null, brief: boolean): Result {
+  const lanes = [...answers].sort(worstFirst);
+  const whole = judgeWhole(lanes, doubt);
+  const exits = [...lanes.map(({ exit }) => exit), doubt?.exit ?? EXIT.ok];
+  return {
+    ...wholeResult(whole, { lanes }),
+    items: lanes,
+    tables: [verdictTable(lanes, brief)],
+    // A "no" is certain, whatever could not be read besides.
+    exit: exits.includes(EXIT.no) ? EXIT.no : (exits.find((exit) => exit !== EXIT.ok) ?? EXIT.ok),
+  };
+}
+
+export function wholeResult({ verdict, reason, reasonCode, next, counts, troubles }: Whole, data: object): Result {
+  return { data: { counts, troubles, ...data }, verdict: { verdict, reason, reasonCode }, next };
+}
+
+export function verdictTable(lanes: readonly LaneVerdict[], brief: boolean): Table {
+  const table = {
+    columns: [{ key: 'lane' }, { key: 'verdict' }, { key: 'code', spare: 1 }, { key: 'reason' }],
+    rows: lanes.map(({ name, verdict, reasonCode, reason }) => ({ lane: name, verdict, code: reasonCode, reason })),
+  };
+  return brief ? firstRows(table) : table;
+}
+
+export function troubleTable({ troubles }: Whole): Table {
+  return {
+    columns: [{ key: 'verdict' }, { key: 'code' }, { key: 'lanes' }, { key: 'reason' }],
+    rows: troubles.map((one) => ({
+      verdict: one.verdict,
+      code: one.reasonCode,
+      lanes: whichLanes(one),
+      reason: one.reason,
+    })),
+  };
+}
+
+export function firstRows(table: Table): Table {
+  const { length } = table.rows;
+  if (length <= BRIEF_ROWS) return table;
+  const title = `${BRIEF_ROWS} of ${length} lanes, worst first (-o plain shows all)`;
+  return { ...table, title, rows: table.rows.slice(0, BRIEF_ROWS) };
+}

@@ -1,0 +1,109 @@
+// A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
+// (schemas/lane.ls.json).
+import {
+  LANE_ORDERS,
+  statesText,
+  type FleetSurvey,
+  type LaneOrder,
+  type LaneRow,
+} from '../../../core/fleet/report/survey.js';
+import { countsText, worstFirst } from '../../../core/fleet/report/whole.js';
+import type { Result, Table } from '../result.js';
+import { firstRows, troubleTable, wholeResult } from './each-lane.js';
+
+/** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
+export function listResult(survey: FleetSurvey, order: LaneOrder, leader: string | undefined): Result {
+  const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
+  const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
+  if (survey.lanes.length === 0) return { ...result, next: ['seq lane add tile-1 tile-2'] };
+  if (leader === undefined) return result;
+  const known = survey.sequencers.some(({ id }) => id === leader);
+  return { ...result, facts: [['led', `${lanes.length} by ${leader}${known ? '' : ', which no lane knows'}`]] };
+}
+
+/** `brief`: for a person, who gets the worst lanes only. */
+export function fleetStatusResult(survey: FleetSurvey, brief: boolean): Result {
+  const { whole, margin, nodes, sequencers } = survey;
+  const lanes = [...survey.lanes].sort(worstFirst);
+  const { columns, rows } = laneTable(lanes);
+  const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
+  const shares: Table = {
+    columns: [
+      { key: 'sequencer' },
+      { key: 'state' },
+      { key: 'leads', align: 'right' },
+      { key: 'standby', align: 'right' },
+    ],
+    rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),
+  };
+  return {
+    ...surveyResult(survey, lanes),
+    facts: [
+      ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
+      ['margin', margin === null ? null : marginText(margin)],
+    ],
+    tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
+  };
+}
+
+/** The status of the default lane, which is OK, with the other lanes. `survey` null: there was no time to read them. */
+export function besideLanes(status: Result, survey: FleetSurvey | null): Result {
+  const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
+  const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
+  const restart = { safe: false, why: unsafe };
+  const data = {
+    ...(status.data as object),
+    lanes: { verdict, reason, counts },
+    ...(unsafe === '' ? {} : { restart }),
+  };
+  const facts: Result['facts'] = (status.facts ?? []).map(([name, value]) => [
+    name,
+    (name === 'restart' && unsafe) || value,
+  ]);
+  facts.push(['lanes', reason]);
+  if (verdict === 'OK') return { ...status, data, facts };
+  const how = counts === null ? reason : countsText(counts);
+  const but = `the default lane only; the other lanes are ${verdict} (${how})`;
+  const next = ["seq status --lanes '*'"];
+  return { ...status, data: { ...data, reason: but }, facts, next, verdict: { ...status.verdict!, reason: but } };
+}
+
+function surveyResult({ whole, sequencers, nodes, margin, silent }: FleetSurvey, lanes: LaneRow[]): Result {
+  const [worst] = whole.troubles;
+  return {
+    ...wholeResult(whole, { margin, sequencers, nodes, lanes }),
+    items: lanes,
+    warnings: silent.map(({ node, why }) => `${node} did not show its lanes: ${why}`),
+    next: [...whole.next, ...(worst === undefined ? [] : [`seq status --lane ${worst.name}`])],
+  };
+}
+
+function marginText(margin: number): string {
+  if (margin > 0) return `every lane may lose ${margin} more ${margin === 1 ? 'node' : 'nodes'}`;
+  return margin === 0 ? 'the weakest lane may lose no node' : `the weakest lane is ${-margin} short of a quorum`;
+}
+
+function laneTable(lanes: readonly LaneRow[]): Table {
+  return {
+    columns: [
+      { key: 'lane' },
+      { key: 'state', spare: 3 },
+      { key: 'leader' },
+      { key: 'epoch', align: 'right', spare: 2 },
+      { key: 'height', align: 'right' },
+      { key: 'rate', align: 'right' },
+      { key: 'lag', align: 'right', spare: 1 },
+      { key: 'sequencers', align: 'right', wide: true },
+      { key: 'verdict' },
+      { key: 'code' },
+      { key: 'by', wide: true },
+    ],
+    rows: lanes.map(({ name, leader, rate, reasonCode, next: _, ...row }) => ({
+      ...row,
+      lane: name,
+      leader: leader ?? '-',
+      rate: rate?.toFixed(1),
+      code: reasonCode,
+    })),
+  };
+}
