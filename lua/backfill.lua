@@ -1,6 +1,6 @@
 -- backfill: step 2 of re-admission: append one committed block to the stream of a node that is being admitted. It
 -- renews no lease and sets no epoch. XADD is the first write on purpose: a node that is short of memory refuses it
--- (OOM), and nothing has changed.
+-- (OOM), and nothing has changed. `+copy` behind the owner says that the entry is no evidence of who led.
 -- KEYS 1 admission · 2 stream
 -- ARGV 1 cluster · 2 node · 3 owner · 4 writer_epoch_text · 5 nonce · 6 height_text · 7 hash · 8 parent · 9 timestamp_text · 10 entry_epoch_text · 11 data · 12 challenge
 -- accepted: incarnation · head
@@ -140,7 +140,7 @@ if parent ~= head_hash then
 end
 
 local first = redis.pcall('XADD', stream_key, string.format('%d-%d', height, entry_epoch), 'height', height_text, 'data', data,
-  'epoch', entry_epoch_text, 'timestamp', timestamp_text, 'parent', parent, 'hash', hash, 'owner', owner)
+  'epoch', entry_epoch_text, 'timestamp', timestamp_text, 'parent', parent, 'hash', hash, 'owner', owner .. '+copy')
 if type(first) == 'table' and first.err then return first end
 must('HSET', admission_key, 'head', height_text, 'head_epoch', entry_epoch_text, 'head_hash', hash)
 return { 'accepted', '', height_text }

@@ -23,7 +23,8 @@ export default class Doctor extends SeqCommand {
     'Check the servers: persistence, eviction, memory, rights, clocks, latency, settings; with the ' +
     'command that fixes each finding';
   static override description =
-    'Reads only. Rights are tried with ACL DRYRUN (nothing is run). --acl prints the rule that gives ' +
+    'Reads only. -o wide shows each fix beside its finding, also for INFO. ' +
+    'Rights are tried with ACL DRYRUN (nothing is run). --acl prints the rule that gives ' +
     'a user exactly what seq needs; it needs no server that runs. In an ACL file, the line begins with user ' +
     'instead of ACL SETUSER. --lanes adds the findings of many lanes, each kind once.';
   static override examples = [
@@ -103,7 +104,10 @@ export default class Doctor extends SeqCommand {
         reasonCode: verdict === 'OK' ? 'OK' : verdict === judged.verdict ? judged.reasonCode : 'FINDINGS',
       },
       warnings: fleet === null && verdict === 'OK' ? await otherLanesWarning(cluster, this.signal) : [],
-      next: nextOf(judged.next, findings),
+      next: nextOf(
+        [judged, ...judged.findings].flatMap(({ next }) => next),
+        findings,
+      ),
       exit: flags['exit-code'] && verdict !== 'OK' ? EXIT.no : EXIT.ok,
     };
   }
@@ -135,8 +139,8 @@ function whatIsWrong({ node, what }: DoctorFinding): string {
   return node !== '' && what.startsWith(node) ? what : `${node || 'cluster'}: ${what}`;
 }
 
-/** What the judge says comes first, then the fix of each finding. */
+/** What the judge says comes first, then the fix of each finding. The doctor does not send anybody to the doctor. */
 function nextOf(judged: readonly string[], findings: readonly DoctorFinding[]): string[] {
   const fixes = findings.filter((one) => one.severity !== 'INFO' && one.fix !== '').map((one) => one.fix);
-  return [...new Set([...judged, ...fixes])].slice(0, 3);
+  return [...new Set([...judged, ...fixes])].filter((step) => !/^seq doctor(?! --acl)/.test(step));
 }

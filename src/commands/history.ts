@@ -12,7 +12,9 @@ export default class HistoryCommand extends SeqCommand {
     'Show who led when: epoch, heights, duration, gap before it, why it ended; and what operators changed';
   static override description =
     'Terms come from the blocks that the nodes retain, changes from their audit records. What ' +
-    'nobody recorded is said to be so. --lanes shows the newest terms and changes of many lanes together.';
+    'nobody recorded is said to be so: ? is not known, ≤ and ≥ are bounds. Blocks that every node got by a ' +
+    're-admission are copies, and do not say who led. ' +
+    '--lanes shows the newest terms and changes of many lanes together.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {

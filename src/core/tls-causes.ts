@@ -31,3 +31,8 @@ export function tlsCause(code: string): string | null {
   const cause = TLS_CAUSES[code];
   return cause === undefined ? null : `${cause} (${code})`;
 }
+
+/** True for a text that holds such a sentence: the server is there, and the handshake with it failed. */
+export function isTlsFailure(text: string): boolean {
+  return Object.keys(TLS_CAUSES).some((code) => text.includes(`(${code})`));
+}

@@ -120,14 +120,17 @@ describe('launcher', () => {
     },
   );
 
-  test.each([60, 80, 100])('help: %i columns → no line is wider, but a command that is to be copied', async (wide) => {
+  test.each([60, 80, 100])('help: %i columns → no line is wider, an example is continued', async (wide) => {
     const pages = await Promise.all(
       [[], ['history'], ['run'], ['stream', 'tail'], ['lab'], ['context', 'set']].map((words) =>
         runSeq(home, [...words, '--help'], { env: { OCLIF_COLUMNS: String(wide) } }),
       ),
     );
     const lines = pages.flatMap(({ stdout }) => stdout.split('\n'));
-    expect(lines.filter((line) => line.length > wide && !line.includes('$ seq '))).toEqual([]);
+    expect(lines.filter((line) => line.length > wide)).toEqual([]);
+    expect(lines.join('\n').replace(/\\\n +/g, '')).toContain(
+      '--node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3 --store /var/lib/seq/a',
+    );
     expect(lines.filter((line) => /<value>|<option>|\| *\]/.test(line))).toEqual([]);
   });
 

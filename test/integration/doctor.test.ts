@@ -9,6 +9,7 @@ import type { NodeView, Presence } from '../../src/core/protocol/types.js';
 import { startRedis } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
+import { PASSWORD_ADVICE } from '../../src/core/view/no-answer.js';
 
 const OPTIONS = {
   nodeTimeoutMs: 100,
@@ -141,7 +142,7 @@ describe('doctor: what was read → findings', () => {
     [
       'wants a password',
       [{ ...checked('r2'), view: { outcome: 'refused', reason: 'NOAUTH', detail: {} } }],
-      'SEQ_PASSWORD_FILE=/path/to/file seq doctor',
+      PASSWORD_ADVICE,
     ],
     [
       'lacks a command',

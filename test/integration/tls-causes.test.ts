@@ -1,13 +1,16 @@
 // A TLS connection that waiting cannot fix: the cause names the setting. Real handshakes.
+import { exec } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { createServer as createPlain, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createServer, type TlsOptions } from 'node:tls';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Connection, type TlsSettings } from '../../src/core/redis/connection.js';
 import { parseNodeUrl } from '../../src/core/redis/url.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../support/certificates.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 let dir: string;
 const pem = (name: string) => readFileSync(join(dir, name), 'utf8');
@@ -93,4 +96,27 @@ test.each(['a node', 'a sentinel'])('tls: %s sends a broken record, then a reset
   await new Promise((closed) => server.close(closed));
   process.off('uncaughtExceptionMonitor', note);
   expect([answer, uncaught]).toMatchObject([{ answered: false, reply: { outcome: 'unknown' } }, []]);
+});
+
+test('tls: `seq check all` with another authority → UNKNOWN, and a command that shows who signed', async () => {
+  const server = createServer({ cert: pem('good.crt'), key: pem('good.key') }, (socket) =>
+    socket.on('error', () => undefined).resume(),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  try {
+    const url = `rediss://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { code, stdout } = await runSeq(
+      newHome(),
+      ['check', 'all', '--node', url, '--node-timeout', '10s', '--timeout', '1m', '--json'],
+      { env: { SEQ_TLS_CA: join(dir, 'other.crt') } },
+    );
+    const { data } = JSON.parse(stdout) as { data: { next: string[] } };
+    expect([code, data]).toMatchObject([
+      3,
+      { reasonCode: 'NODE_DENIED', reason: expect.stringContaining('SEQ_TLS_CA') },
+    ]);
+    expect((await promisify(exec)(data.next[0]!)).stdout).toMatch(/^issuer=/m);
+  } finally {
+    server.close();
+  }
 });

@@ -34,6 +34,15 @@ import {
   TTL_MS,
   type Made,
 } from '../support/made-states.js';
+import { checkResult } from '../../src/cli/present/cluster/check.js';
+import { historyResult } from '../../src/cli/present/cluster/history.js';
+import { diffResult, matrixResult, verifyResult } from '../../src/cli/present/stream/stream-matrix.js';
+import { runChecks } from '../../src/core/report/check-read.js';
+import { readHistory } from '../../src/core/report/history.js';
+import { isCommand } from '../../src/core/steps.js';
+import { diffStreams } from '../../src/core/stream/matrix-diff.js';
+import { MatrixSummary, openMatrix } from '../../src/core/stream/matrix.js';
+import { verifyStreams } from '../../src/core/stream/verify.js';
 
 const RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 10, lagCrit: 100, nodesWarn: 1, nodesCrit: 99 };
@@ -91,7 +100,13 @@ test('verdicts: 3,000 generated states → no verb contradicts another, none say
       expect(meets(view, { is: 'healthy' }).met).toBe(view.verdict === 'OK');
       if (restart.safe) expect([of('quorum').verdict, view.verdict === 'CRIT']).toEqual(['OK', false]);
       // Where something is wrong there is a command.
-      if (view.verdict !== 'OK') expect(view.next.length).toBeGreaterThan(0);
+      if (view.verdict !== 'OK') expect(view.next.some(isCommand)).toBe(true);
+      // Nodes that only lock us out may well be a quorum for the sequencers.
+      const mayVote = made.nodes.filter(({ memory }) => ['admitted', 'denied', 'untrusted'].includes(memory));
+      if (mayVote.length >= view.quorum)
+        for (const one of [view, ...checks]) expect(one.reasonCode).not.toBe('NO_QUORUM');
+      // The same verdict comes with the same first step.
+      if (worst.reason === view.reason) expect(checkResult('all', view, checks).next![0]).toBe(view.next[0]);
 
       if (!nothingCanBeCommitted(made)) return;
       stuck += 1;
@@ -252,5 +267,42 @@ test('verdicts: 1,000 generated states → recover, repair plan, watch and ready
       'readyz: true',
       'readyz: false',
     ]),
+  );
+}, 120_000);
+
+/** The answers of the verbs that read the streams. */
+async function ofStreams(nodes: readonly NodePort[]) {
+  const asked = { nodes, strangers: [], limitMs: LIMIT_MS, clock: stillClock, target: TARGET, progress: () => {} };
+  const matrix = await openMatrix(asked, { limit: 20, keepData: false });
+  const summary = new MatrixSummary();
+  for await (const piece of matrix.pieces) for (const row of piece) summary.add(row);
+  const shown = { withData: false, target: TARGET, only: new Set<string>(), asText: false, runs: false };
+  const { view, answers } = await runChecks({ ...asked, checks: CHECKS, limits: LIMITS, depth: 20 });
+  return {
+    history: historyResult(await readHistory({ ...asked, limit: 20, clean: (value) => value })),
+    check: checkResult('all', view, answers),
+    verify: verifyResult(await verifyStreams(asked), TARGET),
+    inspect: matrixResult(matrix, [], summary, 0, shown),
+    diff: diffResult(await diffStreams({ ...asked, on: ['r1'], limit: 20 }), ['r1'], TARGET),
+  };
+}
+
+test('verdicts: 1,000 generated states → history, check all, stream verify, inspect and diff agree with status', async () => {
+  await fc.assert(
+    fc.asyncProperty(cluster, async (made) => {
+      const nodes = made.nodes.map((node, at) => portOf(node, at, made));
+      const status = await inspectCluster({ nodes, limitMs: LIMIT_MS, clock: stillClock, target: TARGET, twice: true });
+      fc.pre(status.answered > 0);
+      const said = await ofStreams(nodes);
+      expect([said.history.verdict!.reason, said.history.next]).toEqual([status.reason, status.next]);
+      expect(RANK[said.check.verdict!.verdict]).toBeGreaterThanOrEqual(RANK[status.verdict]);
+      for (const [verb, { verdict, next }] of Object.entries(said)) {
+        const told = `${verb}: ${verdict!.reason}`;
+        if (nothingCanBeCommitted(made) || saidByAll(status) !== null) expect(verdict!.verdict, told).not.toBe('OK');
+        if (status.verdict === 'OK') expect(verdict!.verdict, told).toBe('OK');
+        if (verdict!.verdict !== 'OK') expect(next!.some(isCommand), told).toBe(true);
+      }
+    }),
+    { numRuns: 1000 },
   );
 }, 120_000);

@@ -5,12 +5,13 @@ import type { Clock, NodePort } from '../../src/core/ports.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
 import type { NodeProbe } from '../../src/core/view/cluster-view.js';
+import { tlsCause } from '../../src/core/tls-causes.js';
 
 export const TTL_MS = 3000;
 
 const lockKinds = ['free', 'running', 'late', 'stretched', 'endless'] as const;
 interface MadeNode {
-  memory: 'admitted' | 'restarted' | 'wiped' | 'admitting' | 'silent' | 'denied' | 'loading';
+  memory: 'admitted' | 'restarted' | 'wiped' | 'admitting' | 'silent' | 'denied' | 'untrusted' | 'loading';
   lock: (typeof lockKinds)[number];
   holder: 'seq-a' | 'seq-b';
   head: 7 | 8 | 9;
@@ -32,6 +33,7 @@ const madeNode: fc.Arbitrary<MadeNode> = fc.record({
       'admitting' as const,
       'silent' as const,
       'denied' as const,
+      'untrusted' as const,
       'loading' as const,
     ),
   }),
@@ -97,6 +99,8 @@ export function probeOf(made: MadeNode, at: number, { nodes, sequencers, held, s
   const base = { ...addressOf(at), rttMs: 1, askedAt: 0 };
   if (made.memory === 'silent')
     return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no reply', limitMs: 100 } };
+  if (made.memory === 'untrusted')
+    return { ...base, reply: { outcome: 'unknown', step: 'connect', cause: tlsCause('SELF_SIGNED_CERT_IN_CHAIN')! } };
   if (made.memory === 'denied') return { ...base, reply: { outcome: 'refused', reason: 'NOAUTH', detail: {} } };
   if (made.memory === 'loading') return { ...base, reply: { outcome: 'refused', reason: 'LOADING', detail: {} } };
   const owner = `${made.holder}/0123456789abcdef`;
@@ -165,7 +169,7 @@ export function nothingCanBeCommitted({ nodes, sequencers, held, stray }: Made):
   // Silent nodes count as lost if too few other nodes are admitted. If enough are admitted, a silent node may be in
   // order.
   if (nodes.filter(({ memory }) => memory === 'admitted').length < quorum) return true;
-  const open = nodes.filter(({ memory }) => memory === 'silent' || memory === 'denied' || memory === 'loading');
+  const open = nodes.filter(({ memory }) => ['silent', 'denied', 'untrusted', 'loading'].includes(memory));
   if (free.length + open.length < quorum) return true;
   const leads = nodes.filter(
     ({ memory, lock, holder, epoch }, at) =>

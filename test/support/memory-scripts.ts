@@ -34,6 +34,7 @@ import {
   type MemoryNodeState,
   type MemoryRecord,
 } from './memory-state.js';
+import { withLastWords } from '../../src/core/last-word.js';
 
 export interface MemoryIdentity {
   /** `<clusterId>.<generation>`. */
@@ -775,7 +776,7 @@ function backfill(s: MemoryNodeState, call: Call<'backfill'>): Reply<'backfill'>
   if (block.parent !== record.headHash) {
     return refused('PARENT_MISMATCH', { head: record.head, epoch: record.headEpoch, hash: record.headHash });
   }
-  s.entries.push(entryOf(block, entryEpoch, call.owner));
+  s.entries.push(entryOf(block, entryEpoch, `${call.owner}+copy`));
   setHead(record, height, entryEpoch, block.hash);
   return accepted(s, { head: height });
 }
@@ -966,7 +967,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (record?.challenge) view.challenge = record.challenge;
   if (record?.movedTo) view.movedTo = record.movedTo;
   if (stray !== '') view.strayConfig = record!.config;
-  return view;
+  return withLastWords(view);
 }
 
 function entryId(entry: { height: Height; epoch: Epoch }): string {

@@ -69,6 +69,7 @@ describe.each([
   test.each(LOOKS)('%s → the verdict is on the screen', async (args, heading) => {
     const screen = await screenOf(terminal, args, (mark += 1));
     expect(screen.filter((row) => VERDICT.test(row)).length, screen.join('\n')).toBeGreaterThan(0);
+    expect(screen.filter((row) => /^SEVERITY +(INFO|WARN|CRIT)/.test(row))).toEqual([]);
     // At 80 columns each answer is a table. History is one at 60, too.
     if ((columns === 80 && args !== 'doctor') || args === 'history') expect(screen.join('\n')).toMatch(heading);
   });

@@ -210,9 +210,14 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'nobody leads: seq-b holds fewer than 2 locks (a lease running out)', 'seq run --id seq-b'],
     ['-x9@3 -x9@3 -x9@3', said([waits]), 'nobody leads: every lock is free, seq-b is running', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'nobody leads: no sequencer is running (seq-b is stopping)', 'seq run --id seq-b'],
-    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer is running (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c'],
-    ['-x9@3 -x9@3 -x9@3', said([]), 'nobody leads: no sequencer is running', 'seq run --id seq-a'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'nobody leads: no sequencer announces itself (seq-b is stopping)', 'seq run --id seq-b'],
+    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer announces itself (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c'],
+    ['-x9@3 -x9@3 -x9@3', said([]), 'nobody leads: no sequencer announces itself', 'seq run --id seq-a'],
+    // Each says why it cannot, and watching would not help.
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'nobody leads: no sequencer can: seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses: SIGHUP reads their files again'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer can: seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c'],
+    // A stepdown needs a successor.
+    ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c'],
     // A lane is not the cluster: other lanes may stand on the same servers.
     ['. . .', said([], { target: '-c x' }), 'all of 3 nodes are empty: this cluster was never initialised', 'seq cluster init -c x'],
     ['. . .', said([], { target: '-c x --lane tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: it was never added, or its name is wrong', 'seq lane ls -c x'],

@@ -84,6 +84,7 @@ describe('narrow', () => {
 const term = (epoch: number, more: Partial<Term> = {}): Term => ({
   epoch,
   leader: 'seq-a',
+  copied: false,
   trimmed: false,
   heightFrom: epoch * 1000,
   heightTo: epoch * 1000 + 200,

@@ -55,6 +55,7 @@ test.each([
     const term: Term = {
       epoch: 3,
       leader: 'seq-a',
+      copied: false,
       trimmed: from > 1,
       heightFrom: from,
       heightTo: to,

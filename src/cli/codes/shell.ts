@@ -156,9 +156,13 @@ export const SHELL = {
     todo: ['use plain Redis servers'],
   },
   NODE_DENIED: {
-    meaning: 'A node refuses the user or the password.',
-    causes: ['no or a wrong password', 'missing permissions'],
-    todo: ['SEQ_PASSWORD_FILE=FILE, SEQ_USERNAME=USER', 'seq explain NOPERM'],
+    meaning: 'A node does not let this command in. The sequencers may still be let in, and commit.',
+    causes: ['no or a wrong password', 'missing permissions', 'a certificate that one side does not trust'],
+    todo: [
+      'SEQ_PASSWORD_FILE=FILE, SEQ_USERNAME=USER',
+      'SEQ_TLS_CA=FILE, SEQ_TLS_CERT=FILE, SEQ_TLS_KEY=FILE',
+      'seq explain NOPERM',
+    ],
   },
   NODE_UNREACHABLE: {
     meaning: 'A node could not be reached within the limit.',

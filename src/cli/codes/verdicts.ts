@@ -26,7 +26,12 @@ export const VERDICTS = {
   },
   NO_LEADER: {
     meaning: 'Nobody leads, so nothing is committed.',
-    causes: ['no sequencer runs', 'promotion is held', 'a lease is running out', 'no sequencer is ready'],
+    causes: [
+      'no sequencer runs, or none is let in by the nodes',
+      'promotion is held',
+      'a lease is running out',
+      'no sequencer is ready',
+    ],
     todo: ['seq status', 'seq run', 'seq resume'],
   },
   LEADER_UNKNOWN: {

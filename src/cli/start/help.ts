@@ -29,6 +29,16 @@ const GROUPS: [title: string, names: string[]][] = [
   ['PROVE', ['chaos', 'bench']],
 ];
 
+/** Breaks a command line as a shell reads it: between words, never inside quotes, a flag together with its value. */
+function continued(command: string, width: number): string {
+  if (command.length <= width) return command;
+  const [first = '', ...pieces] = command.match(/(?:-\S+ (?![-|&<>]))?(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
+  const lines = [first];
+  for (const piece of pieces)
+    lines.push(`${lines.at(-1)} ${piece} \\`.length <= width ? `${lines.pop()} ${piece}` : `    ${piece}`);
+  return lines.join(' \\\n');
+}
+
 class OneCommandHelp extends CommandHelp {
   /** Arguments and the command's own flags. Flags that many commands share are listed below. */
   protected override defaultUsage(): string {
@@ -46,6 +56,12 @@ class OneCommandHelp extends CommandHelp {
       }),
       ...(own.length < flags.length ? ['[FLAGS]'] : []),
     ].join(' ');
+  }
+
+  /** The framework leaves an example in one line, however long it is. */
+  protected override examples(examples: Parameters<CommandHelp['examples']>[0]): string | undefined {
+    const room = this.opts.maxWidth - this.indentSpacing;
+    return super.examples(examples)?.replace(/^.+$/gm, (line) => continued(line, room));
   }
 
   /** The summary stands above already. */

@@ -88,7 +88,7 @@ export default class ClusterInit extends SeqCommand {
       next: [
         made.how === 'planned'
           ? `seq cluster init${target === '' ? '' : ` ${target}`}`
-          : `seq run --id seq-a --store DIR${target === '' ? '' : ` ${target}`}`,
+          : `seq run --id seq-a${target === '' ? '' : ` ${target}`}`,
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },
     };

@@ -172,7 +172,7 @@ const view = z.object({
     )
     .max(1024),
   absent: z
-    .array(z.object({ id: short, seenAtMs: whole }))
+    .array(z.object({ id: short, seenAtMs: whole, lastWord: short.optional() }))
     .max(1024)
     .default([]),
   timeMs: whole,

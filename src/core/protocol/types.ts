@@ -437,7 +437,7 @@ export interface NodeView extends HeadFacts {
    * Sequencers of the last day whose presence record has expired, and when it was last written, by the server's clock.
    * Absent where nobody read it.
    */
-  absent?: readonly { id: string; seenAtMs: number }[];
+  absent?: readonly { id: string; seenAtMs: number; lastWord?: string }[];
   /** The server's clock, ms. */
   timeMs: number;
   /**

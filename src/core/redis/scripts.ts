@@ -24,6 +24,7 @@ import type {
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
 import { list, pttl, record, text, UnreadableReply, whole } from './replies.js';
+import { withLastWords } from '../last-word.js';
 
 export type Argument = string | Buffer;
 type Call<S extends ScriptName> = Extract<NodeCall, { script: S }>;
@@ -182,7 +183,7 @@ function parseView(values: unknown[]): NodeView {
   for (const [name, value] of record(view.get('info'))) info[name] = text(value);
   const epoch = lenient(text(view.get('epoch')));
   const stray = admission === 'admitted' ? whyStray(of('config'), epoch) : '';
-  return {
+  return withLastWords({
     admission: stray === '' ? (admission as AdmissionState) : 'damaged',
     admissionWhy: stray === '' ? text(view.get('why')) : stray,
     ...(stray === '' ? {} : { strayConfig: of('config') }),
@@ -222,7 +223,7 @@ function parseView(values: unknown[]): NodeView {
       .map(([id, seenAtMs]) => ({ id: text(id), seenAtMs: whole(seenAtMs) })),
     timeMs: whole(view.get('time_ms')),
     info,
-  };
+  });
 }
 
 function readable<T>(read: () => T | null): T | null {

@@ -288,7 +288,7 @@ function openQuestion(node: EvidenceNode, view: ClusterView, { target }: RepairW
       ...none,
       class: 'silent',
       why: `${node.id} did not answer (${node.why}): what it holds is not known, it is left as it is`,
-      next: [`seq doctor --on ${node.id} ${target}`.trim()],
+      next: judgedNext(node, view) ?? [`seq doctor --on ${node.id} ${target}`.trim()],
     };
   if (node.view.admission === 'foreign')
     return {

@@ -2,7 +2,7 @@
 // one question. The findings are in the order of the questions.
 import type { NodeCheckup } from '../ports.js';
 import { describeReply } from '../protocol/describe.js';
-import { deniedText, grantOn } from '../view/no-answer.js';
+import { deniedText, grantOn, PASSWORD_ADVICE } from '../view/no-answer.js';
 import { isHanging, reachCommand } from '../view/reach-command.js';
 import { mib, partOf } from './doctor-memory.js';
 import type { CheckedNode, DoctorFinding, DoctorOptions, Severity } from './doctor-finding.js';
@@ -41,7 +41,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
     if (reason === 'NOPERM' && checkup.outcome === 'accepted' && (checkup.value.denied ?? []).length > 0) return [];
     const fix =
       reason === 'NOAUTH'
-        ? `SEQ_PASSWORD_FILE=/path/to/file seq doctor ${options.target}`.trim()
+        ? PASSWORD_ADVICE
         : reason === 'NOPERM'
           ? grantOn(url, detail.grant)
           : `seq explain ${reason}`;
@@ -60,7 +60,10 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
     const why = describeReply(checkup);
     if (view.outcome === 'refused') return [];
     const longer = `seq node list --on ${id} --node-timeout 5s ${options.target}`.trim();
-    return [remark('WARN', 'reach', `could not be examined: ${why}`, isHanging(why) ? longer : reachCommand(url, why))];
+    const own = isHanging(why) ? longer : reachCommand(url, why);
+    // The judge has seen it silent, too, and names what brings it back.
+    const told = view.outcome === 'unknown' && judgedOf(id, options) !== undefined;
+    return [remark('WARN', 'reach', `could not be examined: ${why}`, told ? '' : own)];
   }
   const facts = checkup.value;
   const set: SetCommand = (setting, value) => `redis-cli -u ${url} config set ${setting} ${value}`;

@@ -3,13 +3,13 @@
 // Who led is read from what only a leader writes (terms.ts).
 // What nobody recorded is not guessed.
 import type { NodePort } from '../ports.js';
-import type { Epoch, Height } from '../protocol/types.js';
+import type { Entry, Epoch, Hash, Height } from '../protocol/types.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { askAll } from '../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { heldRange, readChunks } from '../stream/chunks.js';
-import { TermOwners, UNKNOWN_LEADER } from './terms.js';
+import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
 import { rowsOf, type MatrixOptions, type MatrixRow } from '../stream/matrix.js';
 
 export interface Term {
@@ -18,7 +18,9 @@ export interface Term {
   epoch: Epoch;
   /** `?` where the nodes do not agree who led. */
   leader: string;
-  /** Its first blocks are trimmed: it began earlier, and made more blocks. */
+  /** Only copies of its blocks are left: they were made under this epoch or earlier ones, by one leader or several. */
+  copied: boolean;
+  /** Its first blocks may be trimmed, or among the copies before it: then it began earlier, and made more blocks. */
   trimmed: boolean;
   heightFrom: Height;
   heightTo: Height;
@@ -70,7 +72,9 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   if (range !== null) {
     for await (const chunk of readChunks({ ...options, probes, ...range, newestFirst: false })) {
       owners.take(chunk.entries);
-      for (const row of rowsOf(chunk, options.nodes, view.configured)) addBlock(terms, row);
+      const held = byHash(chunk.entries);
+      for (const row of rowsOf(chunk, options.nodes, view.configured))
+        addBlock(terms, { ...row, ...epochOfBlock(held.get(row.hash ?? '') ?? [], view.quorum) });
       options.progress(chunk.to - range.from + 1, range.to - range.from + 1);
     }
     options.signal?.throwIfAborted();
@@ -78,21 +82,32 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   const answering = probes.filter((o) => o.reply.outcome === 'accepted').map((o) => o.id);
   const changes = options.clean(await readChanges(options, answering));
   const current = view.leader?.epoch;
-  for (const term of terms) term.leader = owners.leader(term.epoch);
+  for (const term of terms) if (!term.copied) term.leader = owners.leader(term.epoch);
   const [oldest] = terms;
-  if (oldest !== undefined && range !== null) oldest.trimmed = range.from > 1;
+  if (oldest !== undefined) oldest.trimmed = oldest.heightFrom > 1;
   for (const [at, term] of terms.entries()) {
+    if (term.copied) continue;
     term.current = term.epoch === current;
     term.ended = term.current ? '' : whyEnded(term, terms[at + 1], changes);
   }
   return { view, range, terms: terms.reverse().slice(0, options.limit), changes: changes.slice(0, options.limit) };
 }
 
+function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry[]> {
+  const found = new Map<Hash, Entry[]>();
+  for (const of of entries.values())
+    for (const entry of of) found.set(entry.hash, [...(found.get(entry.hash) ?? []), entry]);
+  return found;
+}
+
 /** Rows come in ascending order. Only committed rows belong to a term. Pure, except that it extends the list. */
-export function addBlock(terms: Term[], row: MatrixRow): void {
+export function addBlock(terms: Term[], { copied = false, ...row }: MatrixRow & { copied?: boolean }): void {
   if (row.class !== 'committed' || row.timestamp === null || row.epoch === 0) return;
   const last = terms.at(-1);
-  if (last !== undefined && (last.epoch === row.epoch || row.epoch < last.epoch)) {
+  // Epochs never fall, so this block's epoch bounds the copies before it, too.
+  if (last?.copied) last.epoch = Math.min(last.epoch, row.epoch);
+  const goesOn = last !== undefined && row.epoch <= last.epoch;
+  if (goesOn && (copied || !last.copied)) {
     // A backfilled copy may have another epoch than the one it was committed under. Terms never go back.
     // The second block is certainly this term's own, and was made when it was committed.
     if (last.blocks === 1 && last.openMs !== undefined)
@@ -103,14 +118,15 @@ export function addBlock(terms: Term[], row: MatrixRow): void {
   terms.push({
     epoch: row.epoch,
     leader: UNKNOWN_LEADER,
-    trimmed: false,
+    copied,
+    trimmed: goesOn,
     heightFrom: row.height,
     heightTo: row.height,
     blocks: 1,
     firstAt: row.timestamp,
     lastAt: row.timestamp,
     gapBeforeMs: null,
-    ...(last === undefined ? {} : { openMs: Math.max(0, row.timestamp - last.lastAt) }),
+    ...(last === undefined || goesOn ? {} : { openMs: Math.max(0, row.timestamp - last.lastAt) }),
     current: false,
     ended: '',
   });
@@ -122,8 +138,10 @@ function whyEnded(term: Term, next: Term | undefined, changes: readonly AuditRec
       record['epoch'] === String(term.epoch) &&
       ((record['what'] === 'request' && record['kind'] === 'stepdown' && record['outcome'] === 'done') ||
         record['what']?.startsWith('stepdown') ||
-        record['what'] === 'epoch heal'),
+        record['what'] === 'epoch heal' ||
+        record['what'] === 'failure'),
   );
+  if (asked?.['what'] === 'failure') return `failure ${asked['kind'] ?? ''}`;
   if (asked !== undefined)
     return (
       `${asked['what'] === 'request' ? 'stepdown' : asked['what']} by ` +

@@ -8,6 +8,22 @@ import type { NodeProbe } from '../view/cluster-view.js';
 /** More than one sequencer may have led under this epoch, or nobody who did has left anything. */
 export const UNKNOWN_LEADER = '?';
 
+/** lua/backfill.lua marks what a re-admission or a recovery fills in. A node that only lagged gets no mark. */
+const isCopy = (owner: Owner): boolean => owner.endsWith('+copy');
+
+/**
+ * Under which epoch was this block committed, by the entries that the nodes hold of it? `copied`: only copies are left.
+ * A copy bears that epoch or a later one, so `epoch` is an upper bound then. 0: no entry says anything.
+ */
+export function epochOfBlock(entries: readonly Entry[], quorum: number): { epoch: Epoch; copied: boolean } {
+  const stamped = entries.filter(({ epoch }) => epoch > 0);
+  const originals = stamped.filter(({ owner }) => !isCopy(owner));
+  const copied = originals.length === 0;
+  const epochs = (copied ? stamped : originals).map(({ epoch }) => epoch).sort((a, b) => a - b);
+  const onQuorum = copied ? undefined : epochs.find((epoch, at) => epochs[at + quorum - 1] === epoch);
+  return { epoch: onQuorum ?? epochs[0] ?? 0, copied };
+}
+
 interface Seen {
   epoch: Epoch;
   /** It wrote a block under its own epoch. */
@@ -33,7 +49,7 @@ export class TermOwners {
     const copies = new Map<string, number>();
     for (const of of entries.values())
       for (const { owner, epoch, height, hash } of of) {
-        if (epoch === 0 || this.token(owner, epoch).epoch !== epoch) continue;
+        if (epoch === 0 || isCopy(owner) || this.token(owner, epoch).epoch !== epoch) continue;
         const block = `${owner} ${epoch} ${height} ${hash}`;
         copies.set(block, (copies.get(block) ?? 0) + 1);
       }

@@ -64,3 +64,8 @@ export function otherProducer(message: string): SeqError {
     ],
   });
 }
+
+/** False where the record under this id is another process's, or the nodes are no longer this sequencer's. */
+export function leavesLastWord(code: ErrorCode): boolean {
+  return code !== 'DUPLICATE_ID' && code !== 'CLUSTER_RECOVERED' && code !== 'LANE_REMOVED';
+}

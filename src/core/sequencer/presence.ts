@@ -7,6 +7,8 @@ import type { Height, Presence } from '../protocol/types.js';
 import type { ProbeResult } from '../nodes/probe.js';
 import type { HeardTime } from './lead/chain-time.js';
 import type { MemoryFact } from './lead/retention.js';
+import { LAST_WORD_LENGTH, LAST_WORD_TTL_MS } from '../last-word.js';
+import { recordChange } from '../nodes/audit-record.js';
 
 /** A new role is announced this much later, so that the announcement does not delay the first block of a term. */
 const SOON_MS = 30;
@@ -20,6 +22,13 @@ export interface PresencesOptions {
   onMemory(facts: MemoryFact[], askedAt: Height): void;
   /** What their clocks showed. */
   onTime(heard: HeardTime[]): void;
+}
+
+/** What a sequencer ends with. `epoch`: of its term, 0 when it did not lead. */
+export interface OwnFailure {
+  code: string;
+  reason: string;
+  epoch: number;
 }
 
 export class Presences {
@@ -46,11 +55,19 @@ export class Presences {
     if (!this.stopped) this.cancel = this.options.clock.after(SOON_MS, () => this.announceNow());
   }
 
-  /** Writes a last record, which expires soon. */
-  async stop(): Promise<void> {
+  /** Writes a last record, which expires soon. A failure stays in it, and goes into the audit stream. */
+  async stop(failure: OwnFailure | null): Promise<void> {
     this.stopped = true;
     this.cancel();
-    await this.announce(this.ttlMs());
+    if (failure === null) return this.announce(this.ttlMs());
+    const { nodes, presence, clock, timing } = this.options;
+    const { code: kind, reason, epoch } = failure;
+    const change = { what: 'failure', kind, reason, epoch: String(epoch), before: '', after: '', outcome: 'ended' };
+    const { id, extra } = presence();
+    await Promise.all([
+      this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
+      recordChange(nodes(), change, { by: id, host: extra['host'] ?? '', command: '' }, clock, timing.nodeTimeoutMs),
+    ]);
   }
 
   /**
@@ -72,12 +89,12 @@ export class Presences {
     return ahead.size;
   }
 
-  private async announce(ttlMs: number): Promise<void> {
+  private async announce(ttlMs: number, more: Record<string, string> = {}): Promise<void> {
     const { timing, clock } = this.options;
     const nodes = this.options.nodes();
     const said = this.options.presence();
     // A reader learns from it how old the record is: what is left of this time says when it was written.
-    const presence = { ...said, extra: { ...said.extra, recordTtlMs: String(ttlMs) } };
+    const presence = { ...said, extra: { ...said.extra, ...more, recordTtlMs: String(this.ttlMs()) } };
     const sentAt = clock.now();
     const times: HeardTime[] = [];
     const replies = await tellAll(nodes, async (node) => {

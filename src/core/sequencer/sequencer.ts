@@ -23,7 +23,7 @@ import { DamageReports } from './lead/damage-reports.js';
 import { CommitPipeline } from './commit-pipeline.js';
 import { linkPace } from './follow/link-pace.js';
 import { Follower } from './follow/follower.js';
-import { fatalError } from './fatal-error.js';
+import { fatalError, leavesLastWord } from './fatal-error.js';
 import { LeaderRequests } from './leader-requests.js';
 import { localChain } from './local-chain.js';
 import {
@@ -38,7 +38,7 @@ import {
 import { Membership } from './lead/membership.js';
 import { NodeAddresses } from './lead/node-addresses.js';
 import { nodeListDigest, OwnPresence } from './own-presence.js';
-import { Presences } from './presence.js';
+import { Presences, type OwnFailure } from './presence.js';
 import { StoreRepairs } from './store-repairs.js';
 import { BlockBuilder } from './lead/block-builder.js';
 import { Eligibility } from './follow/eligibility.js';
@@ -78,6 +78,7 @@ export class Sequencer implements SequencerApi {
   private readonly follower: Follower;
   private readonly blockBuilder: BlockBuilder;
   private readonly presences: Presences;
+  private ownFailure: OwnFailure | null = null;
   private term: Promise<void> | null = null;
   private readonly clusterState: ClusterState;
   private readonly chainTime: ChainTime;
@@ -406,7 +407,7 @@ export class Sequencer implements SequencerApi {
       await this.drained();
       for (const stop of this.stopHints) stop();
       if (led) await pause(this.options.clock, AFTER_RELEASE_MS);
-      await this.presences.stop();
+      await this.presences.stop(this.ownFailure);
       if (this.successorWaiters.size > 0) await seen;
       this.awaitingSuccessor = false;
       this.eligibility.stopped();
@@ -814,6 +815,12 @@ export class Sequencer implements SequencerApi {
   private fail(code: ErrorCode, reason: string, cause?: unknown): void {
     const detail = cause instanceof Error ? `${reason}: ${cause.message}` : reason;
     this.options.emit({ type: 'fatal-error', code, reason: detail });
-    this.settleFailure(fatalError(code, detail, cause));
+    const error = fatalError(code, detail, cause);
+    if (leavesLastWord(code)) {
+      // The message of a store's error says what failed, its `why` says what the disk answered.
+      const said = error === cause ? `${error.why} (${error.message})` : error.message;
+      this.ownFailure ??= { code: error.code, reason: said, epoch: this.leadership.driver?.state.epoch ?? 0 };
+    }
+    this.settleFailure(error);
   }
 }

@@ -4,15 +4,28 @@ import { EXIT, SeqError } from '../errors.js';
 import type { NodeReply } from '../protocol/types.js';
 import type { ClusterView, NodeRow } from './cluster-view.js';
 import { reachCommand } from './reach-command.js';
+import { isTlsFailure } from '../tls-causes.js';
 
 /** A node that answers with one of these refuses us, and perhaps nobody else. */
-export const DENIED: ReadonlySet<string> = new Set(['NOAUTH', 'NOPERM']);
+const DENIED: ReadonlySet<string> = new Set(['NOAUTH', 'NOPERM']);
 
-/** What to give us so that these nodes let us in: a password, or the rights that each of them names. */
+/** Its server is there and does not let us in, by its word or in the TLS handshake. It may let the sequencers in. */
+export function locksUsOut({ error }: NodeRow): boolean {
+  return error !== null && (DENIED.has(error.code) || isTlsFailure(error.message));
+}
+
+/** Which side is wrong cannot be seen from here. */
+export const PASSWORD_ADVICE =
+  'give the user and password of the server (SEQ_USERNAME and SEQ_PASSWORD_FILE, or username and passwordFile in ' +
+  'the context); if its password was changed by mistake, set it back there';
+
+/** What to give us so that these nodes let us in: a password, the rights that each of them names, or certificates. */
 export function deniedNext(denied: readonly NodeRow[]): string[] {
-  if (denied.some((n) => n.error?.code === 'NOAUTH'))
-    return ['SEQ_USERNAME and SEQ_PASSWORD_FILE, or username and passwordFile in the context'];
-  return denied.map(({ url, error }) => grantOn(url, error?.grant));
+  const steps = denied.map(({ url, error, note }) => {
+    if (error?.code === 'NOAUTH') return PASSWORD_ADVICE;
+    return error?.code === 'NOPERM' ? grantOn(url, error.grant) : reachCommand(url, note);
+  });
+  return [...new Set(steps)];
 }
 
 /** `denied`: commands, each followed by what the server says of it. */
@@ -34,7 +47,7 @@ export function nextForServer(url: string, reply: NodeReply<unknown>): string {
   if (reply.outcome !== 'refused') return reachCommand(url, reply.outcome === 'unknown' ? reply.cause : '');
   if (reply.reason === 'NOPERM') return grantOn(url, reply.detail.grant);
   if (reply.reason !== 'NOAUTH') return `seq explain ${reply.reason}`;
-  return 'give user and password of this server (SEQ_USERNAME and SEQ_PASSWORD_FILE, or in the context)';
+  return PASSWORD_ADVICE;
 }
 
 export function refuseNoAnswer(view: ClusterView): void {

@@ -42,6 +42,8 @@ export interface AbsentSequencer {
   id: string;
   /** How long ago it was last seen, by the nodes' clocks. */
   seenMs: number;
+  /** `CODE: reason`, when it ended on a failure and could still say so. */
+  lastWord?: string;
 }
 
 export function mergePresence(views: readonly NodeView[], committed: Height | null): SequencerRow[] {
@@ -106,13 +108,13 @@ function isFresh(presence: Presence): boolean {
 /** The sequencers that no node shows any more, the last seen first. */
 export function absentSequencers(views: readonly NodeView[]): AbsentSequencer[] {
   const present = new Set(views.flatMap((view) => view.sequencers.map(({ id }) => id)));
-  const seen = new Map<string, number>();
+  const seen = new Map<string, AbsentSequencer>();
   for (const view of views)
-    for (const { id, seenAtMs } of view.absent ?? []) {
+    for (const { id, seenAtMs, ...said } of view.absent ?? []) {
       const seenMs = Math.max(0, view.timeMs - seenAtMs);
-      if (!present.has(id)) seen.set(id, Math.min(seen.get(id) ?? Infinity, seenMs));
+      if (!present.has(id) && seenMs < (seen.get(id)?.seenMs ?? Infinity)) seen.set(id, { id, seenMs, ...said });
     }
-  return [...seen].map(([id, seenMs]) => ({ id, seenMs })).sort((a, b) => a.seenMs - b.seenMs);
+  return [...seen.values()].sort((a, b) => a.seenMs - b.seenMs);
 }
 
 function positive(text: string | undefined): number | null {

@@ -1,6 +1,7 @@
 // Why is nothing committed, and why does that not end by itself? Every verb that judges says it, whatever its own
 // question is: a stream, an epoch or a plan that is in order is no good news while nobody can lead. Pure.
 import type { ClusterView, Finding, ReasonCode, Verdict } from './cluster-view.js';
+import { canLead } from './why-unable.js';
 
 /** Of two verdicts the higher one is said. */
 export const VERDICT_RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
@@ -36,13 +37,11 @@ export function saidByAll(view: ClusterView): Finding | null {
 }
 
 /** A verdict on something else, followed by what all say. */
-export function andYet(what: string, { code, reason }: Finding): string {
-  return `${what}, and ${BROKEN.includes(code) ? 'yet' : 'nothing can be committed'}: ${reason}`;
+export function andYet(what: string, { code, verdict, reason }: Finding): string {
+  const stands = verdict === 'CRIT' && !BROKEN.includes(code);
+  return `${what}, and ${stands ? 'nothing can be committed' : 'yet'}: ${reason}`;
 }
 
 function somebodyMayLead({ hold, leader, sequencers }: ClusterView): boolean {
-  return (
-    hold === null &&
-    sequencers.some((one) => one.id !== leader?.id && one.alive && one.ready && one.role !== 'stopping')
-  );
+  return hold === null && sequencers.some((one) => one.id !== leader?.id && canLead(one));
 }

@@ -9,13 +9,14 @@ import { clusterNamed, familyOf, generationOf } from '../generation.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord, restoreCluster } from './epochs.js';
 import { wrongClockText } from '../nodes/node-clocks.js';
 import { inWords, isLate, leaseTiming } from './lease.js';
-import { DENIED, deniedNext, grantOn } from './no-answer.js';
+import { deniedNext, locksUsOut } from './no-answer.js';
 import type { CopiedNode } from './copied-node.js';
 import type { OffClock } from './off-clocks.js';
 import type { OtherLeader } from './other-leader.js';
 import type { ClusterView, Finding, LeaderRow, NodeRow, ReasonCode, SummarizeOptions } from './cluster-view.js';
-import type { AbsentSequencer, SequencerRow } from './presence.js';
+import type { SequencerRow } from './presence.js';
 import { withCommand } from '../steps.js';
+import { beforeStart, canLead, helpUnready, IF_IT_RUNS, lastSeen, whyUnable } from './why-unable.js';
 
 type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
   clusters: { id: string; cluster: string }[];
@@ -46,7 +47,10 @@ export function judge(
       ];
   const order = { CRIT: 0, UNKNOWN: 1, WARN: 2 };
   for (const finding of findings)
-    finding.next = withCommand({ ...finding, next: finding.next.map((step) => options.complete?.(step) ?? step) });
+    finding.next = withCommand({
+      ...finding,
+      next: [...new Set(finding.next)].map((step) => options.complete?.(step) ?? step),
+    });
   findings.sort((a, b) => order[a.verdict] - order[b.verdict]);
   const worst = findings[0];
   if (worst !== undefined)
@@ -212,7 +216,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
   const admitted = nodes.filter((n) => n.admitted);
   if (admitted.length >= quorum) return null;
   const silent = nodes.filter(isSilent);
-  const denied = silent.filter((n) => DENIED.has(n.error?.code ?? ''));
+  const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
   if (admitted.length + denied.length >= quorum) return quorumDenied(denied);
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
@@ -238,9 +242,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
     'NO_QUORUM',
     `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
-    enoughWithSilent
-      ? silent.map((n) => (n.state === 'REFUSED' ? letIn : reach)(n, options))
-      : [`seq cluster recover --dry-run${target}`],
+    enoughWithSilent ? silent.map((n) => letIn(n, options)) : [`seq cluster recover --dry-run${target}`],
   );
 }
 
@@ -264,7 +266,9 @@ function quorumDenied(denied: readonly NodeRow[]): Finding {
     verdict: 'UNKNOWN',
     code: 'NODE_DENIED',
     reason:
-      `${list(idsOf(denied))} ${denied.length === 1 ? 'refuses' : 'refuse'} us ` +
+      (denied.some((n) => n.state === 'DOWN')
+        ? `we cannot get into ${list(idsOf(denied))} `
+        : `${list(idsOf(denied))} ${denied.length === 1 ? 'refuses' : 'refuse'} us `) +
       `(${[...new Set(denied.map((n) => n.note))].join('; ')}): whether a quorum can vote is not known`,
     nodes: idsOf(denied),
     next: deniedNext(denied),
@@ -275,12 +279,13 @@ function quorumDenied(denied: readonly NodeRow[]): Finding {
 function leaderFindings(facts: Facts, target: string, options: SummarizeOptions): Finding[] {
   const { leader } = facts;
   if (leader !== null)
-    return [...stalledLeader(facts, leader, target), ...leaseFindings(facts, leader, target, options)];
+    return [...stalledLeader(facts, leader, target, options), ...leaseFindings(facts, leader, target, options)];
   if (!facts.leaderKnown) return [leaderUnknown(facts, options)];
   return [stuckLocks(facts, target) ?? nobodyLeads(facts, target, options)];
 }
 
-function stalledLeader({ sequencers }: Facts, leader: LeaderRow, target: string): Finding[] {
+function stalledLeader(facts: Facts, leader: LeaderRow, target: string, options: SummarizeOptions): Finding[] {
+  const { sequencers } = facts;
   const own = sequencers.find((s) => s.id === leader.id);
   if (own === undefined || own.ready) return [];
   return [
@@ -288,7 +293,10 @@ function stalledLeader({ sequencers }: Facts, leader: LeaderRow, target: string)
       'LEADER_STALLED',
       `${own.id} leads and cannot produce: ${own.why || 'it says it is not ready'}`,
       [],
-      [`seq stepdown${target}`],
+      // Without a successor a stepdown is refused.
+      sequencers.some(canLead)
+        ? [`seq stepdown${target}`]
+        : [...makeAble(facts, own.id, target, options), helpUnready([own])],
     ),
   ];
 }
@@ -299,7 +307,7 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
     verdict: 'UNKNOWN',
     code: 'LEADER_UNKNOWN',
     nodes: idsOf(silent),
-    next: silent.map((n) => reach(n, options)),
+    next: silent.map((n) => letIn(n, options)),
     reason: `too few nodes answered to say whether there is a leader: ${list(idsOf(silent))} may hold a lock`,
   };
 }
@@ -331,24 +339,41 @@ function nobodyLeads(facts: Facts, target: string, options: SummarizeOptions): F
         ? [`seq status --watch${target}`]
         : known(options.startSequencers?.(), `seq run --id ${holders[0] ?? 'seq-a'}${target}`),
     );
-  // The record of one that was stopped, or that died, is there for a while.
-  const running = sequencers.filter((one) => one.alive && one.role !== 'stopping');
-  if (running.length === 0) {
-    const told = [...sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
-    // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
-    const lanes = facts.committed?.height === 0 && !/ --lane /.test(target) ? [`seq lane ls${target}`] : [];
-    const ids = [...sequencers, ...facts.absent].map(({ id }) => `seq run --id ${id}${target}`);
-    return noLeader(
-      `no sequencer is running${told.length === 0 ? '' : ` (${told.join('; ')})`}`,
-      known(options.startSequencers?.(), ...(ids.length === 0 ? [`seq run --id seq-a${target}`, ...lanes] : ids)),
-    );
-  }
-  const reasons = running.filter((s) => !s.ready && s.why !== '').map((s) => `${s.id}: ${s.why}`);
+  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
+  const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
+  const able = sequencers.filter(canLead).map(({ id }) => id);
+  if (able.length > 0)
+    return noLeader(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
+      `seq status --watch${target}`,
+    ]);
+  const steps = makeAble(facts, '', target, options);
+  if (othersAlive(facts, ''))
+    return noLeader(`no sequencer can: ${unable.join('; ')}`, [
+      ...steps,
+      `seq wait --for leader --timeout 1m${target}`,
+    ]);
+  // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
+  const lanes = facts.committed?.height === 0 && !/ --lane /.test(target) ? [`seq lane ls${target}`] : [];
   return noLeader(
-    `every lock is free, ${list(running.map((s) => s.id))} ` +
-      `${running.length === 1 ? 'is' : 'are'} running${reasons.length > 0 ? ` (${reasons.join('; ')})` : ''}`,
-    [`seq status --watch${target}`],
+    `no sequencer announces itself${told}`,
+    steps.length > 0 ? steps : known(options.startSequencers?.(), `seq run --id seq-a${target}`, ...lanes),
   );
+}
+
+/** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
+function makeAble(facts: Facts, except: string, target: string, options: SummarizeOptions): string[] {
+  const others = facts.sequencers.filter(({ id }) => id !== except);
+  const absent = facts.absent.filter(({ id }) => id !== except);
+  // The record of one that was stopped, or that died, is there for a while.
+  const unready = others.filter((one) => one.alive && one.role !== 'stopping');
+  const gone = [...others.filter((one) => !unready.includes(one)), ...absent];
+  const own = gone.flatMap(({ id }) => options.startSequencers?.(id) ?? []);
+  const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
+  return [
+    ...beforeStart(absent),
+    ...known(own, ...gone.map(({ id }) => `seq run --id ${id}${target}`), ...(unexplained ? [IF_IT_RUNS] : [])),
+    ...(unready.length > 0 ? [helpUnready(unready)] : []),
+  ];
 }
 
 /** Does the leader do what a leader does: renew its lease with every block, and announce itself? */
@@ -362,7 +387,7 @@ function leaseFindings(
   const timing = leaseTiming(leader.id, sequencers);
   const late = leader.renewedMs !== null && isLate(leader.renewedMs, timing);
   const left = `${inWords(leader.ttlMs)} are left`;
-  const canFollow = sequencers.some((one) => one.id !== leader.id && one.alive && one.ready && one.role !== 'stopping');
+  const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
   const next = canFollow
     ? [`seq status --watch${target}`]
     : known(options.startSequencers?.(), `seq run --id ${leader.id}${target}`);
@@ -417,16 +442,6 @@ function othersAlive({ sequencers }: Facts, id: string): boolean {
   return sequencers.some((one) => one.id !== id && one.alive && one.role !== 'stopping');
 }
 
-function whyUnable({ id, role, alive, seenMs, why }: SequencerRow): string {
-  if (role === 'stopping') return `${id} is stopping`;
-  if (!alive) return `${id} announces nothing${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
-  return `${id} is not ready (${why || 'it does not say why'})`;
-}
-
-function lastSeen({ id, seenMs }: AbsentSequencer): string {
-  return `${id} was last seen ${inWords(seenMs)} ago`;
-}
-
 /** Who would take over? Only asked where the cluster has, or had within a day, more than one sequencer. */
 function standbyFindings(facts: Facts, target: string, options: SummarizeOptions): Finding[] {
   const { leader, sequencers, absent } = facts;
@@ -434,19 +449,15 @@ function standbyFindings(facts: Facts, target: string, options: SummarizeOptions
   const others = sequencers.filter((one) => one.id !== leader.id);
   const gone = absent.filter((one) => one.id !== leader.id);
   if (others.length + gone.length === 0) return [];
-  if (others.some((one) => one.alive && one.ready && one.role !== 'stopping')) return [];
+  if (others.some(canLead)) return [];
   const reasons = [...others.map(whyUnable), ...gone.map(lastSeen)];
-  const dead = [...others.filter((one) => !one.alive), ...gone][0];
   return [
     {
       verdict: 'WARN',
       code: 'NO_STANDBY',
       reason: `nobody would take over if ${leader.id} fails: ${reasons.join('; ')}`,
       nodes: [],
-      next:
-        dead === undefined
-          ? [`seq status -o wide${target}`]
-          : known(options.startSequencers?.(dead.id), `seq run --id ${dead.id}${target}`),
+      next: makeAble(facts, leader.id, target, options),
     },
   ];
 }
@@ -635,12 +646,11 @@ function sameServer(nodes: readonly NodeRow[]): string[][] {
   return [...byRun.values()].filter((ids) => ids.length > 1);
 }
 
-/** A node that refuses answers well: what helps depends on its word. */
+/** What helps with a node that says nothing of itself. If it refuses, that depends on its word. */
 function letIn(node: NodeRow, options: SummarizeOptions): string {
   const code = node.error?.code;
-  if (code === 'NOPERM') return grantOn(node.url, node.error?.grant);
-  if (code !== undefined && DENIED.has(code)) return deniedNext([node])[0] as string;
-  return code === undefined ? reach(node, options) : `seq explain ${code}`;
+  if (locksUsOut(node)) return deniedNext([node])[0] as string;
+  return node.state === 'DOWN' ? reach(node, options) : `seq explain ${code}`;
 }
 
 /** A server that takes connections and does not answer lets `redis-cli` wait for ever. */

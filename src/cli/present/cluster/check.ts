@@ -15,7 +15,7 @@ export function checkResult(
 ): Result {
   const worst = worstOf(answers, view.reasonCode);
   const { verdict, reason, reasonCode } = worst;
-  const next = [...new Set(answers.flatMap((answer) => (answer.verdict === 'OK' ? [] : answer.next)))];
+  const next = [...new Set([worst, ...answers].flatMap((answer) => (answer.verdict === 'OK' ? [] : answer.next)))];
   return {
     data: {
       cluster: view.cluster,

@@ -5,6 +5,7 @@ import type { ClusterView, NodeRow } from '../../../core/view/cluster-view.js';
 import { restartSafety } from '../../../core/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
+import { lastSeen } from '../../../core/view/why-unable.js';
 
 /** `only`: the nodes that are shown (`--on`); the verdict is over all of them. */
 export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {
@@ -47,7 +48,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
           ? 'unknown'
           : `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`,
       ],
-      ['margin', marginText(margin, view.quorum)],
+      ['margin', view.reasonCode === 'NODE_DENIED' ? 'unknown' : marginText(margin, view.quorum)],
       ['restart', restartSafety(view).why],
       ...(pending === null
         ? []
@@ -58,9 +59,15 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     ],
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
-    warnings: view.findings.slice(1).map((f) => f.reason),
+    warnings: [...view.findings.slice(1).map((f) => f.reason), ...untoldFailures(view)],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
+}
+
+/** While another sequencer stands by, one that failed is no finding. Somebody should still hear of it. */
+function untoldFailures({ absent, findings }: ClusterView): string[] {
+  const failures = absent.filter(({ lastWord }) => lastWord !== undefined).map(lastSeen);
+  return failures.filter((text) => !findings.some(({ reason }) => reason.includes(text)));
 }
 
 /** The same view, nodes only (`seq node list`). */
@@ -152,9 +159,9 @@ function sequencerTable({ sequencers, absent }: ClusterView, leader: string | un
   };
 }
 
-/** Nobody knows what became of it. */
-function absentRow({ id, seenMs }: ClusterView['absent'][number]) {
-  return { sequencer: id, role: 'gone', seen: seconds(seenMs) };
+/** Without a last word, nobody knows what became of it. */
+function absentRow({ id, seenMs, lastWord }: ClusterView['absent'][number]) {
+  return { sequencer: id, role: 'gone', seen: seconds(seenMs), why: lastWord };
 }
 
 function sequencerRow(s: SequencerRow, leader: string | undefined) {

@@ -23,7 +23,8 @@ export function doctorResult(data: DoctorData, asked: number): Result {
     ],
     tables: [
       {
-        columns: [{ key: 'severity' }, { key: 'check' }, { key: 'node' }, { key: 'what' }, { key: 'fix' }],
+        // A command that is broken into a column cannot be copied. The fixes stand below the tables, as `next`.
+        columns: [{ key: 'severity' }, { key: 'check' }, { key: 'node' }, { key: 'what' }, { key: 'fix', wide: true }],
         rows: findings.map((one) => ({ ...one, node: one.node === '' ? 'cluster' : one.node })),
       },
       serverTable(nodes),
@@ -45,10 +46,10 @@ function serverTable(nodes: readonly CheckedFacts[]): NonNullable<Result['tables
     columns: [
       { key: 'node' },
       { key: 'p50', align: 'right' },
-      { key: 'p95', align: 'right' },
-      { key: 'max', align: 'right' },
+      { key: 'p95', align: 'right', spare: 1 },
+      { key: 'max', align: 'right', spare: 2 },
       { key: 'clock', align: 'right' },
-      { key: 'up', align: 'right' },
+      { key: 'up', align: 'right', spare: 3 },
       { key: 'used', align: 'right' },
       { key: 'limit', align: 'right' },
       { key: 'full', label: 'RETENTION FULL', align: 'right' },

@@ -13,6 +13,7 @@ export function historyResult({ view, range, terms, changes }: History, { byLane
     at: Number(record['at'] ?? 0),
     what: record['what'] ?? '',
     kind: record['kind'] ?? '',
+    to: record['to'] ?? '',
     by: record['by'] ?? '',
     reason: record['reason'] ?? '',
     before: record['before'] ?? '',
@@ -46,7 +47,7 @@ export function historyResult({ view, range, terms, changes }: History, { byLane
         ],
         rows: rows.map((t) => ({
           lane: t.lane,
-          epoch: t.epoch,
+          epoch: t.copied ? `≤ ${t.epoch}` : t.epoch,
           leader: t.leader,
           heights: `${t.heightFrom}-${t.heightTo}`,
           // What is trimmed cannot be counted any more.
@@ -54,7 +55,7 @@ export function historyResult({ view, range, terms, changes }: History, { byLane
           began: t.trimmed ? `≤ ${isoTime(t.firstAt)}` : isoTime(t.firstAt),
           lasted: t.trimmed ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
           gap: t.gapBeforeMs === null ? '?' : seconds(t.gapBeforeMs),
-          ended: t.current ? 'leads now' : t.ended === '' ? 'not recorded' : t.ended,
+          ended: t.current ? 'leads now' : t.copied ? 'only copies are left' : t.ended || 'not recorded',
         })),
       },
       {
@@ -73,7 +74,7 @@ export function historyResult({ view, range, terms, changes }: History, { byLane
         rows: shown.map((one) => ({
           ...one,
           at: isoTime(one.at),
-          what: one.kind === '' ? one.what : `${one.what} ${one.kind}`,
+          what: [one.what, one.kind, one.to].filter(Boolean).join(' '),
         })),
       },
     ],

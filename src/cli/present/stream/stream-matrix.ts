@@ -152,7 +152,7 @@ export function matrixResult(
   }: { withData: boolean; target: string; only: ReadonlySet<string>; asText: boolean; runs: boolean },
 ): Result {
   const { view, range, strays } = matrix;
-  const { next, ...verdict } = summary.verdict(view, target, strays.found);
+  const { next, ...verdict } = unlessStandstill(view, summary.verdict(view, target, strays.found));
   const shown = view.nodes.filter((n) => only.has(n.id));
   const ids = shown.map((n) => n.id);
   const data = rows.map((row) => rowData(row, now));
@@ -304,6 +304,15 @@ export function verifyResult(verified: Verified, target: string): Result {
   };
 }
 
+type Judged = NonNullable<Result['verdict']> & { next: string[] };
+
+/** A look at the streams says what it found there. It does not say OK while nothing can be committed. */
+function unlessStandstill(view: Diff['view'], own: Judged): Judged {
+  const said = own.verdict === 'OK' ? saidByAll(view) : null;
+  if (said === null) return own;
+  return { verdict: said.verdict, reason: andYet(own.reason, said), reasonCode: said.code, next: said.next };
+}
+
 export function diffResult(diff: Diff, on: readonly string[], target: string): Result {
   const { view, range, compared, differences, total, strays } = diff;
   const what = on.length === 1 ? `${on[0]} and the committed chain` : `${on[0]} and ${on[1]}`;
@@ -316,7 +325,7 @@ export function diffResult(diff: Diff, on: readonly string[], target: string): R
       : `${diff.untold} of ${compared} heights could not be compared, the first is ` +
         `${differences.find((one) => one.kind === 'unknown')?.height ?? first?.height}`;
   const outside = straysText(strays.found);
-  const verdict =
+  const found =
     outside !== '' && total === diff.untold
       ? { verdict: 'WARN' as const, reason: outside, reasonCode: 'STRAY' }
       : total === 0
@@ -343,7 +352,7 @@ export function diffResult(diff: Diff, on: readonly string[], target: string): R
                 (outside === '' ? '' : `; ${outside}`),
               reasonCode: 'DIFFERENT',
             };
-  const next =
+  const steps =
     first === undefined
       ? outside === ''
         ? []
@@ -352,6 +361,7 @@ export function diffResult(diff: Diff, on: readonly string[], target: string): R
           `seq stream inspect --height ${first.height}${tail}`,
           ...(view.leader === null ? [`seq status${tail}`] : [`seq status --watch${tail}`]),
         ];
+  const { next, ...verdict } = unlessStandstill(view, { ...found, next: steps });
   return {
     data: {
       cluster: view.cluster,

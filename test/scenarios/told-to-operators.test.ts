@@ -1,0 +1,148 @@
+// What do `status`, `history` and the log say of states that the real engine gets into? In virtual time.
+import { expect, test } from 'vitest';
+import { statusResult } from '../../src/cli/present/cluster/cluster-view.js';
+import { historyResult } from '../../src/cli/present/cluster/history.js';
+import { readHistory } from '../../src/core/report/history.js';
+import { inspectCluster } from '../../src/core/view/inspect.js';
+import { restartSafety } from '../../src/core/view/restart-safety.js';
+import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
+import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+import { lineOf } from '../../src/core/log/lines.js';
+
+/** seq-a has led for a second, and the others follow. */
+async function running(...others: string[]) {
+  const cluster = new VirtualCluster({ timing: { ttlMs: 3000 }, limits: { retainBlocks: 1000 } });
+  const leader = cluster.start('seq-a');
+  await cluster.until(() => cluster.leader() === leader, 2000);
+  const followers = others.map((id) => cluster.start(id));
+  await cluster.clock.advance(1000);
+  const nodes = cluster.servers.map((server) =>
+    Object.assign(new MemoryNode(server, IDENTITY, cluster.clock), {
+      readAudit: async () => ({ outcome: 'accepted' as const, incarnation: '', value: [...server.state.audit] }),
+    }),
+  );
+  const asked = { nodes, limitMs: 100, clock: cluster.clock, target: '' };
+  const done = async <T>(work: Promise<T>): Promise<T> => {
+    let over = false;
+    void Promise.allSettled([work]).then(() => (over = true));
+    await cluster.until(() => over, 10_000);
+    return work;
+  };
+  return {
+    cluster,
+    leader,
+    follower: followers[0]!,
+    done,
+    status: () => done(inspectCluster(asked)),
+    history: () =>
+      done(readHistory({ ...asked, strangers: [], limit: 20, clean: (value) => value, progress: () => {} })),
+  };
+}
+
+const cut = ({ nodes }: VirtualSequencer) => nodes.forEach((node) => node.setCut(true));
+
+async function refill(cluster: VirtualCluster, server: MemoryServer): Promise<void> {
+  server.restart('none');
+  await cluster.until(() => server.state.record?.pending === '', 5000);
+  await cluster.clock.advance(500);
+}
+
+test.each([
+  ['knows the epochs of old blocks', true, ['2 seq-b', '≤ 2 ?', '≤ 1 ?']],
+  ['got old blocks without their epochs', false, ['2 seq-b', '≤ 2 ?']],
+])(
+  'history: each node is refilled by a leader that %s → the terms while one original is left, then bounds',
+  async (_what, knows, bounds) => {
+    const { cluster, leader, follower, done, history } = await running('seq-b');
+    await done(leader.sequencer.stop('SIGTERM', 'test'));
+    await cluster.clock.advance(1000);
+    const get = follower.store.get.bind(follower.store);
+    if (!knows) follower.store.get = (height) => get(height) && { ...get(height)!, epoch: 0 };
+    const told = async () =>
+      historyResult(await history()).tables![0]!.rows.map((row) => `${row['epoch']} ${row['leader']}`);
+    const first = (await history()).terms[1];
+    for (const server of cluster.servers) {
+      expect(await told()).toEqual(['2 seq-b', '1 seq-a']);
+      expect((await history()).terms[1]).toEqual(first);
+      await refill(cluster, server);
+    }
+    expect(await told()).toEqual(bounds);
+    expect((await history()).terms[0]).toMatchObject({ current: true, trimmed: true, gapBeforeMs: null });
+  },
+);
+
+test('history: the next leader proposes a block again, 40 s after it was made → GAP is the outage', async () => {
+  const { cluster, leader, history } = await running();
+  const pending = leader.store.head().height + 1;
+  for (const node of leader.nodes.slice(1)) node.setCut(true);
+  await cluster.until(() => cluster.chainOf(cluster.servers[0]!).has(pending), 1000);
+  const hash = cluster.chainOf(cluster.servers[0]!).get(pending);
+  cut(leader);
+  await cluster.clock.advance(40_000);
+  const next = cluster.start('seq-b');
+  await cluster.until(() => next.store.head().height > pending + 2, 5000);
+  const [term] = (await history()).terms;
+  expect([next.store.get(pending)?.hash, term?.heightFrom]).toEqual([hash, pending]);
+  expect(Math.floor(term!.gapBeforeMs! / 1000)).toBe(40);
+});
+
+test('status: a leader that stands still → WARN, then CRIT, and no node may be restarted', async () => {
+  const { cluster, leader, status } = await running('seq-b');
+  cut(leader);
+  for (const told of ['WARN LEASE_CLOSING', 'CRIT LEADER_SILENT']) {
+    await cluster.clock.advance(1000);
+    const view = await status();
+    expect([`${view.verdict} ${view.reasonCode}`, restartSafety(view).safe]).toEqual([told, false]);
+  }
+});
+
+test('status: a sequencer runs and reaches no node → nobody says that it does not run', async () => {
+  const { cluster, leader, status } = await running();
+  cut(leader);
+  await cluster.clock.advance(5000);
+  expect(await status()).toMatchObject({
+    reason: expect.stringMatching(/^nobody leads: no sequencer announces itself \(seq-a was last seen 5\.\d s ago\)$/),
+    next: ['seq run --id seq-a', expect.stringContaining('cut off or locked out')],
+  });
+});
+
+test.each([
+  [[], 'NO_LEADER'],
+  [['seq-b'], 'NO_STANDBY'],
+  [['seq-b', 'seq-c'], 'OK'],
+])(
+  'the store of the leader fails beside %j → %s; status says why until it is back, history for good',
+  async (others, code) => {
+    const { cluster, leader, done, status, history } = await running(...others);
+    const append = leader.store.append.bind(leader.store);
+    leader.store.append = (...blocks) => append(...blocks).then(() => Promise.reject(new Error('disk full')));
+    const failure = await done(leader.sequencer.failure);
+    await done(leader.sequencer.stop(failure.code, failure.message));
+    await cluster.clock.advance(10_000);
+    const view = await status();
+    expect([view.reasonCode, view.sequencers.map(({ id }) => id)]).toEqual([code, others]);
+    const said = [view.reason, ...statusResult(view).warnings!];
+    expect(said.filter((text) => /seq-a ended 10\.\d s ago with STORE_FAILED: .*disk full/.test(text))).toHaveLength(1);
+    if (code !== 'OK') expect(view.next).toEqual(['seq explain STORE_FAILED', 'seq run --id seq-a']);
+    cluster.start('seq-a');
+    await cluster.clock.advance(2000);
+    expect(await status()).toMatchObject({ verdict: 'OK', absent: [] });
+    expect((await history()).terms.at(-1)).toMatchObject({ epoch: 1, ended: 'failure STORE_FAILED' });
+  },
+);
+
+test('log: three start at once, then the leader loses its nodes → no warning for the election, nodes by their ids', async () => {
+  const cluster = new VirtualCluster();
+  const all = ['seq-a', 'seq-b', 'seq-c'].map((id) => cluster.start(id));
+  await cluster.clock.advance(1000);
+  const lines = () => all.flatMap(({ events }) => events.map(lineOf));
+  expect(lines().some(({ message }) => message.startsWith('promotion failed'))).toBe(true);
+  expect(lines().filter(({ level }) => level !== 'info' && level !== 'debug')).toEqual([]);
+  cut(cluster.leader()!);
+  await cluster.clock.advance(2000);
+  const text = lines()
+    .map(({ message }) => message)
+    .join('\n');
+  expect(text).toMatch(/node r1 is /);
+  expect(text).not.toMatch(/\bnodes? #?\d/);
+});
