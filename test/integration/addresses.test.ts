@@ -187,3 +187,57 @@ test('a server was started with a copy of another node’s data → a sequencer 
   await leads(b);
   expect(b.log.find((line) => line.includes('its own record says r3'))).toMatch(/"warn".*it goes on without r2/);
 }, 180_000);
+
+test('two names are swapped for everybody → a sequencer starts, and goes on when they are swapped back', async () => {
+  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const nodes = { r1: await Link.to(r1), r2: await Link.to(r2), r3 };
+  await initialise(nodes);
+  nodes.r1.leadTo(r2);
+  nodes.r2.leadTo(r1);
+  const a = await start('a', nodes);
+  await leads(a);
+  await seq(['wait', '--for', 'leader'], { r3 });
+  nodes.r1.leadTo(r1);
+  nodes.r2.leadTo(r2);
+  await until('a key to be sequenced afterwards', () => a.submit('swapped back'));
+}, 180_000);
+
+async function recoveryOf(nodes: Nodes, ...more: string[]): Promise<string> {
+  const words = ['cluster', 'recover', '--dry-run', '-o', 'json', '--node-timeout', '2s', ...more];
+  const { stdout } = await runSeq(newHome(), [...words, ...flagsOf(nodes)]);
+  const { data, error } = JSON.parse(stdout) as { data: { result: string }; error: { code: string } | null };
+  return error?.code ?? data.result;
+}
+
+test('two servers are cut off, and empty ones or copies are listed in their place → no recovery without a word', async () => {
+  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const agreed = { r1, r2: await Link.to(r2), r3: await Link.to(r3) };
+  await initialise(agreed);
+  for (const link of [agreed.r2, agreed.r3]) link.cut();
+  const others = { r1, r2: await redis(), r3: await redis() };
+  expect(await recoveryOf(others)).toBe('OLD_SERVER_SILENT');
+  for (const [from, to] of [
+    [client(r2), client(others.r2)],
+    [client(r3), client(others.r3)],
+  ] as const)
+    for (const key of await from.keys('*')) await to.restore(key, 0, (await from.dumpBuffer(key))!);
+  expect(await recoveryOf(others)).toBe('OLD_SERVER_SILENT');
+  expect(await recoveryOf(others, '--old-server-is-gone', 'r2,r3')).toBe('planned');
+  // Another name of the agreed server needs no word.
+  for (const link of [agreed.r2, agreed.r3]) link.heal();
+  for (const server of [r2, r3]) await client(server).flushall();
+  expect(await recoveryOf({ r1, r2, r3 })).toBe('planned');
+}, 180_000);
+
+test('a node that was moved is gone, and comes back empty at a third address → a recovery takes it by that word', async () => {
+  const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
+  await initialise(nodes);
+  const a = await start('a', nodes);
+  await leads(a);
+  const next = await movedByResize(nodes);
+  await end(a);
+  next.cut();
+  await nodes.r2.stop();
+  expect(await recoveryOf(nodes)).toBe('NO_QUORUM');
+  expect(await recoveryOf(nodes, '--old-server-is-gone', 'r3')).toBe('planned');
+}, 180_000);

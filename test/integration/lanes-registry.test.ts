@@ -237,8 +237,11 @@ describe('members', () => {
     const fleet = start('--id', 'seq-f', '--lanes', 'kept');
     await fleet.line(/listening/);
     const [r3, r4, r5] = [await spare(), await spare(), await spare()];
-    const plan = await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--dry-run');
-    expect((await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--confirm', plan.data!.digest)).error).toBe('');
+    const plan = await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--leave-lanes', '--dry-run');
+    expect(
+      (await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--leave-lanes', '--confirm', plan.data!.digest))
+        .error,
+    ).toBe('');
     for (const [id, { url }] of [
       ['r4', r4],
       ['r5', r5],

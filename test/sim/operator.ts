@@ -229,7 +229,8 @@ export class Operator {
       signal: NO_SIGNAL,
       askStore: async (url, lowest, blocks) => this.store(url, lowest, blocks),
     });
-    const decision = decideRecovery(evidence, now);
+    // A power cut has stopped every server, and the operator knows it.
+    const decision = decideRecovery({ ...evidence, oldGone: readers.map(({ id }) => id) }, now);
     if (decision.outcome === 'impossible') throw refusal(decision.code, decision.why);
     const cluster = decision.outcome === 'plan' ? decision.plan.cluster : decision.cluster;
     const options = {

@@ -36,7 +36,7 @@ export class Link {
   private readonly open = new Set<Socket>();
   private cutOff = false;
   private constructor(
-    private readonly target: number,
+    private target: number,
     private readonly server: Server,
   ) {}
 
@@ -57,6 +57,11 @@ export class Link {
   }
   cut(): void {
     this.cutOff = true;
+    for (const socket of this.open) socket.destroy();
+  }
+  /** The address leads to another server from now on. Open connections break. */
+  leadTo({ port }: RedisServer): void {
+    this.target = port;
     for (const socket of this.open) socket.destroy();
   }
   heal(): void {

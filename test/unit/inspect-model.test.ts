@@ -353,7 +353,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     // never initialised, broken off, other clusters
     ['. . .', 'CRIT NOT_INITIALISED leader=- committed=none margin=-2'],
     ['* * .', 'CRIT NOT_INITIALISED leader=- committed=none margin=-2'],
-    ['. . ?', 'CRIT NOT_INITIALISED leader=- committed=none margin=-2'],
+    ['. . ?', 'CRIT NO_QUORUM leader=- committed=none margin=-2'],
     ['x9@3f x9@3f x9@3f', 'CRIT WRONG_CLUSTER leader=- committed=none margin=-2'],
     ['x9@3f x9@3 x9@3', 'WARN NODE_FOREIGN leader=seq-a@3/2 committed=x9 margin=0'],
     ['x9@3f x9@3 ?', 'CRIT CLUSTER_MIXED leader=- committed=x8 margin=-1'],

@@ -1,7 +1,6 @@
 // The lane registry as values: one entry as a text, what several nodes' registries say together, and which lanes a
 // pattern means.
 import { describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/ports.js';
 import type { NodeReply, NodeView } from '../../src/core/protocol/types.js';
 import {
   entriesOf,
@@ -80,7 +79,7 @@ describe('several nodes', () => {
       ['a 1 aa open'],
     ],
     ['one node alone lists it', [[entry('a', 1)], [], []], [], []],
-    ['one node alone lists it, and one is silent', [[entry('a', 1)], []], [], ['a 1 aa open']],
+    ['one node alone lists it, and one is silent', [[entry('a', 1)], []], ['a 1 aa open'], ['a 1 aa open']],
     [
       'one node closed it, and one is silent',
       [[entry('a', 2, 'bb', 'closed')], [entry('a', 1)]],
@@ -137,14 +136,17 @@ describe('a lane on its nodes', () => {
     ['two nodes say that it was removed', [held, gone, gone], 'removed'],
     ['one node says so, and the others have forgotten', [gone, empty, empty], 'removed'],
     ['one node says so, and the others are silent', [gone], 'removed'],
+    ['one node was replaced', [held, held, { ...gone, movedTo: 'redis://new' }], 'made'],
     ['nothing is there', [empty, empty, empty], 'nothing'],
     ['it was begun', [held, pending, empty], 'begun'],
     ['too few answer', [held], 'too-few-answers'],
     ['another cluster has it', [held, held, other], 'other-cluster'],
   ])('lanes: %s → %j', (_, views, shows) => {
-    const nodes = [1, 2, 3].map(() => ({}) as NodePort);
-    const replies = views.map((value) => ({ outcome: 'accepted', incarnation: '', value }) as NodeReply<NodeView>);
-    expect(whatLaneShows({ nodes, replies }, 'c.1')).toBe(shows);
+    const members = [0, 1, 2].map((at) => {
+      const reply = views[at] ? { outcome: 'accepted', value: views[at] } : { outcome: 'unknown' };
+      return { id: `r${at}`, url: '', reply: reply as NodeReply<NodeView> };
+    });
+    expect(whatLaneShows({ lane: 'a', cluster: 'c.1', configuration: null, members }, 'c.1')).toBe(shows);
   });
 });
 

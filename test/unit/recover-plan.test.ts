@@ -51,6 +51,7 @@ function node(id: string, text: string): NodeEvidence {
     headEpoch: 0,
     headHash: '',
     length: 0,
+    sequencers: [],
   } as unknown as NodeView;
   const parts = /^(\d+)(?:\.\.(\d+))?([a-z]?)(?:@(\d+))?(?:from(\d+))?$/.exec(what);
   if (!parts) return { ...base, view: { ...view, epoch: state === 'w' ? 0 : 9 }, why: 'it holds no key of ours' };
@@ -159,7 +160,11 @@ const ROWS: Row[] = [
 
 describe('recover: evidence → plan', () => {
   test.each(ROWS)('recover: %s → %#', (_, nodes, stores, outcome, doubts) => {
-    const evidence: Evidence = { nodes: nodes.map((text, at) => node(`r${at + 1}`, text)), stores: stores.map(store) };
+    const evidence: Evidence = {
+      nodes: nodes.map((text, at) => node(`r${at + 1}`, text)),
+      stores: stores.map(store),
+      oldGone: ['r1', 'r2', 'r3'],
+    };
     const decision = decideRecovery(evidence, nodes.every((text) => text === 'w') ? '' : 'c.1');
     if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
     const { plan } = decision;
@@ -183,5 +188,36 @@ describe('recover: evidence → plan', () => {
   ])('recover: %s → %s', (_, nodes, expected) => {
     const decision = decideRecovery({ nodes: nodes.map((text, at) => node(`r${at + 1}`, text)), stores: [] }, 'c.1');
     expect(decision.outcome === 'impossible' ? decision.code : decision.outcome).toBe(expected);
+  });
+});
+
+describe('recover: which servers end the old generation', () => {
+  const CONFIG = '1.0 dedup-ms=1 dedup-items=1 max-block=1024 | r1=n0@redis://r1 r2=n0@redis://r2 r3=n0@redis://r3';
+  /** `>`: it is asked at another address than the agreed one. `!`: it has another memory than the one that counts. */
+  function placed(text: string, at: number): NodeEvidence {
+    const one = node(`r${at + 1}`, text.replace(/[>!]/g, ''));
+    const view = one.view && {
+      ...one.view,
+      config: one.view.cluster === '' ? '' : CONFIG,
+      incarnation: one.view.cluster === '' ? '' : text.includes('!') ? 'older' : 'n0',
+      admittedRunId: one.view.admission === 'admitted' ? one.view.runId : '',
+    };
+    return { ...one, view, url: text.includes('>') ? `${one.url}-new` : one.url };
+  }
+
+  test.each<[string, string[], string[], string]>([
+    ['empty at the agreed addresses', ['a 5', 'w', 'w'], [], 'plan'],
+    ['empty at new addresses', ['a 5', '>w', '>w'], [], 'r2,r3'],
+    ['copies at new addresses', ['r 5', '>r 5', '>r 5'], [], 'r2,r3'],
+    ['one copy beside a quorum of the old servers', ['r 5', 'r 5', '>r 5'], [], 'plan'],
+    ['one copy, and one node is silent', ['r 5', '-', '>r 5'], [], 'r3'],
+    ['the same, and its old server is gone', ['r 5', '-', '>r 5'], ['r3'], 'plan'],
+    ['the memory that counts, still running, by another name', ['>a 5', 'r 5', '-'], [], 'plan'],
+    ['a server that was left behind is admitted', ['a 5', '-', '!a 5'], [], 'r3'],
+    ['the same beside a restarted node: no quorum counts', ['a 5', 'r 5', '!a 5'], [], 'plan'],
+    ['nobody knows the agreed addresses', ['w', 'w', 'w'], [], 'r1,r2,r3'],
+  ])('recover: %s', (_, nodes, oldGone, expected) => {
+    const decision = decideRecovery({ nodes: nodes.map(placed), stores: [store('5', 0)], oldGone }, 'c.1');
+    expect(decision.outcome === 'impossible' ? decision.nodes?.join() : decision.outcome).toBe(expected);
   });
 });

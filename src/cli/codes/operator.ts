@@ -38,6 +38,7 @@ export const OPERATOR = {
     ],
     todo: [
       'bring back nodes that are silent and have kept their memory',
+      "after a recovery: seq cluster recover --lanes '*' gives the list back",
       'seq lane ls shows nothing until then; the logs of processes with --lanes name their lanes',
       'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with the ' +
         'lanes that are named. Name no lane that was removed: stores may hold its chain',
@@ -74,10 +75,39 @@ export const OPERATOR = {
     causes: ['a re-admission or replacement is under way'],
     todo: ['seq node admit: wait until it counts', 'then ask again'],
   },
+  LANES_LEFT: {
+    meaning:
+      'The default lane is to leave a server that other lanes still count. Lanes are found through the nodes of the ' +
+      'default lane. A lane that shares no server with it cannot be found, and its name could be used twice.',
+    causes: [
+      'the command was given without --lanes',
+      'a lane was added meanwhile',
+      'a lane has other ids for these servers',
+    ],
+    todo: [
+      "give the same command with --lanes '*': it changes the lanes first, and the default lane last",
+      'start a sequencer for a lane that nobody leads, or remove the lane',
+      '--leave-lanes changes the default lane all the same: keep the server, and move the lanes before the next change',
+    ],
+  },
+  LANES_UNKNOWN: {
+    meaning: 'Fewer than a quorum of nodes told which lanes have keys on them.',
+    causes: ['nodes do not answer', 'the user lacks the right +scan'],
+    todo: ['seq status', 'seq doctor --acl', 'where the servers hold the default lane alone, add --leave-lanes'],
+  },
   OLD_SERVER_SILENT: {
-    meaning: 'The server to be replaced does not answer, so it cannot be retired.',
-    causes: ['it is switched off or cut off'],
-    todo: ['bring it back, so that it can be retired', 'or stop it for good, and say so with --old-server-is-gone'],
+    meaning:
+      'A server that counted as a node does not answer, and another one is to take its place. A replacement cannot ' +
+      'retire it. A recovery cannot end its generation, so old servers that are only cut off would go on with the chain.',
+    causes: [
+      'it is switched off or cut off',
+      'the list names an empty server or a copy',
+      'the agreed address is not reached from here',
+    ],
+    todo: [
+      'bring it back, or name it by the address that the cluster has',
+      'or make sure that no other server runs for this node, and say so with --old-server-is-gone',
+    ],
   },
   QUORUM_AT_RISK: {
     meaning: 'The change would leave fewer voting nodes than a quorum.',

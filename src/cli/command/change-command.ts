@@ -36,6 +36,17 @@ export abstract class ChangeCommand extends SeqCommand {
     });
   }
 
+  /** What a change of many lanes takes. `timeoutMs` is for each lane. */
+  protected lanesOptions(flags: ChangeFlags & { 'leave-lanes'?: boolean }, cluster: Cluster, timeoutMs: number) {
+    return {
+      ...this.changeOptions(flags, cluster),
+      timeoutMs,
+      leavesLanes: Boolean(flags['leave-lanes']),
+      command: this.asGiven,
+      confirm: (change: Change) => this.confirmed(change, flags),
+    };
+  }
+
   /** What every change takes, whichever it is. */
   protected changeOptions(flags: ChangeFlags, cluster: Cluster) {
     return {

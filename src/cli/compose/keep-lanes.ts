@@ -43,7 +43,7 @@ export async function keepLanes(
   log: SeqLog,
   signal: AbortSignal,
 ): Promise<void> {
-  const at = registryNodes(cluster, (member) => cluster.openMember(member));
+  const at = registryNodes(cluster);
   while (!signal.aborted) {
     let whole = !leads();
     if (!whole)
@@ -66,10 +66,7 @@ export function tellWritten(log: SeqLog, written: ReadonlyMap<string, number>): 
 }
 
 /** Members that are added or moved while it runs are opened once, as soon as they can be. */
-export function registryNodes(
-  cluster: Cluster,
-  open: (member: { id: string; url: string }) => Promise<NodePort>,
-): RegistryNodes {
+function registryNodes(cluster: Cluster): RegistryNodes {
   const opened = new Map<string, Promise<NodePort>>();
   return {
     nodes: cluster.nodes,
@@ -77,7 +74,7 @@ export function registryNodes(
     clock: systemClock,
     openMember: (member) => {
       const key = `${member.id} ${member.url}`;
-      const port = opened.get(key) ?? open(member);
+      const port = opened.get(key) ?? cluster.openMember(member);
       opened.set(key, port);
       // A secret that cannot be read now is read again at the next reading.
       port.catch(() => opened.delete(key));

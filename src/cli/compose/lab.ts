@@ -117,6 +117,8 @@ async function recoverLab(
       // A sequencer that never wrote a store of its own has no evidence to give.
       found,
       peers: [],
+      // The lab knows every server that it ever started.
+      oldGone: nodes.map(({ id }) => id),
       stores: stores.filter(({ dir }) => existsSync(join(dir, 'chain.mdb'))),
       command: confirming.command,
       insteadOf: () => [`seq status -c ${LAB_CONTEXT}`, 'seq lab down'],

@@ -4,8 +4,10 @@ import { closesInTime } from './close-store.js';
 import type { Timing } from '../../core/config.js';
 import { EXIT, SeqError } from '../../core/errors.js';
 import type { SeqEvent, StopCode } from '../../core/events.js';
-import { probeLane, viewsOf, whatLaneShows, type LaneShows } from '../../core/fleet/lane-nodes.js';
+import { whatLaneShows, type LaneShows } from '../../core/fleet/lane-nodes.js';
 import { MANY_LANES, type RunningLane } from '../../core/fleet/lane-set.js';
+import type { DefaultLaneNodes } from '../../core/fleet/members/default-lane.js';
+import { findLane, memberViews, openFound, type FoundLane } from '../../core/fleet/members/find-lane.js';
 import { placementKey } from '../../core/fleet/placement.js';
 import { Slots } from '../../core/fleet/slots.js';
 import { familyOf, generationOf } from '../../core/generation.js';
@@ -16,7 +18,6 @@ import type { NodeView } from '../../core/protocol/types.js';
 import { batchProducer, largestItem } from '../../core/produce/batch.js';
 import { Sequencer } from '../../core/sequencer/sequencer.js';
 import type { LaneStores } from '../../core/store/lane-stores.js';
-import { clusterOf } from '../../core/view/membership.js';
 import { agreedBy, firstSettings } from './agreed-settings.js';
 import type { Cluster, LaneOpener } from './open-cluster.js';
 import { makeInbox } from './run-sequencer.js';
@@ -30,6 +31,7 @@ export interface LaneStarterOptions {
   settings: RunSettings;
   cluster: Cluster;
   lanes: LaneOpener;
+  home: DefaultLaneNodes;
   stores: LaneStores;
   /** For the presence records. */
   facts: Record<string, string>;
@@ -38,8 +40,6 @@ export interface LaneStarterOptions {
 
 /** Lanes that are promoted at once. */
 const PROMOTIONS = 16;
-/** Many lanes are started at once, over connections that are just being opened. */
-const IDENTIFY_MS = 1000;
 /** Polls of one process a second, over all its lanes and each node: the fallback must not be what the nodes do. */
 const POLLS_A_SECOND = 200;
 
@@ -59,7 +59,9 @@ export class LaneStarter {
 
   async start(lane: string): Promise<FleetLane> {
     const { settings, lanes, stores, emit } = this.options;
-    const { name, agreed } = await this.identify(lane);
+    const { found, agreed } = await this.identify(lane);
+    const name = found.cluster;
+    const nodes = await openFound(this.options.home.now, found);
     const limits = { ...settings.limits, maxBlockBytes: agreed.maxBlockBytes };
     const { dedupItems: keepItems, dedupMs: keepMs } = agreed;
     const generation = generationOf(name);
@@ -67,7 +69,6 @@ export class LaneStarter {
     const producer = batchProducer({ maxBlockBytes: limits.maxBlockBytes });
     const maxItemsBytes = largestItem(limits.maxBlockBytes);
     const identity = { cluster: name, lane };
-    const nodes = lanes.open(lane, name);
     const timing = this.timing();
     // The default lane is held, not served: it takes nothing in. Whoever runs it for its own sake says its producer.
     const own = settings.agreed.producer.value;
@@ -105,18 +106,16 @@ export class LaneStarter {
     };
   }
 
-  /** A lane says itself to which generation of the cluster it belongs, and which settings its sequencers share. */
-  private async identify(lane: string): Promise<{ name: string; agreed: AgreedSettings }> {
-    const { cluster, lanes, settings } = this.options;
-    const nodes = lanes.open(lane, '');
-    const probe = await probeLane(nodes, Math.max(cluster.nodeTimeoutMs, IDENTIFY_MS), systemClock);
-    await Promise.all(nodes.map((node) => node.close()));
-    const shows = whatLaneShows(probe, cluster.identity.cluster);
-    if (shows !== 'made') throw cannotStart(lane, shows, viewsOf(probe));
-    const name = clusterOf(probe.replies.map((reply, i) => ({ id: nodes[i]!.id, reply })));
+  /** A lane says itself who its members are, to which generation it belongs, and which settings it has. */
+  private async identify(lane: string): Promise<{ found: FoundLane; agreed: AgreedSettings }> {
+    const { cluster, home, settings } = this.options;
+    const found = await findLane(home.now, lane);
+    const views = memberViews(found);
+    const shows = whatLaneShows(found, cluster.identity.cluster);
+    if (shows !== 'made') throw cannotStart(lane, shows, views);
     return {
-      name,
-      agreed: agreedBy(settings.agreed, viewsOf(probe), settings.adoptProducer) ?? firstSettings(settings.agreed),
+      found,
+      agreed: agreedBy(settings.agreed, views, settings.adoptProducer) ?? firstSettings(settings.agreed),
     };
   }
 

@@ -4,6 +4,7 @@ import { quorumOf } from '../../core/config.js';
 import { EXIT, SeqError } from '../../core/errors.js';
 import type { OpenLane } from '../../core/fleet/lane-nodes.js';
 import { keepRegistry } from '../../core/fleet/keep-registry.js';
+import type { LaneAccess } from '../../core/fleet/members/find-lane.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { asLane } from '../config/settings.js';
 import { usageError } from '../support/failure.js';
@@ -20,7 +21,21 @@ export interface FleetOf {
   cluster: string;
   /** Under the cluster that a lane's own records name. */
   openLane: (lane: string, cluster?: string) => ReturnType<OpenLane>;
+  openLaneNode: LaneAccess['openLaneNode'];
   target: string;
+}
+
+/** The way to every lane on the servers of this cluster, over shared connections. */
+export async function laneAccess(
+  cluster: Cluster,
+): Promise<Pick<FleetOf, 'nodes' | 'limitMs' | 'clock' | 'openLaneNode'>> {
+  const lanes = await cluster.lanes();
+  return {
+    nodes: cluster.nodes,
+    limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
+    clock: systemClock,
+    openLaneNode: (identity, node) => lanes.openMember(identity, node),
+  };
 }
 
 /** Throws NO_ANSWER or NOT_INITIALISED: lanes belong to a cluster, and its default lane says which. */
@@ -52,9 +67,7 @@ export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
     });
   const lanes = await cluster.lanes();
   return {
-    nodes: cluster.nodes,
-    limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
-    clock: systemClock,
+    ...(await laneAccess(cluster)),
     cluster: cluster.identity.cluster,
     openLane: (lane, named) => lanes.open(lane, named),
     target,

@@ -3,7 +3,7 @@
 // (cluster/identity.ts).
 import { quorumOf } from '../../core/config.js';
 import type { FuelPort } from '../../core/dialect-fuel/types.js';
-import { showsMemory, whichAddress } from '../../core/nodes/node-address.js';
+import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
@@ -54,7 +54,7 @@ export interface Cluster {
 export interface LaneOpener {
   /** `cluster`: the one that the lane's records name; the default lane's when it is absent. */
   open(lane: string, cluster?: string): NodePort[];
-  /** A member of the lane that the cluster does not list. */
+  /** One node of a lane at any address, with the credentials of the node of that id, else with those of the others. */
   openMember(identity: ClusterIdentity, member: { id: string; url: string }): Promise<NodePort>;
 }
 
@@ -65,6 +65,11 @@ export interface LaneOpener {
 export async function openNode(address: NodeAddress, identity: ClusterIdentity, guessed = false): Promise<NodePort> {
   const { RedisNode } = await import('../../core/redis/node.js');
   return new RedisNode({ ...address, url: knownUrl(address), identity, guessed });
+}
+
+/** Another server, with the same credentials. Only a `sentinel://` address is resolved through sentinels. */
+export function atAddress({ sentinel, ...address }: NodeAddress, url: string): NodeAddress {
+  return { ...address, url, ...(sentinel && url.startsWith('sentinel:') ? { sentinel } : {}) };
 }
 
 function knownUrl({ url, sentinel }: NodeAddress): string {
@@ -146,10 +151,17 @@ class Opening {
     const pool = (this.pool ??= new LinePool());
     const openAt = (address: NodeAddress, identity: ClusterIdentity): NodePort =>
       new RedisNode({ ...address, url: knownUrl(address), identity, pool });
+    // A secret is read once for all lanes.
+    const addresses = new Map(members.map(({ address }) => [address.id, Promise.resolve(address)]));
+    const addressFor = (id: string, url: string): Promise<NodeAddress> => {
+      const address = addresses.get(id) ?? addressOf({ id, url, ...this.settings.unlisted }, id, env);
+      addresses.set(id, address);
+      address.catch(() => addresses.delete(id));
+      return address;
+    };
     return {
       open: (lane, cluster = this.identity.cluster) => members.map(({ address }) => openAt(address, { cluster, lane })),
-      openMember: async (identity, { id, url }) =>
-        openAt(await addressOf({ id, url, ...this.settings.unlisted }, id, env), identity),
+      openMember: async (identity, { id, url }) => openAt(atAddress(await addressFor(id, url), url), identity),
     };
   }
 
@@ -195,15 +207,27 @@ class Opening {
     return other;
   }
 
+  /** A member that answered at the address of another node is asked there: their names are swapped. */
+  private unswapped(entries: readonly Entry[], configuration: Configuration): Promise<Entry[]> {
+    const { cluster } = this.identity;
+    const replies = entries.map(({ address }) => this.views.get(address.id) ?? null);
+    return Promise.all(
+      entries.map(async (entry, at) => {
+        const member = memberOf(configuration, entry.address.id);
+        const there = member && entries[shownAsOther(member, cluster, replies)];
+        if (!there || there === entry || showsMemory(replies[at] ?? null, member, cluster)) return entry;
+        const other = { ...entry, address: { ...there.address, id: member.id } };
+        await this.open([other]);
+        this.views.set(member.id, await this.port(other).call({ script: 'inspect' }, this.settings.nodeTimeoutMs));
+        return other;
+      }),
+    );
+  }
+
   /** Opens every member that is not listed. Those members may name others again. */
   async complete(listed: readonly Entry[], first: Configuration, env: NodeJS.ProcessEnv): Promise<Completed> {
     const { settings, views } = this;
-    const entries = await Promise.all(listed.map((entry) => this.atEither(entry, first, env)));
-    const readdressed = entries.flatMap((entry, at) =>
-      entry === listed[at]
-        ? []
-        : [{ id: entry.address.id, from: this.port(listed[at] as Entry).url, to: this.port(entry).url }],
-    );
+    let entries = await Promise.all(listed.map((entry) => this.atEither(entry, first, env)));
     let configuration = first;
     for (let round = 0; ; round += 1) {
       const missing = configuration.members.filter(({ id }) => !entries.some(({ address }) => address.id === id));
@@ -224,6 +248,12 @@ class Opening {
       await Promise.all(added.map(ask));
       configuration = newest(configuration, configurationAmong(this.answers(), settings.cluster)) ?? configuration;
     }
+    entries = await this.unswapped(entries, configuration);
+    const readdressed = listed.flatMap((entry, at) =>
+      entry === entries[at]
+        ? []
+        : [{ id: entry.address.id, from: this.port(entry).url, to: this.port(entries[at]!).url }],
+    );
     const cluster = clusterOf(this.answers(), settings.cluster);
     if (cluster !== this.identity.cluster) {
       // The listed nodes are of an older generation than the nodes that they name.

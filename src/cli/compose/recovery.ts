@@ -9,13 +9,18 @@ import { gather, type Gathered, type StoreAtHand } from '../../core/recovery/gat
 import { familyOf } from '../../core/generation.js';
 import { decideRecovery, type RecoveryDecision, type RecoveryPlan } from '../../core/recovery/plan.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import type { StoreFolder } from '../../core/store/lmdb-reader.js';
 import { EXIT, SeqError } from '../../core/errors.js';
-import { confirmChange, type Asking } from '../support/confirm.js';
+import { confirmChange, unconfirmed, type Asking } from '../support/confirm.js';
 import type { Cluster } from './open-cluster.js';
 import { planLines } from '../present/cluster/recover.js';
 
 export interface RecoveryRequest {
-  found: Pick<Cluster, 'identity' | 'nodeTimeoutMs' | 'reopen'>;
+  found: Pick<Cluster, 'identity' | 'nodeTimeoutMs' | 'reopen'> & {
+    readdressed: readonly { id: string; from: string }[];
+  };
+  /** Nodes of which the operator says that no other server runs for them than the listed one. */
+  oldGone: readonly string[];
   /** Sequencers to ask, besides those in presence records. */
   peers: readonly string[];
   /** Directories of stores. */
@@ -41,18 +46,30 @@ export interface RecoveryProbe {
 
 /** Reads only. Throws SeqError when there is nothing to base a recovery on. */
 export async function probeForRecovery(request: RecoveryRequest): Promise<RecoveryProbe> {
-  const { found, command } = request;
+  const stores = await openStores(request);
+  const { lane } = request.found.identity;
+  const other = stores.find(({ folder }) => !folder.lanes.includes(lane));
+  if (other === undefined) return probeLane(request, stores);
+  const { foreign } = await import('../../core/store/store-errors.js');
+  throw foreign(other.dir, 'lane', other.folder.lanes[0] ?? '', lane);
+}
+
+/** The same with stores that are open. One that lacks the lane is no witness. */
+export async function probeLane(request: RecoveryRequest, stores: readonly OpenStore[]): Promise<RecoveryProbe> {
+  const { found, command, oldGone } = request;
+  const { lane } = found.identity;
+  const limitMs = Math.max(found.nodeTimeoutMs, 500);
+  const listed = await listedInstead(request, limitMs);
   const open = async (cluster: string) => {
     const nodes = await found.reopen(cluster);
+    for (const node of nodes) if (listed.has(node.id)) node.moveTo?.(listed.get(node.id)!);
     request.onClose(async () => {
       await Promise.all(nodes.map((node) => node.close()));
     });
     return nodes;
   };
-  const limitMs = Math.max(found.nodeTimeoutMs, 500);
   const readers = await open('');
   request.step('gathering what every node and store holds');
-  const stores = await openStores(request);
   // The generation that the nodes are in, even when the context names another.
   const shown = commonCluster(await Promise.all(readers.map((node) => node.call({ script: 'inspect' }, limitMs))));
   const now =
@@ -65,27 +82,18 @@ export async function probeForRecovery(request: RecoveryRequest): Promise<Recove
     limitMs,
     clock: systemClock,
     peers: request.peers,
-    stores,
+    lane,
+    stores: stores.flatMap((store) => atHand(store, lane)),
     signal: request.signal,
   });
-  const decision = decideRecovery(evidence, now);
-  if (decision.outcome === 'impossible') {
-    throw new SeqError({
-      code: decision.code,
-      exit: decision.code === 'NO_QUORUM' ? EXIT.noQuorum : EXIT.precondition,
-      message: decision.why,
-      why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
-      changed: 'nothing',
-      next: request.insteadOf(decision.code),
-      retryable: decision.code === 'NO_QUORUM',
-    });
-  }
+  const decision = decideRecovery({ ...evidence, oldGone }, now);
+  if (decision.outcome === 'impossible') throw impossible(decision, request);
   const cluster = decision.outcome === 'plan' ? decision.plan.cluster : decision.cluster;
   return {
     now,
     decision,
     evidence,
-    lane: found.identity.lane,
+    lane,
     options: {
       nodes: await open(cluster),
       readers,
@@ -97,6 +105,38 @@ export async function probeForRecovery(request: RecoveryRequest): Promise<Recove
       changed: request.changed,
     },
   };
+}
+
+/** The listed address of each node that is said to be gone and is silent at its agreed address, by id. */
+async function listedInstead({ found, oldGone }: RecoveryRequest, limitMs: number): Promise<Map<string, string>> {
+  const listed = new Map(found.readdressed.filter(({ id }) => oldGone.includes(id)).map(({ id, from }) => [id, from]));
+  for (const node of listed.size === 0 ? [] : await found.reopen('')) {
+    const differs = listed.has(node.id) && listed.get(node.id) !== node.url;
+    if (!differs || (await node.call({ script: 'inspect' }, limitMs)).outcome !== 'unknown') listed.delete(node.id);
+    await node.close();
+  }
+  return listed;
+}
+
+function impossible(
+  { code, why, nodes = [] }: Extract<RecoveryDecision, { outcome: 'impossible' }>,
+  { command, insteadOf, found, oldGone }: RecoveryRequest,
+): SeqError {
+  const sought = code === 'NO_QUORUM' ? found.readdressed.map(({ id }) => id) : nodes;
+  const unsure = sought.filter((id) => !oldGone.includes(id));
+  const word = [
+    `bring back the old servers of ${unsure.join(', ')}, or stop them for good`,
+    `${unconfirmed(command)} --old-server-is-gone ${unsure.join(',')} --dry-run`,
+  ];
+  return new SeqError({
+    code,
+    exit: code === 'NO_QUORUM' ? EXIT.noQuorum : code === 'OLD_SERVER_SILENT' ? EXIT.safety : EXIT.precondition,
+    message: why,
+    why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
+    changed: 'nothing',
+    next: unsure.length > 0 ? word : insteadOf(code),
+    retryable: code === 'NO_QUORUM',
+  });
 }
 
 /** Asks the leader to admit nodes that an earlier recovery left behind. Returns their ids. */
@@ -123,7 +163,7 @@ export interface Confirming extends Omit<Asking, 'command'> {
  */
 export async function recoverAsPlanned(
   plan: RecoveryPlan,
-  { now, evidence, options }: RecoveryProbe,
+  probed: RecoveryProbe,
   confirming: Confirming,
 ): Promise<string> {
   const sure = confirming.yes && plan.doubts.length === 0;
@@ -149,6 +189,15 @@ export async function recoverAsPlanned(
     );
   }
   confirming.changing();
+  return recoverConfirmed(plan, probed, confirming);
+}
+
+/** Carries out a plan that was confirmed, and records it. Returns a warning, or ''. */
+export async function recoverConfirmed(
+  plan: RecoveryPlan,
+  { now, evidence, options }: RecoveryProbe,
+  confirming: Pick<Confirming, 'reason' | 'operator'>,
+): Promise<string> {
   await carryOut(plan, evidence, options);
   return recordChange(
     options.nodes,
@@ -166,18 +215,23 @@ export async function recoverAsPlanned(
   );
 }
 
-async function openStores({ stores, onClose }: RecoveryRequest): Promise<StoreAtHand[]> {
+export interface OpenStore {
+  id: string;
+  dir: string;
+  folder: StoreFolder;
+}
+
+export async function openStores({ stores, onClose }: RecoveryRequest): Promise<OpenStore[]> {
   if (stores.length === 0) return [];
-  const { openStoreReader } = await import('../../core/store/lmdb-reader.js');
+  const { openStoreFolder } = await import('../../core/store/lmdb-reader.js');
   return stores.map(({ id, dir }) => {
-    const reader = openStoreReader(dir);
-    onClose(() => reader.close());
-    return {
-      id,
-      url: dir,
-      cluster: `${reader.cluster}.${reader.generation}`,
-      head: () => reader.head(),
-      range: (from) => reader.range(from),
-    };
+    const folder = openStoreFolder(dir);
+    onClose(() => folder.close());
+    return { id, dir, folder };
   });
+}
+
+function atHand({ id, dir, folder }: OpenStore, lane: string): StoreAtHand[] {
+  const chain = folder.chainOf(lane);
+  return chain === undefined ? [] : [{ ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` }];
 }

@@ -4,6 +4,7 @@
 import { hostname } from 'node:os';
 import type { SeqError } from '../../core/errors.js';
 import { LaneSet } from '../../core/fleet/lane-set.js';
+import { DefaultLaneNodes } from '../../core/fleet/members/default-lane.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { SeqEvent } from '../../core/events.js';
 import { familyOf } from '../../core/generation.js';
@@ -20,6 +21,7 @@ import { watchDisk } from '../support/disk-room.js';
 import { LaneStarter, type FleetLane } from './lane-starter.js';
 import type { Cluster } from './open-cluster.js';
 import { RegistryTurns } from './keep-lanes.js';
+import { laneAccess } from './lanes.js';
 import { watchLanes } from './watch-lanes.js';
 import { reload } from './reload.js';
 import { waitForCluster } from './run-preflight.js';
@@ -68,7 +70,9 @@ export async function runLanes(
     const facts = factsOf(settings);
     closers.push(await watchDisk(dir, facts));
     const lanes = await cluster.lanes();
-    const starter = new LaneStarter({ settings, cluster, lanes, stores, facts, emit });
+    const access = { ...(await laneAccess(cluster)), seeksNodes: settings.seeksNodes };
+    const home = new DefaultLaneNodes(access, cluster.identity.cluster);
+    const starter = new LaneStarter({ settings, cluster, lanes, home, stores, facts, emit });
     const set = laneSet(settings, starter, log);
     const loop = new LoopClock();
     closers.push(() => loop.stop());
@@ -84,7 +88,7 @@ export async function runLanes(
       onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log, http }));
     } else onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log }));
     const watching = new AbortController();
-    const watched = watchLanes({ cluster, lanes, set, starter, turns, log, signal: watching.signal });
+    const watched = watchLanes({ home, set, starter, turns, log, signal: watching.signal });
     manager?.ready(() => loop.ageMs() < 10_000);
     // The connections that the lanes share, opened by a lane that nobody leads here: it changes nothing there.
     if (settings.warmUp) closers.push(...(await startWarmUp(settings, lanes.open(''), () => isBusy(set))));

@@ -3,18 +3,16 @@
 // only a leader of that lane brings a node back. So the process holds the default lane where nobody else runs it.
 import { mergeLanes, type Lanes } from '../../core/fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../../core/fleet/keep-registry.js';
-import { probeLane, viewsOf } from '../../core/fleet/lane-nodes.js';
+import type { DefaultLaneNodes } from '../../core/fleet/members/default-lane.js';
+import { memberViews } from '../../core/fleet/members/find-lane.js';
 import { MANY_LANES, type LaneSet } from '../../core/fleet/lane-set.js';
 import type { SeqError } from '../../core/errors.js';
 import type { SeqLog } from '../../core/log/log.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import type { NodePort } from '../../core/ports.js';
 import { newest } from '../../core/protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../../core/protocol/producers.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import type { FleetLane, LaneStarter } from './lane-starter.js';
-import { registryNodes, tellWritten, type RegistryTurns } from './keep-lanes.js';
-import type { Cluster, LaneOpener } from './open-cluster.js';
+import { tellWritten, type RegistryTurns } from './keep-lanes.js';
 
 /** How often the registry is read. A large one less often: it is read from every node. */
 const REGISTRY_MS = 2000;
@@ -23,8 +21,7 @@ const REGISTRY_MS_A_LANE = 2;
 const UNATTENDED_READINGS = 3;
 
 export interface WatchLanesOptions {
-  cluster: Cluster;
-  lanes: LaneOpener;
+  home: DefaultLaneNodes;
   set: LaneSet<FleetLane>;
   starter: LaneStarter;
   turns: RegistryTurns;
@@ -34,17 +31,16 @@ export interface WatchLanesOptions {
 
 /** What cannot be read now is read later: the lanes that run go on. */
 export async function watchLanes(options: WatchLanesOptions): Promise<void> {
-  const { cluster, lanes, set, starter, turns, log, signal } = options;
-  const identity = { ...cluster.identity, lane: '' };
-  const at = registryNodes(cluster, (member) => lanes.openMember(identity, member));
-  const home = new DefaultLane(cluster.nodes, cluster.nodeTimeoutMs);
+  const { home, set, starter, turns, log, signal } = options;
+  const defaultLane = new DefaultLane();
   let known: Lanes = new Map();
   let told = false;
   while (!signal.aborted) {
+    const views = memberViews(await home.follow());
     let read = false;
     let whole = false;
     try {
-      const { registry, written } = await keepRegistry(at, known);
+      const { registry, written } = await keepRegistry(home.now, known);
       read = true;
       whole = remembersWhole(registry);
       // An entry is never taken back. What is missing was deleted by hand, and is written again.
@@ -55,7 +51,7 @@ export async function watchLanes(options: WatchLanesOptions): Promise<void> {
       log.line('warn', `the lanes cannot be read: ${message}`, { code }, `lanes ${code}`);
     }
     starter.expect(known.size);
-    set.update(known, await home.isToBeHeld());
+    set.update(known, defaultLane.isToBeHeld(views));
     if (read && set.size === 0 && !told)
       log.line('warn', 'no open lane fits the pattern yet: it waits', { event: 'lanes' });
     if (read) told = set.size === 0;
@@ -68,13 +64,7 @@ class DefaultLane {
   private unattended = 0;
   private held = false;
 
-  constructor(
-    private readonly nodes: NodePort[],
-    private readonly limitMs: number,
-  ) {}
-
-  async isToBeHeld(): Promise<boolean> {
-    const views = viewsOf(await probeLane(this.nodes, this.limitMs, systemClock));
+  isToBeHeld(views: readonly NodeView[]): boolean {
     const others = views.flatMap(({ sequencers }) =>
       sequencers.filter(({ role, extra }) => role !== 'stopping' && extra['lanes'] !== MANY_LANES.lanes),
     );

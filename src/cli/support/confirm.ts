@@ -88,6 +88,11 @@ export function commandLine(id: string, argv: readonly string[]): string {
   return ['seq', ...id.split(':'), ...kept].join(' ');
 }
 
+/** The command without the confirmation of an earlier plan. */
+export function unconfirmed(command: string): string {
+  return command.replace(/ (?:--confirm[ =]\S+|--yes|-y)(?= |$)/g, '');
+}
+
 /** The text has at least as many digits as a person must type, and they match. */
 function fits(given: string, digest: string): boolean {
   return given.length >= TYPED && digest.length >= TYPED && digest.startsWith(given.toLowerCase());

@@ -167,3 +167,16 @@ export const ACT_FLAGS = {
   'expect-leader': Flags.string({ helpGroup: 'CHANGE', helpValue: 'ID', description: 'only if this sequencer leads' }),
   'expect-epoch': epochFlag({ helpGroup: 'CHANGE', description: 'only at this epoch' }),
 };
+
+/** For a change of the nodes where they hold many lanes. */
+export const EVERY_LANE_FLAGS = {
+  lanes: Flags.string({
+    helpValue: 'PATTERN[,PATTERN]',
+    description: "in every lane that fits ('*': all), then in the default lane once no other lane is left",
+    exclusive: ['lane', 'expect-leader', 'expect-epoch'],
+  }),
+  'leave-lanes': Flags.boolean({
+    helpGroup: 'CHANGE',
+    description: 'change the default lane although other lanes keep their nodes',
+  }),
+};

@@ -1,9 +1,10 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
+import { changeNodeInLanes, requireLastLane } from '../../cli/compose/all-lanes/members.js';
 import { giveLanes } from '../../cli/compose/lanes.js';
-import { openNode } from '../../cli/compose/open-cluster.js';
+import { atAddress, openNode } from '../../cli/compose/open-cluster.js';
 import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { parseNodeFlag } from '../../cli/support/node-url.js';
 import { replaceEffect, replaceResult } from '../../cli/present/cluster/replace.js';
 import type { Result } from '../../cli/present/result.js';
@@ -18,35 +19,44 @@ export default class NodeReplace extends ChangeCommand {
       'server and admits it, and shows the margin before and after. Running sequencers learn the new ' +
       'address; give it to each of them before its next start.',
     'One node at a time; refused when it would leave fewer than a quorum. A broken-off replacement ' +
-      'goes on with the same command. User, password and certificates are those of the old node. Each ' +
-      'lane is changed by itself.',
+      'goes on with the same command. User, password and certificates are those of the old node.',
+    'Each lane has members of its own. --lanes changes many with one plan and one confirmation; --timeout is for ' +
+      'each lane. The default lane leaves a server last.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --dry-run',
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --confirm 1a2b3c4d --reason "new hardware"',
+    "<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --lanes '*' --dry-run",
   ];
   static override ownsTimeout = true;
   static override flags = {
     ...ACT_FLAGS,
+    ...EVERY_LANE_FLAGS,
     to: Flags.string({ required: true, helpValue: 'URL', description: 'address of the new server' }),
     'old-server-is-gone': Flags.boolean({
       helpGroup: 'CHANGE',
       description: 'the old server does not answer, and has been stopped for good',
     }),
   };
-  protected readonly kind = 'node.replace';
+  protected kind = 'node.replace';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(NodeReplace);
     const timeoutMs = (await this.setting('timeout', asDuration, 60_000)).value;
-    const cluster = await this.cluster();
+    if (flags.lanes !== undefined) this.kind = 'lanes.change';
+    const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: '' });
     const [asked, more] = cluster.asked;
     if (flags.on === undefined || !asked || more)
       throw usageError('--on names the one node to replace', ['seq node list', 'seq node replace --on ID --to URL']);
     const { url } = parseNodeFlag(flags.to);
-    const { sentinel, ...address } = cluster.addresses[cluster.nodes.indexOf(asked)]!;
+    const oldIsGone = Boolean(flags['old-server-is-gone']);
+    if (flags.lanes !== undefined) {
+      const request = { ...this.lanesOptions(flags, cluster, timeoutMs), pattern: flags.lanes };
+      return changeNodeInLanes(cluster, { kind: 'replace', id: asked.id, url, oldIsGone }, request);
+    }
+    const isLast = cluster.identity.lane === '' && !flags['leave-lanes'];
     const successor = await openNode(
-      { ...address, url, ...(sentinel && url.startsWith('sentinel:') ? { sentinel } : {}) },
+      atAddress(cluster.addresses[cluster.nodes.indexOf(asked)]!, url),
       cluster.identity,
     );
     this.onClose(() => successor.close());
@@ -55,8 +65,9 @@ export default class NodeReplace extends ChangeCommand {
       ...this.changeOptions(flags, cluster),
       id: asked.id,
       successor,
-      oldIsGone: Boolean(flags['old-server-is-gone']),
-      limitMs: Math.max(cluster.nodeTimeoutMs, 300),
+      oldIsGone,
+      ...(isLast && asked.url !== url ? { mayLeave: () => requireLastLane(cluster, asked.id, command) } : {}),
+      limitMs: Math.max(cluster.nodeTimeoutMs, 1000),
       timeoutMs,
       confirm: (plan) =>
         this.confirmed(
@@ -74,6 +85,9 @@ export default class NodeReplace extends ChangeCommand {
         cluster.nodes.map((node) => (node.id === asked.id ? successor : node)),
         cluster,
       );
-    return { ...replaceResult(done, command, cluster.settings.context), meta: { nodesAnswered: cluster.nodes.length } };
+    return {
+      ...replaceResult(done, command, cluster.settings.context, isLast),
+      meta: { nodesAnswered: cluster.nodes.length },
+    };
   }
 }

@@ -8,13 +8,13 @@ import type { Random } from '../ports.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
 import { nextVersion, type LaneEntry } from './entries.js';
 import { adoptRegistry, keepRegistry } from './keep-registry.js';
-import { inTurns, probeLane, viewsOf, whatLaneShows, type OpenLane } from './lane-nodes.js';
+import { inTurns, whatLaneShows } from './lane-nodes.js';
+import { findLane, memberViews, openFound, type LaneAccess } from './members/find-lane.js';
 import { changeLanes, readRegistry, type Registry, type RegistryNodes } from './registry.js';
 
-export interface AddLanesOptions extends RegistryNodes {
+export interface AddLanesOptions extends RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
   /** The cluster to which the lanes belong, with its generation. */
   cluster: string;
-  openLane: OpenLane;
   names: readonly string[];
   random: Random;
   /** The cluster's agreed settings: every lane begins with them. */
@@ -118,17 +118,17 @@ export function namesText(names: readonly string[]): string {
 }
 
 async function makeLane(name: string, options: AddLanesOptions): Promise<Added> {
-  const { openLane, limitMs, clock, random, cluster, settings, dryRun } = options;
-  const nodes = openLane(name);
+  const { limitMs, clock, random, cluster, settings, dryRun } = options;
+  const found = await findLane(options, name);
+  const nodes = await openFound(options, found, cluster);
   try {
-    const probe = await probeLane(nodes, limitMs, clock);
-    const shows = whatLaneShows(probe, cluster);
+    const shows = whatLaneShows(found, cluster);
     if (shows === 'made') return 'found';
     if (shows === 'removed') throw laneRemoved([name]);
     if (shows === 'other-cluster')
       throw otherCluster(
         name,
-        viewsOf(probe).map((view) => view.cluster),
+        memberViews(found).map((view) => view.cluster),
         cluster,
       );
     const changing = (): void => options.changing('unknown', []);

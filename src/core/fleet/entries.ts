@@ -84,8 +84,9 @@ export function judgeLanes(registries: readonly Lanes[], members: number): Judge
     const told = registries.flatMap((one) => one.get(name) ?? []).sort((a, b) => (isNewer(a, b) ? -1 : 1));
     highest.set(name, told[0]!.version);
     // A node that has a later change has passed this one.
-    const counted = told[quorum - 1];
     const maybe = told[Math.max(0, quorum - silent - 1)];
+    // A lane is made before it is listed. So a first entry that may have counted names a lane, and hides none.
+    const counted = told[quorum - 1] ?? (maybe?.state === 'removed' ? undefined : maybe);
     if (counted !== undefined) lanes.set(name, counted);
     if (maybe !== undefined) possible.set(name, maybe);
   }

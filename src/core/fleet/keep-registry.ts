@@ -52,12 +52,12 @@ async function give(
 
 /**
  * An operator says that the list was lost, or never begun: the members remember from now on what they hold together.
- * Throws as `readRegistry` does while fewer than q answer.
+ * `more`: entries that none of them has. Throws as `readRegistry` does while fewer than q answer.
  */
-export async function adoptRegistry(at: RegistryNodes): Promise<Registry> {
+export async function adoptRegistry(at: RegistryNodes, more: readonly LaneEntry[] = []): Promise<Registry> {
   const found = await surveyRegistry(at);
   const { answers, version } = found;
-  const all: LaneEntry[] = [...mergeLanes([...answers.values()].map(({ lanes }) => lanes)).values()];
+  const all: LaneEntry[] = [...mergeLanes([...answers.values()].map(({ lanes }) => lanes)).values(), ...more];
   if (answers.size * 2 > found.members)
     await Promise.all(
       [...answers.values()].map(({ port, incarnation }) =>

@@ -64,6 +64,7 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
   const { id, clock, limitMs, target, timeoutMs } = options;
   options.step('looking at every node and at the new server');
   const plan = await planReplace(options);
+  await options.mayLeave?.();
   if (options.dryRun) return { plan, admitted: null, warnings: [] };
   await options.confirm(plan);
   const startedAt = clock.now();
@@ -122,7 +123,10 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
   const leader = leaderThatAdmits(view, id, target);
   const fresh = successorView(successor, reply);
   const was = probes.find((one) => one.id === id)!.reply;
-  refuseSameServer({ old, successor, was, fresh }, status);
+  // An earlier run has got so far that the node is found at its new address.
+  const member = memberOf(configuration, id);
+  const moved = member?.since !== undefined && member.url === successor.url && old.url === successor.url;
+  if (!moved) refuseSameServer({ old, successor, was, fresh }, status);
   refuseUnfit([
     ...probes.flatMap((one) =>
       one.reply.outcome === 'accepted' && one.id !== id
@@ -132,9 +136,9 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     { port: successor, view: fresh },
   ]);
   const begun = hasBegun(fresh, id, successor.url);
-  const state = oldState(was);
+  const state = moved ? 'done' : oldState(was);
   if (state === 'gone' && !options.oldIsGone) throw oldIsSilent(old, was);
-  const counted = view.nodes.find((row) => row.id === id)!.admitted;
+  const counted = !moved && view.nodes.find((row) => row.id === id)!.admitted;
   const plan = {
     id,
     from: old.url,

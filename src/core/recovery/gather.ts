@@ -5,6 +5,7 @@ import { blockHash } from '../chain/block.js';
 import { errorWord, inBetween, parseObject } from '../http-answer.js';
 import { httpCall } from '../http-call.js';
 import type { Clock, CommittedBlock, NodePort } from '../ports.js';
+import { memberOf, newest } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
 import type { Entry, Hash, NodeView } from '../protocol/types.js';
 import { bounded } from '../nodes/ask-all.js';
@@ -30,6 +31,8 @@ export interface GatherOptions {
   clock: Clock;
   /** Addresses of sequencers' HTTP servers, besides those in presence records. */
   peers: readonly string[];
+  /** The lane that is recovered; the default lane when absent. A sequencer of another lane is no witness. */
+  lane?: string;
   token?: string;
   signal: AbortSignal;
   /** Asks a store in another way than over HTTP. */
@@ -54,7 +57,15 @@ export interface Gathered extends Evidence {
 }
 
 export async function gather(options: GatherOptions): Promise<Gathered> {
-  const nodes = await Promise.all(options.nodes.map((node) => nodeEvidence(node, options)));
+  const shown = await Promise.all(options.nodes.map((node) => nodeEvidence(node, options)));
+  const configuration = newest(...shown.map(({ view }) => view?.config ?? ''));
+  const nodes = await Promise.all(
+    shown.map(async (node, at) => {
+      const { url = node.url } = memberOf(configuration, node.id) ?? {};
+      const agreed = node.view === null || url === node.url ? undefined : options.nodes[at]!.elsewhere?.(url);
+      return agreed ? { ...node, isAlsoAtAgreed: (await runIdAt(agreed, options)) === node.view?.runId } : node;
+    }),
+  );
   const urls = new Set(options.peers);
   const atHand = new Set(options.stores?.map((store) => store.id));
   for (const { view } of nodes)
@@ -62,17 +73,26 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const tops = nodes.flatMap((node) => (node.chain === null ? [] : [topOf(node.chain).height]));
   const lowest = tops.length === 0 ? null : Math.min(...tops);
   const blocks: Gathered['blocks'] = new Map();
-  const ask = options.askStore ?? ((url, from, into) => storeEvidence(url, from, into, options));
+  const ask =
+    options.askStore ??
+    ((url: string, from: number | null, into: Gathered['blocks']) => storeEvidence(url, from, into, options));
   const atHandFrom = Math.min(lowest ?? Infinity, ...(options.stores ?? []).map(headOf).filter((height) => height > 0));
   const stores = [
     ...(options.stores ?? []).map((store) => evidenceAtHand(store, atHandFrom, blocks)),
-    ...(await Promise.all([...urls].map((url) => ask(url, lowest, blocks)))),
+    ...(await Promise.all([...urls].map((url) => ask(url, lowest, blocks)))).filter((store) => store !== null),
   ];
   return {
     nodes,
     stores: stores.filter((store, at) => stores.findIndex((other) => other.id === store.id) === at),
     blocks,
   };
+}
+
+/** Closes the port. Null: no answer, or that of a replica. */
+async function runIdAt(port: NodePort, { limitMs, clock }: GatherOptions): Promise<string | null> {
+  const reply = await bounded<NodeView>(port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock);
+  await port.close();
+  return (reply.outcome === 'accepted' && reply.value.runId) || null;
 }
 
 async function nodeEvidence(node: NodePort, { limitMs, clock, readers }: GatherOptions): Promise<NodeEvidence> {
@@ -118,14 +138,20 @@ async function readChain(node: NodePort, view: NodeView): Promise<Chain | string
   return { floor: view.floor, floorHash: view.floorHash, links: [] };
 }
 
+/** Null: the sequencer at this address serves another lane. */
 async function storeEvidence(
   url: string,
   lowest: number | null,
   blocks: Gathered['blocks'],
-  { token, signal }: GatherOptions,
-): Promise<StoreEvidence> {
+  options: GatherOptions,
+): Promise<StoreEvidence | null> {
+  const { token, signal, lane = '' } = options;
   const access = token === undefined ? {} : { token };
   const answer = await askStatus(url, access, HTTP_MS, signal);
+  // A process of many lanes answers for each of them under a path of its own.
+  if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
+    return lane === '' ? null : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
+  if (answer.answered && answer.status.lane !== lane) return null;
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
   const { id, cluster, height, hash } = answer.status;
   if (height === 0) return { id, url, cluster, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };

@@ -9,6 +9,7 @@ import {
   DEFAULT_AGREED,
   displaced,
   firstConfiguration,
+  memoryNamed,
   newest as newestOf,
   type Configuration,
   type Member,
@@ -22,6 +23,7 @@ import {
   type NodeView,
   reached,
 } from '../protocol/types.js';
+import { RECOVERY_NONCE, whyStandIn } from './stand-ins.js';
 
 /** A verified block without its payload. */
 export interface Link {
@@ -46,6 +48,8 @@ export interface NodeEvidence {
   /** Null when it has nothing usable. `why` says what is wrong. */
   chain: Chain | null;
   why: string;
+  /** The agreed address is another name of the same server process. */
+  isAlsoAtAgreed?: boolean;
 }
 
 /** A running sequencer's own chain: every block in it was committed (I10). */
@@ -60,6 +64,8 @@ export interface StoreEvidence {
 export interface Evidence {
   nodes: readonly NodeEvidence[];
   stores: readonly StoreEvidence[];
+  /** Nodes of which the operator says that no other server runs for them any more. */
+  oldGone?: readonly string[];
 }
 
 export interface NodePlan {
@@ -102,13 +108,12 @@ export type RecoveryDecision =
     }
   | {
       outcome: 'impossible';
-      code: 'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM';
+      code: 'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM' | 'OLD_SERVER_SILENT';
       why: string;
+      /** With OLD_SERVER_SILENT: the nodes that need the operator's word. */
+      nodes?: string[];
     }
   | { outcome: 'plan'; plan: RecoveryPlan };
-
-/** Marks of interrupted recoveries. */
-export const RECOVERY_NONCE = 'rec-';
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
 type Shown = NodeEvidence & { view: NodeView };
@@ -127,6 +132,7 @@ interface Scene {
   stores: readonly StoreEvidence[];
   /** The newest generation that a node names. */
   newest: number;
+  oldGone: readonly string[];
 }
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
@@ -141,10 +147,10 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   const chosen = chooseChain(scene.ours, scene.stores);
   if (chosen === null)
     return impossible('NOTHING_TO_RECOVER_FROM', 'no node and no reachable store holds a chain that can be verified');
-  return { outcome: 'plan', plan: planOf(scene, chosen) };
+  return tooManyStandIns(scene) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
 }
 
-function sceneOf({ nodes, stores: shown }: Evidence, named: string): Scene {
+function sceneOf({ nodes, stores: shown, oldGone = [] }: Evidence, named: string): Scene {
   const cluster = named !== '' ? named : (shown.find((store) => store.chain !== null)?.cluster ?? '');
   const stores = shown.map((store) =>
     store.chain === null || familyOf(store.cluster) === familyOf(cluster)
@@ -156,20 +162,20 @@ function sceneOf({ nodes, stores: shown }: Evidence, named: string): Scene {
     ({ id, view }) => view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id),
   );
   const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
-  return { cluster, quorum: quorumOf(nodes.length), nodes, seen, ours, stores, newest };
+  return { cluster, quorum: quorumOf(nodes.length), nodes, seen, ours, stores, newest, oldGone };
 }
 
 function impossible(code: Impossible['code'], why: string): Impossible {
   return { outcome: 'impossible', code, why };
 }
 
-function movedNode({ nodes, ours }: Scene): Impossible | null {
+function movedNode({ nodes, ours, oldGone }: Scene): Impossible | null {
   const [elsewhere] = displaced(
     nodes.map((node) => ({
       ...node,
       view: node.view && { config: ours.some(({ id }) => id === node.id) ? node.view.config : '' },
     })),
-  );
+  ).filter(({ id }) => !oldGone.includes(id));
   if (elsewhere === undefined) return null;
   return impossible(
     'NODE_MOVED',
@@ -178,10 +184,27 @@ function movedNode({ nodes, ours }: Scene): Impossible | null {
   );
 }
 
+/** The marks must reach a quorum of the servers that counted. */
+function tooManyStandIns({ ours, quorum, oldGone }: Scene): Impossible | null {
+  const configuration = lastConfiguration(ours);
+  const unsure = ours
+    .map((node) => ({ id: node.id, why: whyStandIn(node, configuration) }))
+    .filter(({ id, why }) => why !== '' && !oldGone.includes(id));
+  if (ours.length - unsure.length >= quorum) return null;
+  const why = `${unsure.map((one) => one.why).join('; ')}: if the old servers still run, a recovery makes a second chain`;
+  return { ...impossible('OLD_SERVER_SILENT', why), nodes: unsure.map(({ id }) => id) };
+}
+
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
 function notNeeded({ cluster, newest, ours, quorum }: Scene): RecoveryDecision | null {
   const current = `${familyOf(cluster)}.${newest}`;
-  const admitted = ours.filter((node) => node.view.admission === 'admitted' && node.view.cluster === current);
+  const configuration = lastConfiguration(ours);
+  const admitted = ours.filter(
+    ({ id, view }) =>
+      view.admission === 'admitted' &&
+      view.cluster === current &&
+      (configuration === null || memoryNamed(configuration, id) === view.incarnation),
+  );
   if (admitted.length < quorum) return null;
   const behind = ours.filter((node) => node.view.cluster !== '' && node.view.cluster !== current);
   return {

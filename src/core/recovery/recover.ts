@@ -9,7 +9,8 @@ import { describeReply } from '../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../protocol/types.js';
 import { bounded } from '../nodes/ask-all.js';
 import type { Gathered } from './gather.js';
-import { RECOVERY_NONCE, type NodePlan, type RecoveryDecision, type RecoveryPlan } from './plan.js';
+import type { NodePlan, RecoveryDecision, RecoveryPlan } from './plan.js';
+import { RECOVERY_NONCE } from './stand-ins.js';
 
 const BATCH = 32;
 const BATCH_BYTES = 4 * 1024 * 1024;

@@ -53,6 +53,7 @@ import {
   text,
   UnreadableReply,
 } from './replies.js';
+import { scanLanes } from './scan-lanes.js';
 import { allRights } from './rights.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { keysAndArguments, SCRIPTS, scriptText, type ScriptContext } from './scripts.js';
@@ -478,6 +479,10 @@ export class RedisNode implements NodePort {
         return Object.fromEntries(fields.flatMap((name, at) => (at % 2 === 0 ? [[name, fields[at + 1] ?? '']] : [])));
       }),
     }));
+  }
+
+  scanLanes(limitMs: number): Promise<NodeReply<string[]>> {
+    return scanLanes(this.bulk, limitMs);
   }
 
   async readOrphans(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>> {

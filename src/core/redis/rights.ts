@@ -61,7 +61,8 @@ export function transactionRights({ lock, admission }: NodeKeys): [command: stri
 /** Everything that a user must be allowed, in the words of `ACL SETUSER`. */
 export function allRights(keys: NodeKeys, channel: string, db: number): string[] {
   const commands = [...rightsOf(keys, channel), ...transactionRights(keys)].map(([command]) => `+${command}`);
-  return [keyPattern(keys), ...channelsOf(channel, db), ...new Set(commands)];
+  // No sequencer scans. A change of the nodes does, to find every lane (scan-lanes.ts).
+  return [keyPattern(keys), ...channelsOf(channel, db), '+scan', ...new Set(commands)];
 }
 
 export function keyPattern({ lock }: NodeKeys): string {

@@ -79,12 +79,23 @@ export class LaneStores {
   }
 }
 
-function openEnvironment(dir: string, afterCrash: boolean): Environment {
-  const path = join(dir, 'lanes.mdb');
-  checkPages(dir, path, { readOnly: false, mostPages: afterCrash ? Infinity : MOST_PAGES });
+export function lanesPath(dir: string): string {
+  return join(dir, 'lanes.mdb');
+}
+
+/** For another process: the chain of each lane, to be read only. Throws STORE_UNREADABLE (78). */
+export function readLaneFiles(dir: string): { files: ChainFile[]; close(): Promise<void> } {
+  const environment = openEnvironment(dir, false, true);
+  const lanes = new Set([...environment.meta.getKeys().map((key) => key.toString('utf8', 0, key.indexOf(END)))]);
+  return { files: [...lanes].map((lane) => laneFile(environment, lane)), close: () => environment.root.close() };
+}
+
+function openEnvironment(dir: string, afterCrash: boolean, readOnly = false): Environment {
+  const path = lanesPath(dir);
+  checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : MOST_PAGES });
   try {
     const root = open<Buffer, Buffer>({
-      ...{ path, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: mapBytes(path) },
+      ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: mapBytes(path) },
       ...BINARY,
     });
     try {

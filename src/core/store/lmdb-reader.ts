@@ -14,6 +14,7 @@ import {
   type About,
   type ChainFile,
 } from './chain-file.js';
+import { lanesPath, readLaneFiles } from './lane-stores.js';
 import { absent, damagedBlock, readFailed, unreadable } from './store-errors.js';
 
 export interface StoreReader {
@@ -30,8 +31,44 @@ export interface StoreReader {
   close(): Promise<void>;
 }
 
-/** Throws SeqError STORE_NOT_FOUND (66) or STORE_UNREADABLE (78). */
-export function openStoreReader(dir: string): StoreReader {
+/** The chains in a store's directory: one, or those of a process of many lanes. */
+export interface StoreFolder {
+  readonly lanes: string[];
+  chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
+  close(): Promise<void>;
+}
+
+/** Throws as `openStoreReader` does. */
+export function openStoreFolder(dir: string): StoreFolder {
+  if (!existsSync(lanesPath(dir))) {
+    const one = openStoreReader(dir);
+    return { lanes: [one.lane], chainOf: (lane) => (lane === one.lane ? one : undefined), close: () => one.close() };
+  }
+  const { files, close } = readLaneFiles(dir);
+  const chains = new Map<string, StoreReader>();
+  try {
+    for (const file of files) {
+      const about = readAbout(file, dir);
+      if (about !== undefined) chains.set(about.lane, reader(file, dir, about));
+    }
+  } catch (error) {
+    void close();
+    throw readFailed(dir, error);
+  }
+  return { lanes: [...chains.keys()], chainOf: (lane) => chains.get(lane), close };
+}
+
+/**
+ * `lane`: which chain is meant where the directory holds many. Throws SeqError STORE_NOT_FOUND (66) or STORE_UNREADABLE
+ * (78).
+ */
+export function openStoreReader(dir: string, lane?: string): StoreReader {
+  if (lane !== undefined && existsSync(lanesPath(dir))) {
+    const folder = openStoreFolder(dir);
+    const chain = folder.chainOf(lane);
+    if (chain !== undefined) return { ...chain, close: () => folder.close() };
+    void folder.close();
+  }
   if (!existsSync(chainPath(dir))) throw absent(dir);
   const file = openChainFile(dir, true);
   let about: About | undefined;

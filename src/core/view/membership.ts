@@ -33,9 +33,8 @@ export function configurationAmong(answers: readonly Answer[], expectedCluster =
   const found = newestOf(answers, expectedCluster);
   if (found === null || expectedCluster !== '') return found;
   // A few answers must not make strangers of silent nodes: those that answered may belong to another cluster.
-  const answered = answers.filter(({ reply }) => reply.outcome === 'accepted').length;
   const unknown = answers.filter(({ id, reply }) => reply.outcome !== 'accepted' && memberOf(found, id) === undefined);
-  return unknown.length < answered ? found : null;
+  return 2 * unknown.length < answers.length ? found : null;
 }
 
 /** The newest configuration, even when the answers do not settle whose nodes these are. */

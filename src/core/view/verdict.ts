@@ -192,6 +192,8 @@ function notInitialised(facts: Facts, target: string): Finding | null {
   const bootstrap = nodes.filter((n) => n.admission === 'bootstrap');
   const [, lane = ''] = / --lane (\S+)/.exec(target) ?? [];
   if (answered < quorum || empty.length + bootstrap.length !== answered) return null;
+  // A silent node may hold a chain that the others have lost.
+  if (answered < configured && bootstrap.length === 0 && lane === '') return null;
   return crit(
     'NOT_INITIALISED',
     bootstrap.length > 0

@@ -13,6 +13,8 @@ const RETIRED: Record<Retired, string> = {
   unknown: 'not retired: no server known here is that node, or it did not take the call',
 };
 
+export const KEEP_SERVER = "keep the old server while other lanes count it: --lanes '*' changes them all";
+
 const ALREADY: Record<MembersChange['kind'], string> = {
   add: 'it is a member already',
   remove: 'it is no member: removed before, or never one',
@@ -59,6 +61,8 @@ export function changeEffect({ change, before, after, leader }: ChangePlan): str
 
 interface Around {
   command: string;
+  /** False: other lanes may still count a removed server. */
+  isLast?: boolean;
   context: string | null;
   /** The members after the change, as --node takes them. */
   nodes: readonly { id: string; url: string }[];
@@ -104,11 +108,12 @@ export function membersResult({ plan, made, warnings }: ChangeDone, around: Arou
   };
 }
 
-function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, target }: Around): string[] {
+function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, target, isLast }: Around): string[] {
   const status = `seq status ${target}`.trim();
   if (change.kind === 'set' && change.settings.producer !== undefined)
     return ['start sequencers with that producer', status];
   if (change.kind === 'set') return ['start every sequencer again, one after the other', status];
+  if (isLast === false) return change.kind === 'remove' ? [KEEP_SERVER, status] : [status];
   const list = nodes.map(({ id, url }) => `--node ${id}=${url}`).join(' ');
   return [
     context === null ? `seq status ${list}` : `seq context set ${context} ${list}`,

@@ -2,6 +2,7 @@
 // (schemas/node.replace.json).
 import type { ReplaceDone, ReplacePlan } from '../../../core/operate/replace-node.js';
 import type { Result } from '../result.js';
+import { KEEP_SERVER } from './members.js';
 
 const OLD = {
   retire: 'it answers, and will refuse every call from then on',
@@ -19,15 +20,17 @@ export function replaceEffect(plan: ReplacePlan): string[] {
   ];
 }
 
+/** `isLast`: no other lane counts the old server. */
 export function replaceResult(
   { plan, admitted, warnings }: ReplaceDone,
   command: string,
   context: string | null,
+  isLast: boolean,
 ): Result {
   const { digest, id, from, to, old, successor, version, leader, margin, marginMeanwhile } = plan;
   const facts: [string, string | number][] = [
     ['node', id],
-    ['old', `${from}: ${OLD[old]}`],
+    ['old', from === to ? OLD[old] : `${from}: ${OLD[old]}`],
     ['new', `${to}${version === '' ? '' : `, Redis ${version}`}`],
     [
       'margin',
@@ -57,13 +60,15 @@ export function replaceResult(
     next:
       admitted === null
         ? [`${command} --confirm ${digest.slice(0, 8)}`]
-        : [
-            // Only its own memory keeps the old server from voting.
-            ...(old === 'gone' ? [] : [`stop ${from}: nobody asks it any more`]),
-            context === null
-              ? `use --node ${id}=${to} from now on`
-              : `write ${to} as the address of ${id} into context ${context}`,
-            `give every sequencer --node ${id}=${to} before its next start`,
-          ],
+        : !isLast
+          ? [KEEP_SERVER]
+          : [
+              // Only its own memory keeps the old server from voting.
+              ...(old === 'gone' || from === to ? [] : [`stop ${from}: nobody asks it any more`]),
+              context === null
+                ? `use --node ${id}=${to} from now on`
+                : `write ${to} as the address of ${id} into context ${context}`,
+              `give every sequencer --node ${id}=${to} before its next start`,
+            ],
   };
 }

@@ -1,0 +1,92 @@
+// `node replace` and `cluster resize` where the servers hold many lanes: with `--lanes` in all of them, and without it
+// the check that the default lane leaves none behind.
+import { changeEveryLane, type LaneChange, type LaneOutcome } from '../../../core/fleet/members/every-lane.js';
+import { findLane, openFound, type NodeAt } from '../../../core/fleet/members/find-lane.js';
+import { replaceInLanes, resizeInLanes, type SharedOptions } from '../../../core/fleet/members/lane-changes.js';
+import { lanesHeld, refuseLanesLeft } from '../../../core/fleet/members/lanes-held.js';
+import { everyLaneLines, everyLaneResult } from '../../present/cluster/every-lane.js';
+import type { Result } from '../../present/result.js';
+import { unconfirmed, type Change } from '../../support/confirm.js';
+import { giveLanes, laneAccess } from '../lanes.js';
+import type { Cluster } from '../open-cluster.js';
+import { targetFlags } from '../target.js';
+import { digestOf, wantedAmong } from './plan.js';
+
+export type NodeChange =
+  | ({ kind: 'replace'; oldIsGone: boolean } & NodeAt)
+  | ({ kind: 'add' } & NodeAt)
+  | { kind: 'remove'; id: string; url: null };
+
+export interface LanesRequest extends Omit<SharedOptions, 'openLaneNode'> {
+  pattern: string;
+  leavesLanes: boolean;
+  command: string;
+  confirm(change: Change): Promise<void>;
+}
+
+/** Throws LANES_LEFT or LANES_UNKNOWN unless the default lane is the last one that counts the server of node `id`. */
+export async function requireLastLane(cluster: Cluster, id: string, command: string): Promise<void> {
+  const all = / --lanes[ =]/.test(command) ? '' : " --lanes '*'";
+  await refuseLanesLeft(await laneAccess(cluster), id, {
+    target: targetFlags(cluster.settings, cluster.nodes),
+    next: [`${unconfirmed(command)}${all} --dry-run`, 'seq explain LANES_LEFT'],
+  });
+}
+
+export async function changeNodeInLanes(cluster: Cluster, node: NodeChange, request: LanesRequest): Promise<Result> {
+  const { pattern, command, target, dryRun } = request;
+  const access = await laneAccess(cluster);
+  const names = await lanesHeld(access, target);
+  const wanted = wantedAmong(names, pattern, target);
+  const what = `${node.kind} ${node.id}${node.url === null ? '' : ` ${node.kind === 'add' ? 'at' : 'by'} ${node.url}`}`;
+  // What is done already is no part of it, so the same command goes on after a break.
+  const digest = node.kind === 'replace' ? digestOf(what, cluster.identity.cluster, names.filter(wanted)) : null;
+  const done = await changeEveryLane({
+    ...{ ...request, access, names, wanted, again: command },
+    change: changeOf(cluster, node, { ...request, ...access }),
+    confirm: (plan) =>
+      request.confirm({
+        ...(digest === null ? { level: 'disruptive' } : { level: 'decides-data', digest }),
+        what: `${what} in ${plan.filter(({ state }) => state === 'planned').length} lanes`,
+        effect: everyLaneLines(plan),
+      }),
+  });
+  const home = await findLane(access, '');
+  if (!dryRun) await giveLanes(await openFound(access, home), cluster);
+  const next = done.lanes.some(({ state }) => state === 'planned')
+    ? [`${unconfirmed(command)} ${digest === null ? '--yes' : `--confirm ${digest.slice(0, 8)}`}`]
+    : nextAfter(cluster, node, done.lanes, home.members);
+  return everyLaneResult(done, { change: what, digest, dryRun, next });
+}
+
+function changeOf(cluster: Cluster, node: NodeChange, shared: SharedOptions & LanesRequest): LaneChange {
+  const change =
+    node.kind === 'replace' ? replaceInLanes(shared, node, node.oldIsGone) : resizeInLanes(shared, node.id, node.url);
+  const leavesServer = node.kind !== 'add' && cluster.nodes.some(({ id, url }) => id === node.id && url !== node.url);
+  return {
+    ...change,
+    make: async (found, plan) => {
+      // A lane may have been added since the plan was made.
+      if (found.lane === '' && leavesServer && !shared.leavesLanes)
+        await requireLastLane(cluster, node.id, shared.command);
+      return change.make(found, plan);
+    },
+  };
+}
+
+function nextAfter(
+  { settings }: Cluster,
+  node: NodeChange,
+  lanes: readonly LaneOutcome[],
+  members: NodeAt[],
+): string[] {
+  if (lanes.some(({ state }) => state === 'left'))
+    return ["keep every server running: --lanes '*' changes the other lanes"];
+  const list = members.map(({ id, url }) => `--node ${id}=${url}`).join(' ');
+  return [
+    ...(settings.context === null ? [] : [`seq context set ${settings.context} ${list}`]),
+    `seq status ${targetFlags(settings, members)}`.trim(),
+    ...(node.kind === 'add' ? [] : [`stop the old server of ${node.id}: no lane counts it`]),
+    `give every sequencer ${list} before its next start`,
+  ];
+}

@@ -1,0 +1,49 @@
+// A change of many lanes → lines before the question, and Result. Lanes that fare alike are one row. Pure. The names in
+// `data` are a contract (schemas/lanes.change.json).
+import { laneNamesText, type EveryLaneDone, type LaneOutcome } from '../../../core/fleet/members/every-lane.js';
+import type { Result } from '../result.js';
+
+const WORST_FIRST: readonly LaneOutcome['state'][] = ['refused', 'left', 'planned', 'changed', 'not-needed'];
+
+function rowsOf(lanes: readonly LaneOutcome[]): { state: string; count: number; lanes: string; what: string }[] {
+  return WORST_FIRST.flatMap((state) => {
+    const alike = new Map<string, LaneOutcome[]>();
+    for (const one of lanes.filter((lane) => lane.state === state)) {
+      const what = [one.text, ...(one.doubts ?? [])].join('; ');
+      if (!alike.has(what)) alike.set(what, []);
+      alike.get(what)!.push(one);
+    }
+    return [...alike].map(([what, some]) => ({ state, count: some.length, lanes: laneNamesText(some), what }));
+  });
+}
+
+export function everyLaneLines(plan: readonly LaneOutcome[]): string[] {
+  return rowsOf(plan).map(({ state, lanes, what }) => `  ${state}: ${lanes}${what === '' ? '' : `: ${what}`}`);
+}
+
+/** `digest`: null where --yes confirms. */
+export function everyLaneResult(
+  { lanes, warnings }: EveryLaneDone,
+  { change, digest, dryRun, next }: { change: string; digest: string | null; dryRun: boolean; next: string[] },
+): Result {
+  const items = lanes.map(({ lane, state, text, doubts = [], error }) => {
+    return { lane, state, text, doubts, code: error?.code ?? null };
+  });
+  return {
+    data: { change, digest, dryRun, lanes: items },
+    facts: [['change', change], ...(dryRun && digest !== null ? [['digest', digest] as [string, string]] : [])],
+    tables: [
+      {
+        columns: [
+          { key: 'state' },
+          { key: 'count', align: 'right' },
+          { key: 'lanes', prose: true },
+          { key: 'what', prose: true },
+        ],
+        rows: rowsOf(lanes),
+      },
+    ],
+    warnings,
+    next,
+  };
+}

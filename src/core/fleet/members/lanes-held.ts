@@ -1,0 +1,86 @@
+// Which lanes stand on these servers, and which of them still count one server? Lanes are found through the nodes of
+// the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given to a second
+// chain. So the default lane leaves a server last (docs/decisions/0015).
+import { quorumOf } from '../../config.js';
+import { EXIT, SeqError } from '../../errors.js';
+import { isOfRemovedLane } from '../../generation.js';
+import { describeReply } from '../../protocol/describe.js';
+import { serverOf } from '../../protocol/types.js';
+import { namesText } from '../add-lanes.js';
+import { inTurns } from '../lane-nodes.js';
+import { surveyRegistry, type RegistryNodes } from '../registry.js';
+import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess } from './find-lane.js';
+
+export const LANES_AT_ONCE = 32;
+
+/**
+ * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.
+ * Throws LANES_UNKNOWN when fewer than q nodes tell their keys.
+ */
+export async function lanesHeld(at: RegistryNodes, target: string): Promise<string[]> {
+  const { nodes, limitMs } = at;
+  const [registry, replies] = await Promise.all([
+    surveyRegistry(at),
+    Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs))),
+  ]);
+  const told = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
+  if (told.length < quorumOf(nodes.length)) {
+    const silent = replies.flatMap((reply, i) =>
+      reply && reply.outcome !== 'accepted' ? [`${nodes[i]!.id}: ${describeReply(reply)}`] : [],
+    );
+    const denied = replies.some((reply) => reply?.outcome === 'refused' && reply.reason === 'NOPERM');
+    throw new SeqError({
+      code: 'LANES_UNKNOWN',
+      exit: denied ? EXIT.denied : EXIT.noQuorum,
+      message: `${told.length} of ${nodes.length} nodes told which lanes they hold: ${silent.join('; ')}`,
+      why: 'each lane has members of its own, and one that is not known would be left behind',
+      changed: 'nothing',
+      next: denied
+        ? ['give the user the right +scan', `seq doctor --acl ${target}`.trim()]
+        : [`seq status ${target}`.trim()],
+      retryable: !denied,
+    });
+  }
+  const names = new Set([...told.flat(), ...registry.possible.keys()]);
+  return [...names].filter((name) => registry.lanes.get(name)?.state !== 'removed').sort();
+}
+
+/** A quorum of its nodes has given it up. */
+export function isRemoved(found: FoundLane): boolean {
+  const views = memberViews(found);
+  return views.filter(isOfRemovedLane).length >= quorumOf(found.members.length);
+}
+
+/** It was removed, or a quorum of the nodes holds no record of it: it has no members to change. */
+export function hasNoMembers(found: FoundLane): boolean {
+  return isRemoved(found) || (found.cluster === '' && memberViews(found).length >= quorumOf(found.members.length));
+}
+
+export function isSameServer(one: AskedNode, other: AskedNode): boolean {
+  const [a, b] = [one, other].map(({ reply }) => (reply.outcome === 'accepted' ? serverOf(reply.value.runId) : ''));
+  return one.url === other.url || (a !== '' && a === b);
+}
+
+/** Throws LANES_LEFT while a lane counts the server that the default lane has for node `id`. `next`: what to do then. */
+export async function refuseLanesLeft(
+  at: LaneAccess & RegistryNodes,
+  id: string,
+  { target, next }: { target: string; next: string[] },
+): Promise<void> {
+  const server = (await findLane(at, '')).members.find((member) => member.id === id);
+  if (server === undefined) return;
+  const counting = await inTurns(await lanesHeld(at, target), LANES_AT_ONCE, async (lane) => {
+    const found = await findLane(at, lane);
+    return !hasNoMembers(found) && found.members.some((member) => isSameServer(member, server)) ? [lane] : [];
+  });
+  const left = counting.flat();
+  if (left.length === 0) return;
+  throw new SeqError({
+    code: 'LANES_LEFT',
+    exit: EXIT.safety,
+    message: `${server.url} is still a node of ${left.length === 1 ? 'lane' : `${left.length} lanes:`} ${namesText(left)}`,
+    why: 'lanes are found through the nodes of the default lane, so the default lane leaves a server last',
+    changed: 'nothing',
+    next,
+  });
+}
