@@ -34,7 +34,7 @@ const ARROWS: Record<string, string> = {
   'core/bench': 'core core/chain core/nodes core/operate core/protocol',
   'core/submit': 'core core/nodes',
   // Which lanes there are. Every lane is a cluster's chain of its own: it is made, judged and retired as one.
-  'core/fleet': 'core core/nodes core/operate core/protocol',
+  'core/fleet': 'core core/nodes core/operate core/protocol core/view',
   'core/fleet/report': 'core core/fleet core/nodes core/protocol core/report core/view',
 
   // The outside: each of these knows one package or one format (see "each known to one folder").
