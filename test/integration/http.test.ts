@@ -110,6 +110,7 @@ describe('submit', () => {
     stopping: { outcome: 'refused', reason: 'stopping', why: 'SIGTERM' },
     large: { outcome: 'refused', reason: 'too-large', why: 'w' },
     conflict: { outcome: 'refused', reason: 'key-conflict', why: 'w' },
+    poison: { outcome: 'refused', reason: 'set-aside', why: 'w' },
     unknown: { outcome: 'unknown', why: 'the term was lost' },
   };
   test.each([
@@ -117,6 +118,7 @@ describe('submit', () => {
     ['stopping', 503, 'STOPPING', '1'],
     ['large', 413, 'ITEM_TOO_LARGE', null],
     ['conflict', 409, 'KEY_CONFLICT', null],
+    ['poison', 422, 'ITEM_SET_ASIDE', null],
     ['unknown', 504, 'OUTCOME_UNKNOWN', null],
   ])('http: single item %s → %i %s', async (name, status, code, retryAfter) => {
     const api = new FakeSequencer();
@@ -260,6 +262,20 @@ describe('submit', () => {
     expect((await first).status).toBe(200);
     api.intercept = () => undefined;
     expect((await post(server, 'x'.repeat(900))).status).toBe(200);
+  });
+
+  test('http: a body that is announced and not sent → it holds no room, until it comes', async () => {
+    const api = new FakeSequencer();
+    api.intercept = () => new Promise(() => {});
+    const server = await serve(api, { limits: { maxHeldBytes: 1000 } });
+    const slow = connect(server.port, '127.0.0.1').setEncoding('latin1');
+    slow.write('POST /v1/submit HTTP/1.1\r\nHost: localhost\r\nContent-Length: 900\r\nExpect: 100-continue\r\n\r\n');
+    await once(slow, 'data');
+    void post(server, 'x'.repeat(900)).catch(() => 'cut');
+    await until(() => api.calls.length === 1, 'the other body to be taken');
+    slow.write('x'.repeat(900));
+    expect((await once(slow, 'data'))[0]).toMatch(/^HTTP\/1.1 503 .*"BUSY"/s);
+    slow.destroy();
   });
 
   test('http: a submission that is never settled → 504 OUTCOME_UNKNOWN', async () => {
@@ -1036,6 +1052,20 @@ describe('guarding', () => {
     } finally {
       rmSync(dir, { recursive: true });
     }
+  });
+
+  test('http: a request that comes while the server closes → STOPPING in our own JSON', async () => {
+    const api = new FakeSequencer();
+    const server = await serve(api, { bounds: { closeMs: 60_000 } });
+    const socket = connect(server.port, '127.0.0.1').setEncoding('latin1');
+    // The second request has begun, so the connection is not idle.
+    socket.write('GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\nPOST /v1/submit HTTP/1.1\r\n');
+    await once(socket, 'data');
+    api.become({ role: 'stopping', leader: null });
+    void server.close();
+    await expect.poll(() => fetch(`${server.url}/livez`).catch(() => 'closed'), { timeout: 60_000 }).toBe('closed');
+    socket.write('Host: localhost\r\nContent-Length: 1\r\n\r\nx');
+    expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 503 .*"code":"STOPPING"/s);
   });
 
   test('http: close while a submission is under way → it is finished or cut within the bound', async () => {

@@ -1,9 +1,8 @@
 // Reads request bodies within two bounds: one per request, one for all requests together. The second bound keeps many
-// slow or large callers from filling the memory. A request beyond it is answered 503 at once, and its body is not read.
+// slow or large callers from filling the memory. A request beyond it is answered 503 at once. Only bytes that have
+// arrived count: else a few callers who announce large bodies, and send nothing, would lock all others out.
 import type { IncomingMessage } from 'node:http';
 import { HttpError, malformed, unavailable } from './envelope.js';
-
-const SMALL_BYTES = 64 * 1024;
 
 export class BodyReader {
   #held = 0;
@@ -23,49 +22,56 @@ export class BodyReader {
       throw malformed('Content-Length is not a number', 'decimal digits are needed');
     const declared = length === undefined ? undefined : Number(length);
     if (declared !== undefined && declared > maxBodyBytes) throw tooLarge(maxBodyBytes);
+    this.#needRoom(declared ?? 0);
     let mine = 0;
-    const take = (bytes: number) => {
-      if (this.#held + bytes > this.limits.maxHeldBytes)
-        throw unavailable(
-          'BUSY',
-          'too many submissions are being held',
-          `request bodies waiting for their commit fill ${this.limits.maxHeldBytes} bytes`,
-        );
-      this.#held += bytes;
-      mine += bytes;
-    };
     try {
-      take(declared ?? 0);
-      if (declared !== undefined && declared <= SMALL_BYTES)
-        return await use(exactly(await arrived(request), declared));
-      const chunks: Buffer[] = [];
-      let size = 0;
-      // The socket stays open after an early stop, because the refusal must still reach the caller.
-      for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-        size += chunk.length;
-        if (size > maxBodyBytes) throw tooLarge(maxBodyBytes);
-        if (size > mine) take(size - mine);
-        chunks.push(chunk);
-      }
-      return await use(exactly(joined(chunks), declared ?? size));
+      const body = await arrived(request, (bytes) => {
+        if (mine + bytes > maxBodyBytes) throw tooLarge(maxBodyBytes);
+        this.#needRoom(bytes);
+        this.#held += bytes;
+        mine += bytes;
+      });
+      return await use(exactly(body, declared ?? mine));
     } finally {
       this.#held -= mine;
     }
   }
+
+  #needRoom(bytes: number): void {
+    if (this.#held + bytes <= this.limits.maxHeldBytes) return;
+    throw unavailable(
+      'BUSY',
+      'too many submissions are being held',
+      `request bodies waiting for their commit fill ${this.limits.maxHeldBytes} bytes`,
+    );
+  }
 }
 
 /**
- * A small body with a declared length. It is never refused half-way. A stream's iterator would cost more than all the
- * rest.
+ * The whole body. `count` gets the size of each chunk, and throws to refuse it. Then the rest is read and dropped, so
+ * that the refusal reaches a caller who is still sending.
  */
-function arrived(request: IncomingMessage): Promise<Buffer> {
+function arrived(request: IncomingMessage, count: (bytes: number) => void): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
-    request.on('data', (chunk: Buffer) => chunks.push(chunk));
-    request.once('end', () => resolve(joined(chunks)));
-    request.once('error', reject);
+    const keep = (chunk: Buffer): void => {
+      try {
+        count(chunk.length);
+        chunks.push(chunk);
+      } catch (error) {
+        fail(error as Error);
+      }
+    };
+    const fail = (error: Error): void => {
+      request.off('data', keep);
+      chunks.length = 0;
+      reject(error);
+    };
+    request.on('data', keep);
+    request.once('end', () => resolve(joined(chunks.splice(0))));
+    request.once('error', fail);
     request.once('close', () => {
-      if (!request.readableEnded) reject(new Error('the connection was closed'));
+      if (!request.readableEnded) fail(new Error('the connection was closed'));
     });
   });
 }

@@ -38,8 +38,8 @@ export async function writeFeed(api: SequencerApi, response: ServerResponse, opt
   options.signal.addEventListener('abort', stop, { once: true });
   if (options.signal.aborted) stop();
   const start = () => {
-    if (!response.headersSent)
-      response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' });
+    if (response.headersSent) return;
+    response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' });
     response.flushHeaders();
   };
   const blocks = api.follow(options.from, gone.signal)[Symbol.asyncIterator]();
@@ -73,11 +73,8 @@ export async function writeFeed(api: SequencerApi, response: ServerResponse, opt
 }
 
 async function drained(response: ServerResponse, stallMs: number, signal: AbortSignal): Promise<void> {
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(stallMs)]);
-  try {
-    await once(response, 'drain', { signal: limit });
-  } catch {
-    // The reader takes no data, so a clean end would not reach it either.
-    if (!signal.aborted) response.destroy();
-  }
+  // The reader takes no data, so a clean end would not reach it either. Its connection's end aborts the signal.
+  const stalled = setTimeout(() => response.destroy(), stallMs);
+  await once(response, 'drain', { signal }).catch(() => undefined);
+  clearTimeout(stalled);
 }

@@ -244,6 +244,8 @@ function createApp(
   const shared = {
     logger: false as const,
     forceCloseConnections: 'idle' as const,
+    // Fastify's own 503 is not our JSON: callers would take it for a proxy's. The routes say STOPPING themselves.
+    return503OnClosing: false,
     requestTimeout: bounds.requestMs,
     // Longer than the 60 s of common balancers: the side that waits for answers must not be the one that closes.
     keepAliveTimeout: 75_000,
