@@ -76,6 +76,12 @@ const producing = (id: string, producer: string): Presence =>
 const AGREED = '1.0 dedup-ms=1 dedup-items=2 max-block=4096';
 const wrongClock = (id: string, clockOffMs: string): Presence =>
   ({ id, configDigest: '', url: '', extra: { clockOffMs } }) as unknown as Presence;
+/** A leader with 100 GB of room, which writes a block a second. */
+const writing = (blockBytes: string): Presence => ({
+  ...sequencer('a', '', '3000'),
+  role: 'leader',
+  extra: { storeFreeBytes: '100e9', blockBytes, blockEveryMs: '1000' },
+});
 
 describe('doctor: what was read → findings', () => {
   test.each<[string, Parameters<typeof checked>[1], string[]]>([
@@ -110,6 +116,8 @@ describe('doctor: what was read → findings', () => {
     ['slow', { checkup: { roundTripsMs: [60, 70, 80] } }, ['CRIT latency']],
     ['a clock ahead', { checkup: { clockMs: 900 } }, ['WARN clock']],
     ["a sequencer's clock, by its own word", { view: { sequencers: [wrongClock('a', '-90000000')] } }, ['WARN clock']],
+    ["a store's disk that lasts for years", { view: { sequencers: [writing('100')] } }, []],
+    ["a store's disk that lasts for a day", { view: { sequencers: [writing('1000000')] } }, ['WARN disk']],
     ['just started', { info: { uptime_in_seconds: '5' } }, ['INFO uptime']],
     ['not admitted', { view: { admission: 'restarted' } }, ['WARN admission']],
     ["another node's data, which no admission takes over", { view: { admission: 'foreign' } }, ['WARN admission']],

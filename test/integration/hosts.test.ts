@@ -120,6 +120,14 @@ describe('environment', () => {
     expect(one.stderr()).not.toMatch(/move it aside/);
   });
 
+  test.each([[[]], [['--lanes', '*']]])('run %j: the store lies on a disk that hosts share → said', async (args) => {
+    // No NFS server is at hand: statfs is made to answer with the type of NFS.
+    const nfs = `import fs from 'node:fs'; import { syncBuiltinESMExports } from 'node:module';
+      const real = fs.statfsSync; fs.statfsSync = (dir) => ({ ...real(dir), type: 0x6969 }); syncBuiltinESMExports();`;
+    const one = start(args, { env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(nfs)}` } });
+    await one.line(/network disk \(NFS\).* STORE_ON_NETWORK$/);
+  });
+
   test('run: a variable that is nearly a setting → named in the log', async () => {
     const one = start([], { env: { SEQ_NODES: 'redis://127.0.0.1:1', SEQ_SERVICE_HOST: '10.0.0.1' } });
     await one.line(/^SEQ_NODES is no setting and is ignored; did you mean SEQ_NODE\?/);
@@ -208,6 +216,16 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
   afterAll(async () => {
     await Promise.all(servers.map((server) => server.stop()));
     hosts.close();
+  });
+
+  test('a server in protected mode → 77, with the setting that lets other hosts in', async () => {
+    const server = await startRedis({ args: ['--bind', '127.0.0.1', hosts.here, '--protected-mode', 'yes'] });
+    servers.push(server);
+    for (const command of [['status'], ['cluster', 'init'], ['run']]) {
+      const node = ['--node', `redis://${hosts.here}:${server.port}`, '--node-timeout', '1s'];
+      const { code, stdout, stderr } = await runSeq(home, [...command, ...node]);
+      expect([code, stdout + stderr]).toEqual([77, expect.stringMatching(/protected mode.*requirepass/s)]);
+    }
   });
 
   /** The same start command on both hosts. Resolves when the first one leads and the second one follows it. */

@@ -33,6 +33,7 @@ import {
   startWarmUp,
   stopCode,
   unexpected,
+  warnOfNetworkDisk,
   type Closers,
 } from './run-sequencer.js';
 import type { RunSettings } from './run-settings.js';
@@ -59,6 +60,7 @@ export async function runLanes(
     const dir = settings.storeDir(familyOf(cluster.identity.cluster), '+lanes');
     const stores = await LaneStores.open(dir);
     closers.push(() => closeStore(stores, dir, log));
+    warnOfNetworkDisk(dir, log);
 
     let metrics: FleetMetrics | undefined;
     const turns = new RegistryTurns();

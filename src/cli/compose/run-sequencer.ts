@@ -133,12 +133,16 @@ async function openOwnStore(
   const dir = settings.storeDir(cluster, lane);
   const generation = generationOf(identity.cluster);
   const store = await openStore({ dir, cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
+  warnOfNetworkDisk(dir, log);
+  return { store, dir };
+}
+
+export function warnOfNetworkDisk(dir: string, log: SeqLog): void {
   const shared = networkDisk(dir);
   if (shared !== null)
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {
       code: 'STORE_ON_NETWORK',
     });
-  return { store, dir };
 }
 
 /** `url` is filled in when the HTTP server listens. */

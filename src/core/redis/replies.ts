@@ -24,6 +24,8 @@ const serverReasons: ReadonlyMap<string, RefusalReason> = new Map<string, Refusa
  * scripts pass the error on only before their first write. After their first write they answer `half done`.
  */
 const DENIED_IN_SCRIPT = /^ERR (The user executing the script can't|ACL failure in script)/;
+/** In place of the server's own text, which names its remedies after 300 characters. */
+const PROTECTED_MODE = 'it is in protected mode and lets no other host in: set a password on that server (requirepass)';
 
 /** Thrown by the readers below. It becomes `unknown` with an alarm. */
 export class UnreadableReply extends Error {}
@@ -137,6 +139,8 @@ export function parseReply<T>(raw: unknown, parse: (values: unknown[]) => T): No
 
 /** An error reply of Redis. The server has answered, so the connection is fine. */
 export function parseErrorReply(message: string): Refused | Unknown {
+  if (/^DENIED .*protected mode/.test(message))
+    return { outcome: 'refused', reason: 'NOAUTH', detail: { message: PROTECTED_MODE } };
   const word = DENIED_IN_SCRIPT.test(message) ? 'NOPERM' : (/^[A-Z]+/.exec(message)?.[0] ?? '');
   const reason = serverReasons.get(word);
   // The server's sentence may quote arguments. Keep one line of bounded length.
