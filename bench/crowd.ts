@@ -74,7 +74,7 @@ function report(on: Measuring, rounds: Window[][]): void {
   on.table({ title: '/livez on a new connection', unit: 'ms', rows: rows('livez') });
   for (const at of [1, 2]) {
     const { value } = ratioOfTails(of(0, 'commits'), of(at, 'commits'), 0.99);
-    on.figure({ what: `${SIDES[at]}: p99 of a submission over the quiet one`, value, unit: 'times', goal: atMost(2) });
+    on.figure({ what: `${SIDES[at]}: p99 of a submission over the quiet one`, value, unit: '×', goal: atMost(2) });
     const slowest = quantile(of(at, 'livez').flat(), 1);
     on.figure({ what: `${SIDES[at]}: slowest /livez`, value: slowest, unit: 'ms', goal: atMost(100) });
   }

@@ -102,6 +102,8 @@ export interface NodeReading {
   trouble: string;
   /** How long to wait before the next read, after several that failed. */
   pauseMs: number;
+  /** A long answer has begun to arrive, and is not complete yet. */
+  arriving: boolean;
 }
 
 /**

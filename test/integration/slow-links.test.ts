@@ -17,7 +17,7 @@ beforeAll(async () => {
     blockTimeMs: 400,
     eager: true,
     proxies: true,
-    runArgs: ['--retain-blocks', '1000'],
+    runArgs: ['--retain-blocks', '1000', '--node-timeout', '500ms', '--listed-addresses'],
   });
 });
 afterAll(async () => lab?.close());
@@ -76,6 +76,37 @@ test('slow link: blocks at half of its rate → it keeps up, is ready, and leads
   await lab.startProcess(leader);
 });
 
+test('slow link: the leader dies while its last block is on the way → the successor gets it first, and leads', async () => {
+  const leader = await lab.waitForLeader();
+  const behind = other(leader);
+  await lab.waitForHeight(behind, await block(leader, 1));
+  // Three copies take longer than a lease, in each direction.
+  slow(behind, 250_000);
+  const up = new SlowLink(100_000);
+  for (const proxy of lab.proxiesOf(behind)) proxy.set('up', { link: up });
+  const head = await block(leader, BLOCK_BYTES);
+  await lab.kill(leader);
+  await lab.waitForHeight(behind, head + 1);
+  await lab.startProcess(leader);
+});
+
+test('slow link: it carries less than is written → the follower says so, with rate and need', async () => {
+  const leader = await lab.waitForLeader();
+  const behind = other(leader);
+  await lab.waitForHeight(behind, await block(leader, 1));
+  slow(behind, 200_000);
+  const told = await lab.waitFor(
+    'the alarm',
+    120_000,
+    async () => {
+      await block(leader, 40_000);
+      return logLines(lab, behind).find((line) => line['code'] === 'LINK_TOO_SLOW');
+    },
+    50,
+  );
+  expect(told['reason']).toMatch(/it reads [\d.]+ .B\/s, and the cluster writes [\d.]+ .B\/s: it cannot keep up/);
+});
+
 test('client-output-buffer-limit of every node cuts reads off → they shrink until they pass, retries pause, the cause is told', async () => {
   const leader = await lab.waitForLeader();
   const behind = other(leader);
@@ -94,4 +125,7 @@ test('client-output-buffer-limit of every node cuts reads off → they shrink un
   );
   expect(told.length).toBeGreaterThan(0);
   expect(told[0]!['reason']).toMatch(/a read of \d+ blocks was cut off; reads shrink until they pass/);
+  // Commands read ranges, and those pass in pieces.
+  const verified = await lab.ask(['stream', 'verify', '--from', String(head - 20), '--node-timeout', '5s'], 120_000);
+  expect(verified).toMatchObject({ verdict: 'OK' });
 });

@@ -1,9 +1,10 @@
 // How many entries a read asks for, and how long a large call may take: what the link has shown decides.
 import { expect, test } from 'vitest';
 import { ReadSize } from '../../src/core/redis/read-size.js';
+import { readInPieces } from '../../src/core/redis/read-in-pieces.js';
 import { LinkRates } from '../../src/core/sequencer/lead/link-rates.js';
 import type { NodePort } from '../../src/core/ports.js';
-import type { NodeReply } from '../../src/core/protocol/types.js';
+import type { EntriesRead, Entry, NodeReply } from '../../src/core/protocol/types.js';
 
 test('read size: failures halve it down to 1, and the pause grows up to a second', () => {
   const size = new ReadSize();
@@ -67,4 +68,28 @@ test('link rate: silence after large calls lengthens the deadline up to the boun
   rates.learn(node, 100, silent, 100);
   rates.learn(node, mib, { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' }, 100);
   expect(rates.extraMs(node, mib)).toBeCloseTo(500, 0);
+});
+
+/** A node with heights 1 to 7 whose answers of more than `most` entries are cut. `later`: what changes after a piece. */
+function cutting(most: number, later: { incarnation?: string; trimmed?: number } = {}) {
+  return async (afterId: string, count: number): Promise<NodeReply<EntriesRead>> => {
+    const { incarnation = 'first', trimmed = 0 } = afterId === '' ? {} : later;
+    const heights = [1, 2, 3, 4, 5, 6, 7].filter((at) => at > Math.max(Number(afterId), trimmed)).slice(0, count);
+    if (heights.length > most) return { outcome: 'unknown', step: 'call', cause: 'ECONNRESET' };
+    const entries = heights.map((height) => ({ height, hash: `h${height}`, parent: `h${height - 1}` }) as Entry);
+    return { outcome: 'accepted', incarnation, value: { entries, damaged: [], lastId: String(heights.at(-1) ?? '') } };
+  };
+}
+
+test.each([
+  ['two entries pass', 64, cutting(2), '1234567'],
+  ['one entry passes', 64, cutting(1), '1234567'],
+  ['the limit ends within a piece', 5, cutting(2), '12345'],
+  ['nothing passes', 64, cutting(0), 'unknown'],
+  ['the node is trimmed in between', 64, cutting(2, { trimmed: 3 }), 'unknown'],
+  ['another memory answers in between', 64, cutting(2, { incarnation: 'second' }), 'unknown'],
+])('read in pieces: %s', async (_what, limit, read, expected) => {
+  const reply = await readInPieces(limit, read);
+  const got = reply.outcome === 'accepted' ? reply.value.entries.map(({ height }) => height).join('') : reply.outcome;
+  expect(got).toBe(expected);
 });

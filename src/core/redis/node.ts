@@ -41,6 +41,7 @@ import {
   type RightsAsked,
 } from './missing-rights.js';
 import { ORPHAN_MS, orphanBlock, readOrphans } from './orphans.js';
+import { readInPieces } from './read-in-pieces.js';
 import { ReadSize } from './read-size.js';
 import { parseSentinelUrl } from './sentinel.js';
 import {
@@ -116,6 +117,8 @@ type WriteReply = ReplyTo<WriteCall>;
 
 /** Time beyond waitMs that XREAD may take to report that nothing arrived. */
 const TAIL_SLACK_MS = 250;
+/** More than the tail's answer has without a payload. */
+const LONG_ANSWER_BYTES = 4096;
 
 /** A node that is polled is not asked for every right each time. */
 const RIGHTS_KNOWN_MS = 30_000;
@@ -131,6 +134,8 @@ export class RedisNode implements NodePort {
   private lines: Lines;
   private readonly listeners = new Map<(hint: Hint) => void, () => void>();
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
+  /** Bytes that have come of the tail's answer that is under way. */
+  private tailed = () => 0;
   private readonly tailSize = new ReadSize();
   private inspections = 0;
   private rights: { at: number; missing: Promise<MissingRights | null> } | undefined;
@@ -407,15 +412,14 @@ export class RedisNode implements NodePort {
     if (!(range.limit > 0) || range.to < range.from) return this.nothingRead(limitMs);
     const [low, high] = [streamBound(range.from), streamBound(range.to)];
     const { stream } = this.context.keys;
-    const answer = await this.bulk.stream(limitMs, (client) =>
-      this.withRecord(client, () =>
-        range.newestFirst === true
-          ? send(client, 'xrevrange', [stream, high, low, 'COUNT', range.limit])
-          : send(client, 'xrange', [stream, low, high, 'COUNT', range.limit]),
-      ),
-    );
-    if (!answer.answered) return answer.reply;
-    return this.entriesReply(answer.value.record, answer.value.entries, range.data);
+    const ask = async (command: string, ...bounds: (string | number)[]): Promise<NodeReply<EntriesRead>> => {
+      const answer = await this.bulk.stream(limitMs, (client) =>
+        this.withRecord(client, () => send(client, command, [stream, ...bounds])),
+      );
+      return answer.answered ? this.entriesReply(answer.value.record, answer.value.entries, range.data) : answer.reply;
+    };
+    if (range.newestFirst === true) return ask('xrevrange', high, low, 'COUNT', range.limit);
+    return readInPieces(range.limit, (after, count) => ask('xrange', after ? `(${after}` : low, high, 'COUNT', count));
   }
 
   async tail(afterId: string, waitMs: number, limit: number): Promise<NodeReply<EntriesRead>> {
@@ -432,12 +436,14 @@ export class RedisNode implements NodePort {
     let bytes = 0;
     const answer = await tailing.stream(blockMs + TAIL_SLACK_MS, async (client) => {
       const before = received(client);
+      this.tailed = () => received(client) - before;
       const read = await this.withRecord(client, () =>
         send(client, 'xread', ['COUNT', asked, 'BLOCK', blockMs, 'STREAMS', stream, after]),
       );
       bytes = received(client) - before;
       return read;
     });
+    this.tailed = () => 0;
     if (!answer.answered) {
       if (answer.reply.outcome === 'unknown' && answer.reply.step === 'call')
         tailSize.failed(asked, tailing.generation !== generation);
@@ -463,7 +469,7 @@ export class RedisNode implements NodePort {
 
   get reading(): NodeReading {
     const { bytesPerS, trouble, pauseMs } = this.tailSize;
-    return { bytesPerS, trouble, pauseMs };
+    return { bytesPerS, trouble, pauseMs, arriving: this.tailed() > LONG_ANSWER_BYTES };
   }
 
   async readAudit(limit: number, limitMs: number): Promise<NodeReply<Record<string, string>[]>> {

@@ -656,6 +656,9 @@ export class Sequencer implements SequencerApi {
     const rank = this.presences.rank(seen, id, priority, turnKey);
     const turn = Math.max(this.notBefore, this.freeSince + rank * STAGGER_MS);
     if (now < turn) return this.follower.probeAfter(turn - now + random.unit() * 2);
+    // A head that the store lacks is proposed again to every node. Over a slow link that takes longer than to get it.
+    if (now < turn + this.options.timing.ttlMs && this.follower.isReceiving(seen))
+      return this.follower.probeAfter(STAGGER_MS);
     // It asks again when there is a slot, and in any case soon: whoever was told of one may not need it any more.
     const release = this.slotOr(() => this.follower.probeAfter(0));
     if (release === null) return this.follower.probeAfter(SLOT_AGAIN_MS + random.unit() * SLOT_AGAIN_MS);

@@ -173,6 +173,14 @@ export class Follower {
     return undefined;
   }
 
+  /** Blocks that the store lacks are on their way, and the other nodes cannot prove them sooner. */
+  isReceiving(seen: ProbeResult): boolean {
+    const { nodes, membership, head } = this.options;
+    const read = nodes.filter((_, i) => this.views[i]?.admitted && this.source.reads(i));
+    const idle = read.filter((node) => !node.reading?.arriving).length;
+    return idle < Math.min(read.length, membership.quorum) && seenHeads(seen, 0).head > head().height;
+  }
+
   private async probeOnce(): Promise<void> {
     if (!this.active) return;
     const { nodes, membership, nodeTimeoutMs, pollMs, pollJitterMs, clock, random, ttlMs } = this.options;
