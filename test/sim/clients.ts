@@ -5,7 +5,7 @@ import { tailBlocks } from '../../src/core/stream/tail.js';
 import { SeqError } from '../../src/core/errors.js';
 import type { SequencerApi } from '../../src/core/ports.js';
 import type { History } from './history.js';
-import { OneLife, type SimProcess } from './process.js';
+import { OneLife, type SeenProcess } from './process.js';
 import type { Prng } from './random.js';
 import type { Scenario } from './scenario.js';
 import type { SimClock } from './sim-clock.js';
@@ -14,7 +14,7 @@ import { Link, SimPort, type SimNode, type Wire } from './wire.js';
 export interface Clients {
   clock: SimClock;
   history: History;
-  processes: readonly SimProcess[];
+  processes: readonly SeenProcess[];
   /** Returns a new call number. */
   nextCall(): number;
 }
@@ -26,7 +26,7 @@ export class Client {
   /** Acknowledged items. The client may send them again. */
   private readonly sent: { key: string; data: Uint8Array }[] = [];
   private made = 0;
-  private target: SimProcess | null = null;
+  private target: SeenProcess | null = null;
   stopped = false;
   busy = false;
 
@@ -68,7 +68,7 @@ export class Client {
     this.send(this.target, this.target.sequencer);
   }
 
-  private send(process: SimProcess, sequencer: SequencerApi): void {
+  private send(process: SeenProcess, sequencer: SequencerApi): void {
     const { clock, history } = this.clients;
     const { prng } = this;
     const items = [...this.open];
@@ -173,7 +173,7 @@ export class Reader {
     void this.follow(process, sequencer, stop.signal);
   }
 
-  private async follow(process: SimProcess, sequencer: SequencerApi, signal: AbortSignal): Promise<void> {
+  private async follow(process: SeenProcess, sequencer: SequencerApi, signal: AbortSignal): Promise<void> {
     for await (const block of sequencer.follow(this.next, signal)) {
       if (signal.aborted || process.sequencer !== sequencer) return;
       this.clients.history.entries.push({

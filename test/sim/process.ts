@@ -40,7 +40,7 @@ export interface EditedList {
 /** When a node list prevents a start, the process tries again after this time, as a supervisor would. */
 const START_AGAIN_MS = 500;
 const NEVER = new Promise<never>(() => {});
-const HISTORY_EVENTS = new Set([
+export const HISTORY_EVENTS = new Set([
   'role',
   'promotion-failed',
   'leadership-ended',
@@ -88,6 +88,9 @@ export class OneLife implements Life {
     for (const work of this.held.splice(0)) this.clock.after(0, () => this.deliver(work));
   }
 }
+
+/** A process as the clients and the checks of one lane see it. */
+export type SeenProcess = Readonly<Pick<SimProcess, 'id' | 'up' | 'pauses' | 'sequencer' | 'store'>>;
 
 export class SimProcess {
   readonly id: string;
@@ -155,7 +158,7 @@ export class SimProcess {
       wall: () => wire.clock.wall() + this.wallOffsetMs,
       after: (ms, run) => (life.touch() ? wire.clock.after(ms, () => life.deliver(run)) : () => {}),
     };
-    const store = this.facade(life);
+    const store = storeIn(life, this.store);
     const timing: Timing = {
       ttlMs: plan.ttlMs,
       blockTimeMs: plan.blockTimeMs,
@@ -257,21 +260,21 @@ export class SimProcess {
     this.pauses = 0;
     if (this.life?.paused) this.life.resume();
   }
+}
 
-  private facade(life: OneLife): ChainStore {
-    const { store } = this;
-    return {
-      head: () => store.head(),
-      get: (height) => store.get(height),
-      header: (height) => store.header(height),
-      append: (block) => {
-        if (!life.touch()) return NEVER;
-        const synced = store.append(block);
-        return new Promise((resolve) => void synced.then(() => life.deliver(resolve)));
-      },
-      receipt: (key) => store.receipt(key),
-      retainedFloor: (limits) => store.retainedFloor(limits),
-      close: () => store.close(),
-    };
-  }
+/** The store as one life sees it: a dead life writes nothing, a paused one hears of its syncs later. */
+export function storeIn(life: OneLife, store: MemoryStore): ChainStore {
+  return {
+    head: () => store.head(),
+    get: (height) => store.get(height),
+    header: (height) => store.header(height),
+    append: (block) => {
+      if (!life.touch()) return NEVER;
+      const synced = store.append(block);
+      return new Promise((resolve) => void synced.then(() => life.deliver(resolve)));
+    },
+    receipt: (key) => store.receipt(key),
+    retainedFloor: (limits) => store.retainedFloor(limits),
+    close: () => store.close(),
+  };
 }

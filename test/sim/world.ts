@@ -15,7 +15,7 @@ import { CLUSTER, IDENTITY } from '../support/virtual-cluster.js';
 import { Client, Reader, Tail } from './clients.js';
 import { startFault, type Faulty } from './faults.js';
 import type { History } from './history.js';
-import { SimProcess, type EditedList } from './process.js';
+import { SimProcess, type EditedList, type SeenProcess } from './process.js';
 import { Prng } from './random.js';
 import { Servers } from './servers.js';
 import { SimClock, WALL_START } from './sim-clock.js';
@@ -260,9 +260,9 @@ function membersOf(nodes: readonly SimNode[], servers: Servers): SimNode[] {
 /**
  * What is not in order yet, or ''. In order means: one leader, nodes and stores level with it, and no open submission.
  */
-function missing(
+export function missing(
   nodes: readonly SimNode[],
-  processes: readonly SimProcess[],
+  processes: readonly SeenProcess[],
   clients: readonly Client[],
   retainBlocks: number,
   operators: readonly Operator[],
@@ -297,7 +297,7 @@ function missing(
   return '';
 }
 
-function finalState(history: History, nodes: readonly SimNode[], processes: readonly SimProcess[]): void {
+export function finalState(history: History, nodes: readonly SimNode[], processes: readonly SeenProcess[]): void {
   for (const node of nodes) {
     const { record, entries, runId } = node.server.state;
     history.final.nodes.push({
@@ -322,10 +322,10 @@ function finalState(history: History, nodes: readonly SimNode[], processes: read
  * Catch-up as the HTTP feed does it: synced blocks of another process. Links and the proven hash are checked before any
  * block is applied.
  */
-async function catchUp(
-  who: SimProcess,
+export async function catchUp(
+  who: SeenProcess,
   options: CatchUpOptions,
-  processes: readonly SimProcess[],
+  processes: readonly SeenProcess[],
   wire: Wire,
 ): Promise<void> {
   for (const url of options.peers) {
@@ -405,7 +405,7 @@ function clusterOf(nodes: readonly SimNode[]): string {
   return commonCluster(shown) || IDENTITY.cluster;
 }
 
-function textOf(error: unknown): string {
+export function textOf(error: unknown): string {
   return error instanceof Error
     ? `${error.name}: ${error.message}\n${(error.stack ?? '').split('\n').slice(1, 5).join('\n')}`
     : String(error);
