@@ -144,20 +144,24 @@ function ensureRedis() {
   );
 }
 
-/**
- * Installs what only tests need: tmux to drive a terminal, openssl to make certificates, Prometheus to check and run the
- * alerts, systemd and a listener for its messages. A test that misses one fails, and names it.
- */
-export function ensureTestTools() {
-  const tools = {
-    tmux: 'tmux',
-    openssl: 'openssl',
-    promtool: 'prometheus',
-    'prometheus-alertmanager': 'prometheus-alertmanager',
-    'systemd-notify': 'systemd',
-    python3: 'python3',
-  };
-  for (const [tool, packaged] of Object.entries(tools)) if (!onPath(tool)) install(packaged, packaged);
+/** What only tests need, as program: package. `npm test` drives a terminal, makes certificates and runs SQL. */
+const TEST_TOOLS = { tmux: 'tmux', openssl: 'openssl', sqlite3: 'sqlite3' };
+/** The longer suites also run alerts, services and runbooks, and make disks hang. */
+const LONG_TEST_TOOLS = {
+  promtool: 'prometheus',
+  'prometheus-alertmanager': 'prometheus-alertmanager',
+  'systemd-notify': 'systemd',
+  'systemd-nspawn': 'systemd-container',
+  runsvdir: 'runit',
+  strace: 'strace',
+  jq: 'jq',
+  python3: 'python3',
+};
+
+/** Installs what is missing of them, where it can. */
+export function ensureTestTools({ long = false } = {}) {
+  for (const [tool, packaged] of Object.entries({ ...TEST_TOOLS, ...(long && LONG_TEST_TOOLS) }))
+    if (!onPath(tool)) install(packaged, packaged);
 }
 
 /** Runs `bootstrap` and turns its failure into one line and exit code 1. */

@@ -5,14 +5,14 @@
 //   node scripts/test.mjs --all           both, the short part first
 //   … --ci --within 25                    without test/long; starts nothing new after 25 minutes, and says what is left
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
-// and the test that hung is named. A failed test is run once more by itself. If it then passes, it is counted and named
-// as flaky.
+// and the test that hung is named. A file with a failed test is run once more. If the test then passes, it is counted
+// and named as flaky.
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
+import { newRunFolder, removeRunFolder } from './run-folder.mjs';
 import { isLong, suites } from './suites.mjs';
 
 const STILL_MINUTES = 8;
@@ -50,16 +50,16 @@ function end(child, signal) {
   }
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'seq-test-'));
-const running = new Set();
-let runs = 0;
+/** The folder of each vitest that runs. */
+const running = new Map();
 
 /**
  * One run of vitest over `files`, with `workers` files at a time; a process is reused for the next file. `failed` has
  * one entry for every test that failed or hung, for every file that cannot be loaded, and for a runner that crashed.
  */
-async function runTests(suite, files, workers, pattern = '') {
-  const report = join(folder, `${runs++}.ndjson`);
+async function runTests(suite, files, workers) {
+  const folder = newRunFolder();
+  const report = join(folder, 'report.ndjson');
   writeFileSync(report, '');
   const child = spawn(
     process.execPath,
@@ -70,7 +70,6 @@ async function runTests(suite, files, workers, pattern = '') {
       '--no-isolate',
       `--maxWorkers=${workers}`,
       ...(workers > 1 ? ['--fileParallelism'] : []),
-      ...(pattern ? ['--testNamePattern', pattern] : []),
       `--reporter=${join(root, 'scripts', 'heartbeat-reporter.mjs')}`,
     ],
     {
@@ -82,12 +81,13 @@ async function runTests(suite, files, workers, pattern = '') {
         NODE_ENV: 'test',
         NO_COLOR: '1',
         CI: '1',
+        TMPDIR: folder,
         SEQ_TEST_LINES: report,
         ...(all || onlyLong ? { SEQ_TEST_LONG: '1' } : {}),
       },
     },
   );
-  running.add(child);
+  running.set(child, folder);
   let output = '';
   const keep = (data) => {
     output = (output + data).slice(-8 * 1024);
@@ -120,6 +120,7 @@ async function runTests(suite, files, workers, pattern = '') {
   running.delete(child);
   end(child, 'SIGKILL');
   const lines = readLines(report);
+  removeRunFolder(folder);
   const failed = lines
     .filter(({ is, why }) => is === 'failed' || (is === 'end' && why) || (is === 'done' && why))
     .map(({ file, name, why }) => ({ file, name, why }));
@@ -133,7 +134,7 @@ async function runTests(suite, files, workers, pattern = '') {
   } else if (code === 0 && lines.at(-1)?.is !== 'done') {
     failed.push({ file: undefined, name: undefined, why: `the runner did not come to its end; ${tail()}` });
   }
-  return { passed: lines.filter(({ is }) => is === 'passed').length, failed };
+  return { passed: lines.filter(({ is }) => is === 'passed').map(label), failed };
 }
 
 function readLines(path) {
@@ -167,28 +168,33 @@ const show = (heading, failure) =>
 const totals = { passed: 0, failed: 0 };
 const flaky = [];
 
-/** Runs `files`, then runs each failed test once more by itself. A file that hung or did not load is run whole. */
+/** When more files fail, something is broken. A second attempt of all of them would only take time. */
+const MOST_REPEATED = 5;
+
+/**
+ * Runs the files with a failure once more, whole: a test may need the ones before it. A test counts as failed when it
+ * passed in neither attempt.
+ */
+async function secondAttempt(suite, files, first) {
+  const again = [...new Set(first.failed.flatMap(({ file }) => (file ? [file] : files)))];
+  const named = first.failed.every(({ file }) => file);
+  if ((named && again.length > MOST_REPEATED) || first.failed.some(({ why }) => /stood still/.test(why))) return first;
+  for (const failure of first.failed) show('first attempt:', failure);
+  const second = await runTests(suite, again, 1);
+  const before = new Set(first.passed);
+  const passed = [...first.passed, ...second.passed.filter((test) => !before.has(test))];
+  // Rows of a table may share their name, so a name that failed twice has failed, whatever else passed under it.
+  const failedBefore = new Set(first.failed.map(label));
+  const failed = second.failed.filter((one) => failedBefore.has(label(one)) || !before.has(label(one)));
+  if (failed.length === 0) flaky.push(...failedBefore, ...second.failed.map(label));
+  return { passed, failed };
+}
+
 async function runPart(suite, files, workers) {
   const from = performance.now();
   const first = await runTests(suite, files, workers);
-  let { passed } = first;
-  const failed = [];
-  for (const [at, failure] of first.failed.entries()) {
-    const { file, name } = failure;
-    // When many tests fail, something is broken. A second attempt of all of them would only take time.
-    if (!file || at >= 10 || /stood still/.test(failure.why)) {
-      failed.push(failure);
-      continue;
-    }
-    show('first attempt:', failure);
-    const second = await runTests(suite, [file], 1, name ? exactly(name) : '');
-    if (second.failed.length > 0) failed.push(...second.failed.slice(0, 1));
-    else if (second.passed === 0 && name) failed.push(failure);
-    else {
-      flaky.push(label(failure));
-      passed += second.passed;
-    }
-  }
+  const result = first.failed.length === 0 ? first : await secondAttempt(suite, files, first);
+  const [passed, failed] = [result.passed.length, result.failed];
   if (passed + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
   for (const failure of failed) show('FAILED', failure);
@@ -211,8 +217,8 @@ async function takeFrom(parts) {
 
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
   process.on(signal, () => {
-    for (const child of running) end(child, 'SIGTERM');
-    rmSync(folder, { recursive: true, force: true });
+    for (const child of running.keys()) end(child, 'SIGKILL');
+    for (const folder of running.values()) removeRunFolder(folder);
     process.exit(signal === 'SIGINT' ? 130 : 143);
   });
 }
@@ -227,7 +233,7 @@ if (unknown.length > 0 || Number.isNaN(minutes)) {
   process.exit(64);
 }
 bootstrapOrEnd();
-ensureTestTools();
+ensureTestTools({ long: all || onlyLong });
 const chosen = suites.filter((suite) => (names.length > 0 ? names.includes(suite.name) : !ci || suite.ci !== false));
 const parts = chosen.map((suite) => {
   const files = filesOf(suite);
@@ -252,7 +258,6 @@ if (onlyLong || all) {
   await Promise.all([takeFrom(shared), takeFrom(shared)]);
   await takeFrom(long.filter(({ suite }) => suite.ci === false));
 }
-rmSync(folder, { recursive: true, force: true });
 if (totals.passed + totals.failed === 0) totals.failed = 1;
 process.exitCode = totals.failed === 0 ? 0 : 1;
 if (notRun.length > 0)

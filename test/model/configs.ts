@@ -1,5 +1,5 @@
 // Which state spaces does the model explore? `EXHAUSTIVE` and `PROCESSES` are the full runs (`npm run model`). `SHORT`
-// has the small ones (`npm run model -- --short`), which are part of npm test.
+// has the small ones (`npm run model -- --short`), which are part of CI.
 import { bootstrapConfig } from './bootstrap.js';
 import type { ProcessConfig } from './processes.js';
 import { recoveryConfig } from './recovery.js';

@@ -8,16 +8,18 @@ import { explore, exploreDirectly } from './explore.js';
 import { BASE, type ModelConfig } from './state.js';
 
 const script = fileURLToPath(new URL('../../scripts/model.mjs', import.meta.url));
+/** `npm test` explores two of the short spaces. `.ci/run` explores them all. */
+const [SPACES, LEAST_STATES] = process.env['SEQ_TEST_LONG'] === '1' ? [[], 700_000] : [['pair', 'repair-wipe'], 40_000];
 
 it('model: every interleaving within the short bounds → no invariant breaks, a lone leader makes progress (n=3)', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [script, '--short']);
+  const { stdout } = await promisify(execFile)(process.execPath, [script, '--short', ...SPACES]);
   const lines = stdout.trim().split('\n');
   expect(lines.at(-1)).toMatch(/^\d+ states$/);
-  expect(Number.parseInt(lines.at(-1)!, 10)).toBeGreaterThan(700_000);
+  expect(Number.parseInt(lines.at(-1)!, 10)).toBeGreaterThan(LEAST_STATES);
   // This space has no bound on losses and late calls, so its size depends on the protocol alone.
   expect(stdout).toMatch(/^pair: 39862 states \(all\)/m);
   expect(stdout).not.toContain('VIOLATION');
-}, 300_000);
+}, 450_000);
 
 it.each<[string, Partial<ModelConfig>]>([
   ['lost calls and late ones', { strays: 1, giveUps: 1 }],
