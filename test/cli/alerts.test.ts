@@ -11,6 +11,8 @@ import { FINDING_ALERTS, OTHER_ALERTS } from '../../src/cli/deploy/alert-table.j
 import { alertRules, anchorOf, type AlertRule } from '../../src/cli/deploy/alerts.js';
 import { dashboard } from '../../src/cli/deploy/dashboard.js';
 import type { ClusterReading } from '../../src/core/serve/metrics/cluster-metrics.js';
+import { FleetMetrics } from '../../src/core/serve/metrics/fleet-metrics.js';
+import type { SeqEvent } from '../../src/core/events.js';
 import { startHttpServer } from '../../src/core/serve/server.js';
 import { lineProblem } from '../support/command-lines.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
@@ -78,6 +80,28 @@ async function scrape(readCluster: () => Promise<ClusterReading>): Promise<strin
   }
 }
 
+/** A process of twelve lanes. Lane `tile-N` has committed N items, and nobody leads the first. */
+async function scrapeFleet(): Promise<string> {
+  const status = new FakeSequencer().status();
+  const lanes = Array.from({ length: 12 }, (_, at) => {
+    const leader = at === 0 ? null : { id: 'seq-b', epoch: 1, url: '' };
+    return {
+      name: `tile-${at + 1}`,
+      api: Object.assign(new FakeSequencer(), { status: () => ({ ...status, leader }) }),
+    };
+  });
+  const directory = { get: () => undefined, list: () => lanes, wanted: () => 12 };
+  const metrics = new FleetMetrics(directory, { readCluster: async () => reading });
+  for (const [at, { name }] of lanes.entries())
+    metrics.observe({ type: 'committed', by: 'follower', height: 1, items: at + 1, bytes: 1 } as SeqEvent, name);
+  return (await metrics.render(status, 0)).text;
+}
+
+async function exportedNames(): Promise<Set<string | undefined>> {
+  const text = (await scrape(async () => reading)) + (await scrapeFleet());
+  return new Set([...text.matchAll(/^# HELP (\S+)/gm)].map(([, name]) => name));
+}
+
 /** Every metric that an expression names. */
 const named = (expr: string) => [...new Set(expr.match(/\bseq_[a-z_]+\b/g) ?? [])];
 
@@ -110,8 +134,15 @@ describe('metrics', () => {
     expect(text).not.toMatch(/^seq_(finding|verdict|node_up|margin|quorum)\b/m);
   });
 
+  test('metrics: many lanes → the nodes as for one lane, totals, and a label for the ten busiest alone', async () => {
+    const text = await scrapeFleet();
+    for (const sample of ['reading_failed{} 0', 'committed_items_total{} 78', 'lanes_leaderless{} 1'])
+      expect(text.split('\n')).toContain(`seq_${sample.replace('{}', '{cluster="test.1"}')}`);
+    expect(text.match(/(?<=lane="tile-)\d+/g)?.join(' ')).toBe('12 11 10 9 8 7 6 5 4 3');
+  });
+
   test('metrics: docs/MONITORING.md explains each, and no other', async () => {
-    const exported = [...(await scrape(async () => reading)).matchAll(/^# HELP (\S+)/gm)].map(([, name]) => name);
+    const exported = [...(await exportedNames())];
     const page = readFileSync(join(root, 'docs/MONITORING.md'), 'utf8').split('\n## Metrics')[1] ?? '';
     const explained = [...page.matchAll(/^\| (`seq_.+?) \|/gm)].flatMap(([, cell]) => named(cell ?? ''));
     expect(explained.sort()).toEqual(exported.sort());
@@ -138,7 +169,8 @@ describe('alerts', () => {
     );
     for (const { alert, labels, annotations } of rules) {
       expect(annotations.summary, alert).toMatch(/^[A-Z{].*\.$/);
-      expect(lineProblem(annotations.next.replace('{{ $labels.code }}', 'OOM')), alert).toBeNull();
+      const next = annotations.next.replace('{{ $labels.code }}', 'OOM').replace('{{ . }}', 'orders');
+      expect(lineProblem(next.replace(/{{.*?}}/g, '')), alert).toBeNull();
       if (labels.code !== undefined) expect(allCodes().has(labels.code), alert).toBe(true);
       const page = annotations.runbook_url?.replace('RUNBOOKS.md#', '');
       if (page !== undefined) expect(headings, alert).toContain(page);
@@ -158,9 +190,7 @@ describe('alerts', () => {
   });
 
   test('alerts and dashboard: each metric that they name is one that a sequencer exports', async () => {
-    const exported = new Set(
-      [...(await scrape(async () => reading)).matchAll(/^# HELP (\S+)/gm)].map(([, one]) => one),
-    );
+    const exported = await exportedNames();
     const panels = JSON.stringify(dashboard('seq'));
     const used = [...rules.map(({ expr }) => expr), panels].flatMap(named);
     const unknown = used.filter((name) => !exported.has(name.replace(/_(bucket|sum|count)$/, '')));
@@ -207,6 +237,21 @@ describe('alerts in virtual time', () => {
   const level: RuleTest[] = [
     { alert: 'SeqUnknown', series: [[`seq_reading_failed{${OWN}}`, '0', '1']] },
     { alert: 'SeqUnknown', series: [[`seq_reading_failed{${OWN}}`, '0', '_']] },
+    {
+      alert: 'SeqUnknown',
+      series: [
+        [`seq_reading_failed{${OWN}}`, '0', '1'],
+        ['seq_reading_failed{job="seq",cluster="d.1"}', '0', '0'],
+      ],
+    },
+    { alert: 'SeqLanesLeaderless', series: [[`seq_lanes_leaderless{${OWN}}`, '0', '3']] },
+    {
+      alert: 'SeqLanesNotReady',
+      series: [
+        [`seq_lanes_wanted{${OWN}}`, '9', '9'],
+        [`seq_lanes_ready{${OWN}}`, '9', '8'],
+      ],
+    },
     { alert: 'SeqSequencerDown', series: [['up{job="seq",instance="a"}', '1', '0']] },
     { alert: 'SeqStreamDamaged', series: [['seq_check_status{cluster="c.1",check="stream"}', '0', '1']] },
     {
@@ -293,6 +338,13 @@ describe('alerts in virtual time', () => {
   const calm: [what: string, series: [string, string][]][] = [
     ['a stop for maintenance', [stamp('seq_stepdown_timestamp_seconds', 'SIGTERM')]],
     ['one change of leadership', [[`seq_elections_total{${OWN},result="won"}`, '0x3 1x40']]],
+    [
+      'a process takes over 333 of 1,000 lanes',
+      [
+        [`seq_elections_total{${OWN},result="won"}`, '0x3 333x40'],
+        [`seq_lanes_wanted{${OWN}}`, '1000x44'],
+      ],
+    ],
     ['a takeover that one scrape saw', [[`seq_finding{${OWN},code="NO_LEADER",verdict="CRIT"}`, '_x7 1 stale _x40']]],
     // Whoever begins to watch later is not told of it.
     ['an alarm of long ago', [[`seq_alarm_timestamp_seconds{${OWN},code="OOM"}`, '-400x40']]],

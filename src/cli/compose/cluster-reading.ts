@@ -2,24 +2,22 @@
 // answers by the same rules. So an alert and `seq status` never contradict each other. It runs at a scrape and at no
 // other time.
 import { medianClock, readingOf } from '../../core/nodes/node-clocks.js';
-import type { SequencerApi } from '../../core/ports.js';
+import type { NodePort } from '../../core/ports.js';
 import { newest } from '../../core/protocol/configuration.js';
 import type { NodeProbe, NodeRow } from '../../core/view/cluster-view.js';
 import { inspectWithProbes } from '../../core/view/inspect.js';
 import type { ClusterReading, NodeReading } from '../../core/serve/metrics/cluster-metrics.js';
 import type { Cluster } from './open-cluster.js';
 
-/** `facts`: this sequencer's presence record, for the space on its disk. */
+/** `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. */
 export function clusterReader(
   cluster: Cluster,
-  sequencer: Pick<SequencerApi, 'status'>,
+  members: () => readonly NodePort[],
   facts: Record<string, string>,
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
   return async () => {
-    // A sequencer keeps the connections of a node that was removed. Such a node is no member, and nobody's concern.
-    const members = new Set(sequencer.status().nodes.map(({ id }) => id));
-    const nodes = cluster.nodes.filter(({ id }) => members.has(id));
+    const nodes = [...members()];
     const { view, probes } = await inspectWithProbes({
       nodes,
       limitMs: cluster.nodeTimeoutMs,

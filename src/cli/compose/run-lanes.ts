@@ -13,6 +13,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import { FleetMetrics } from '../../core/serve/metrics/fleet-metrics.js';
 import type { LaneDirectory } from '../../core/serve/lanes.js';
 import { startHttpServer, type HttpServer } from '../../core/serve/server.js';
+import { clusterReader } from './cluster-reading.js';
 import { closeStore } from './close-store.js';
 import { LaneStores } from '../../core/store/lane-stores.js';
 import type { SequencerApi, SequencerStatus } from '../../core/ports.js';
@@ -66,7 +67,7 @@ export async function runLanes(
     const turns = new RegistryTurns();
     const emit = (lane: string, event: SeqEvent): void => {
       log.laneEvent(lane, event);
-      metrics?.observe(event);
+      metrics?.observe(event, lane);
       if (lane === '' && event.type === 'node') turns.soon();
     };
     const facts = factsOf(settings);
@@ -82,7 +83,10 @@ export async function runLanes(
     if (listen) {
       const directory = directoryOf(set);
       const { id, version } = settings;
-      metrics = new FleetMetrics({ id, version, cluster: cluster.identity.cluster, directory });
+      metrics = new FleetMetrics(directory, {
+        version,
+        readCluster: clusterReader(cluster, () => home.now.nodes, facts),
+      });
       const http = await serveLanes(settings, { directory, metrics, api: processApi(id, cluster, loop) });
       closers.push(() => http.close());
       starter.url = await advertise(settings.advertise, { listen, http, cluster }, log);

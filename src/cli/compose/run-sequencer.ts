@@ -75,7 +75,9 @@ export async function runSequencer(
     const sequencer = new Sequencer(options);
     const { listen } = settings;
     if (listen) {
-      const readCluster = clusterReader(cluster, sequencer, options.extra);
+      // A sequencer keeps the connections of a node that was removed. Such a node is nobody's concern.
+      const members = () => cluster.nodes.filter((node) => sequencer.status().nodes.some(({ id }) => id === node.id));
+      const readCluster = clusterReader(cluster, members, options.extra);
       http = await serveHttp(settings, listen, { api: sequencer, readCluster });
       closers.push(() => http?.close());
       options.url = await advertise(settings.advertise, { listen, http, cluster }, log);

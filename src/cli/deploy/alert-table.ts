@@ -84,6 +84,9 @@ const happened = (timestamp: string, labels: string) =>
 /** A term that ends for one of these reasons ends as it should. */
 const GOOD_ENDS = ['STOPPED', 'SIGTERM', 'SIGINT', 'SIGHUP', 'INTERRUPTED', 'REQUESTED', 'REPAIRED', 'RECONFIGURED'];
 
+const WON = 'increase(seq_elections_total{JOB,result="won"}[10m])';
+const WON_A_LANE = `${WON} / ignoring (result) group_left () clamp_min(seq_lanes_wanted{JOB}, 1)`;
+
 export const OTHER_ALERTS: readonly OtherAlert[] = [
   {
     name: 'Unknown',
@@ -92,7 +95,10 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     page: 'No leader',
     next: 'seq status',
     summary: 'No sequencer tells what the nodes hold: whether the cluster writes is not known.',
-    expr: 'absent(seq_reading_failed{JOB} == 0)',
+    // Several clusters may share the job: a sound one does not hide one that cannot be read.
+    expr:
+      'absent(seq_reading_failed{JOB} == 0) or (count by (cluster, lane) (seq_reading_failed{JOB}) ' +
+      'unless count by (cluster, lane) (seq_reading_failed{JOB} == 0))',
     for: '15s',
   },
   {
@@ -112,8 +118,29 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     page: 'Flapping',
     next: 'seq history --limit 10',
     summary: 'Leadership changed three times or more within ten minutes.',
-    expr: 'sum by (cluster, lane) (increase(seq_elections_total{JOB,result="won"}[10m])) > 2.5',
+    // A process of many lanes counts by its average lane.
+    expr: `sum by (cluster, lane) (${WON_A_LANE} or ${WON}) > 2.5`,
     for: '0s',
+  },
+  {
+    name: 'LanesLeaderless',
+    code: 'NO_LEADER',
+    severity: 'critical',
+    page: 'No leader',
+    next: "seq status --lanes '*'",
+    summary: '{{ $labels.instance }} sees no leader in {{ $value }} of its lanes.',
+    expr: 'seq_lanes_leaderless{JOB} > 0',
+    for: '15s',
+  },
+  {
+    name: 'LanesNotReady',
+    code: '',
+    severity: 'warning',
+    page: null,
+    next: "seq status --lanes '*'",
+    summary: '{{ $labels.instance }} could not lead {{ $value }} of its lanes.',
+    expr: 'seq_lanes_wanted{JOB} - seq_lanes_ready{JOB} > 0',
+    for: '30s',
   },
   {
     name: 'TermEnded',

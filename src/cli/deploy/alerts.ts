@@ -76,7 +76,9 @@ export function anchorOf(heading: string): string {
     .replaceAll(' ', '-');
 }
 
-/** `seq explain` and `seq config show` ask no cluster. */
+/** The command names the cluster, and the lane of the alert unless it is about all lanes. `seq explain` asks nobody. */
 function withTarget(command: string, target: string): string {
-  return target === '' || command.startsWith('seq explain') ? command : `${command} ${target}`;
+  if (command.startsWith('seq explain')) return command;
+  const lane = /^seq lane |--lanes/.test(command) ? '' : '{{ with $labels.lane }} --lane {{ . }}{{ end }}';
+  return `${command} ${target}`.trimEnd() + lane;
 }

@@ -5,6 +5,8 @@ interface Panel {
   title: string;
   kind: 'stat' | 'timeseries' | 'state-timeline';
   unit?: string;
+  /** A stat shows the names of its series, unless their value is what matters. */
+  showsValue?: true;
   /** `SEL` stands for the labels that select job, cluster and lane. */
   queries: [legend: string, expr: string][];
 }
@@ -19,7 +21,12 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
     [
       { title: 'Verdict', kind: 'stat', queries: [['{{verdict}}', 'max by (verdict) (seq_verdict{SEL}) == 1']] },
       { title: 'Findings', kind: 'stat', queries: [['{{code}}', 'max by (code) (seq_finding{SEL})']] },
-      { title: 'Nodes that may still fail', kind: 'stat', queries: [['margin', 'min(seq_margin{SEL})']] },
+      {
+        title: 'Nodes that may still fail',
+        kind: 'stat',
+        showsValue: true,
+        queries: [['margin', 'min(seq_margin{SEL})']],
+      },
       { title: 'Who leads', kind: 'state-timeline', queries: [['{{instance}}', 'seq_role{SEL,role="leader"}']] },
     ],
   ],
@@ -159,6 +166,19 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
       },
     ],
   ],
+  [
+    'Processes of many lanes',
+    [
+      { title: 'Lanes led', kind: 'timeseries', queries: [['{{instance}}', 'seq_lanes{SEL,role="leader"}']] },
+      { title: 'Lanes without a leader', kind: 'timeseries', queries: [['{{instance}}', 'seq_lanes_leaderless{SEL}']] },
+      {
+        title: 'Busiest lanes',
+        kind: 'timeseries',
+        unit: 'ops',
+        queries: [['{{lane}}', 'max by (lane) (seq_lane_items_per_second{SEL})']],
+      },
+    ],
+  ],
 ];
 
 const COLUMNS = 24;
@@ -185,12 +205,22 @@ export function dashboard(job: string): object {
       title: panel.title,
       datasource: { type: 'prometheus', uid: '${datasource}' },
       gridPos: { x: (at % perLine) * w, y: y + Math.floor(at / perLine) * HEIGHT, w, h: HEIGHT },
-      fieldConfig: { defaults: panel.unit === undefined ? {} : { unit: panel.unit }, overrides: [] },
-      ...(panel.kind === 'stat' ? { options: { textMode: 'name', reduceOptions: { calcs: ['lastNotNull'] } } } : {}),
+      fieldConfig: { defaults: defaultsOf(panel), overrides: [] },
+      ...(panel.kind === 'stat'
+        ? {
+            options: {
+              textMode: panel.showsValue ? 'value' : 'name',
+              colorMode: 'none',
+              reduceOptions: { calcs: ['lastNotNull'] },
+            },
+          }
+        : {}),
       targets: panel.queries.map(([legend, expr], index) => ({
         refId: String.fromCharCode(65 + index),
         expr: expr.replaceAll('SEL', selected),
         legendFormat: legend,
+        // Over a range, a stat would still show a verdict that has ended.
+        instant: panel.kind === 'stat',
       })),
     }));
     y += Math.ceil(row.length / perLine) * HEIGHT;
@@ -213,6 +243,13 @@ export function dashboard(job: string): object {
     },
     panels,
   };
+}
+
+function defaultsOf({ kind, unit }: Panel): object {
+  if (kind !== 'state-timeline') return unit === undefined ? {} : { unit };
+  // Grafana's own thresholds would paint 0 and 1 alike.
+  const options = { 0: { text: 'no', color: 'transparent' }, 1: { text: 'yes', color: 'green' } };
+  return { color: { mode: 'palette-classic' }, mappings: [{ type: 'value', options }] };
 }
 
 function variable(name: string, query: string, allValue: string): object {

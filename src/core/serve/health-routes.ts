@@ -4,11 +4,11 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { SequencerApi } from '../ports.js';
 import { retryAfter } from './envelope.js';
 import { countLanes, type LaneDirectory } from './lanes.js';
-import type { ServerMetrics } from './metrics/metrics.js';
+import type { ProcessMetrics } from './metrics/process-metrics.js';
 
 export interface HealthRouteOptions {
   api: SequencerApi;
-  metrics: ServerMetrics;
+  metrics: ProcessMetrics;
   /** Live feeds now. */
   feeds(): number;
   /** /livez fails when the event loop last ran longer ago than this. */

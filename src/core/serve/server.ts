@@ -16,7 +16,8 @@ import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, isLoopback, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { LANE_PREFIX, laneNeeded, laneOf, lanesRoute, laneUrl, type LaneDirectory } from './lanes.js';
-import { Metrics, type MetricsOptions, type ServerMetrics } from './metrics/metrics.js';
+import { Metrics } from './metrics/metrics.js';
+import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
 import { FEED_ROUTE, readRoutes } from './read-routes.js';
 import { RecentSubmissions } from './recent-submissions.js';
 import { healthRoutes } from './health-routes.js';
@@ -44,7 +45,7 @@ export interface HttpServerOptions {
   /** What /metrics shows beyond the events of this process. */
   metrics?: MetricsOptions;
   /** In place of those. */
-  serverMetrics?: ServerMetrics;
+  serverMetrics?: ProcessMetrics;
   /** For tests and rare needs; the defaults are below. */
   bounds?: Partial<Bounds>;
   limits?: Partial<HttpLimits>;
@@ -188,7 +189,7 @@ function onlyLane(api: SequencerApi): LaneDirectory {
   };
 }
 
-function countAnswers(app: FastifyInstance, metrics: ServerMetrics): void {
+function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
   app.addHook('onResponse', async ({ method, routeOptions }, reply) => {
     // A path that is no route of ours, or a method that nobody knows, must not become a label.
     const route = routeOptions.url ?? 'none';

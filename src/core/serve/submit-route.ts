@@ -11,7 +11,7 @@ import { BodyReader } from './body.js';
 import { envelope, failureOf, HttpError, retryAfter, unavailable, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
-import type { ServerMetrics } from './metrics/metrics.js';
+import type { ProcessMetrics } from './metrics/process-metrics.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
 import { parseLines, parseSingle, refuseUndeclaredBatch } from './submission.js';
@@ -24,7 +24,7 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Shared by all paths of the server: it bounds what they hold together. */
   bodies: BodyReader;
   limits: HttpLimits;
-  metrics: ServerMetrics;
+  metrics: ProcessMetrics;
   /** Told of every submission. */
   recent: RecentSubmissions;
 }
@@ -105,7 +105,7 @@ function answer(
   items: Item[],
   outcomes: SubmitOutcome[],
   batch: boolean,
-  metrics: ServerMetrics,
+  metrics: ProcessMetrics,
 ): string {
   let committed = 0;
   let duplicates = 0;
