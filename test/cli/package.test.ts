@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { condaTool } from '../support/conda-tools.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
 const npm = (args: string[], cwd: string) =>
@@ -49,8 +50,16 @@ test('package: what is built may be run by other users, as far as the umask says
     expect([path, statSync(join(root, path)).mode & 0o055]).toEqual([path, forOthers]);
 });
 
+// The next test packs and installs. Those after it use what it made.
+const folder = newHome();
+const prefix = join(folder, 'prefix');
+const archive = () =>
+  join(
+    folder,
+    readdirSync(folder).find((name) => name.endsWith('.tgz'))!,
+  );
+
 test('package: packed and installed into an empty prefix → seq and seqctl work from there', () => {
-  const folder = newHome();
   const packed = npm(['pack', '--ignore-scripts', '--json', '--pack-destination', folder], root);
   expect(packed.status, packed.stderr).toBe(0);
   const [{ files, size }] = JSON.parse(packed.stdout) as [{ files: { path: string }[]; size: number }];
@@ -58,11 +67,9 @@ test('package: packed and installed into an empty prefix → seq and seqctl work
     files.map(({ path }) => path),
     size,
   );
-  const archive = readdirSync(folder).find((name) => name.endsWith('.tgz')) as string;
-  const prefix = join(folder, 'prefix');
   mkdirSync(prefix);
   writeFileSync(join(prefix, 'package.json'), '{"name":"empty","version":"1.0.0","private":true}');
-  const installed = npm(['install', '--prefer-offline', join(folder, archive)], prefix);
+  const installed = npm(['install', '--prefer-offline', archive()], prefix);
   expect(installed.status, installed.stderr).toBe(0);
 
   const run = (program: string, args: string[]) =>
@@ -90,6 +97,56 @@ test('package: packed and installed into an empty prefix → seq and seqctl work
   });
   expect(handed.stdout).toBe('1\n2\n3\n');
 }, 300_000);
+
+/** The whole program at work: Redis, the native store, HTTP. */
+function expectToSequence(command: string[], home: string): void {
+  const [program, ...first] = command as [string, ...string[]];
+  const env = environment(home, { SEQ_NODE_TIMEOUT: '2s' });
+  const run = (line: string) =>
+    spawnSync(program, [...first, ...line.split(' ')], { env, input: 'a\n', encoding: 'utf8' });
+  onTestFinished(() => void run('lab down'));
+  expect(run('lab up --sequencers 1')).toMatchObject({ status: 0 });
+  expect(run('submit -c lab')).toMatchObject({ status: 0, stderr: expect.not.stringContaining('Warning') });
+}
+
+test.for(['22', '24'])('package: under Node %s → the client is imported, and a lab takes an item', (major, context) => {
+  const node = condaTool(`nodejs=${major}`, 'node') ?? context.skip('this release of Node cannot be had here');
+  const script = "import('seqctl').then((api) => console.log(process.version, typeof api.SequencerClient))";
+  const { stdout } = spawnSync(node, ['-e', script], { cwd: prefix, encoding: 'utf8' });
+  expect(stdout).toMatch(new RegExp(`^v${major}\\.\\S+ function`));
+  expectToSequence([node, join(prefix, 'node_modules/seqctl/bin/run.js')], newHome());
+});
+
+test('package: npm install -g → the program and its manual pages; npx → the program', () => {
+  const global = newHome();
+  expect(npm(['install', '-g', '--prefer-offline', '--prefix', global, archive()], folder)).toMatchObject({
+    status: 0,
+  });
+  expect(spawnSync(join(global, 'bin/seq'), ['explain', 'NO_QUORUM']).status).toBe(0);
+  expect(readFileSync(join(global, 'share/man/man1/seq-run.1'), 'utf8')).toContain('.SH NAME');
+  expect(npm(['exec', '--no', '--', 'seqctl', 'explain', 'NO_QUORUM'], prefix).stdout).toContain('NO_QUORUM');
+});
+
+test('package: pnpm, which hoists nothing and runs no install script → a lab takes an item', () => {
+  const project = newHome();
+  writeFileSync(join(project, 'package.json'), '{"private":true}');
+  const added = npm(
+    ['exec', '--yes', '--prefer-offline', '--', 'pnpm@10', 'add', '--prefer-offline', archive()],
+    project,
+  );
+  expect(added.status, added.stdout + added.stderr).toBe(0);
+  expectToSequence([join(project, 'node_modules/.bin/seqctl')], project);
+});
+
+test('package: the store is prebuilt for Linux with glibc and musl, and for macOS', () => {
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as { packages: object };
+  for (const system of ['linux-x64', 'linux-arm64', 'darwin-x64', 'darwin-arm64'])
+    expect(Object.keys(packages)).toContain(`node_modules/@lmdb/lmdb-${system}`);
+  if (process.platform !== 'linux') return;
+  expect(readdirSync(join(root, `node_modules/@lmdb/lmdb-linux-${process.arch}`))).toEqual(
+    expect.arrayContaining(['node.napi.glibc.node', 'node.napi.musl.node']),
+  );
+});
 
 test('clone: scripts use Node built-ins only until everything is installed', () => {
   const clone = newHome();

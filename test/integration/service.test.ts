@@ -1,14 +1,14 @@
 // `seq service print` and what `seq run` tells a service manager. The unit is checked by systemd's own tools, the signs
 // of life by a real notify socket. Manifests: what they must say, and that no secret is in them.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { startSequencer } from '../support/sequencer-process.js';
-import { newHome, runSeq } from '../support/spawn-seq.js';
+import { bin, newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
 const SECRET = 'hunter2-hunter2';
@@ -71,6 +71,45 @@ describe('service print', () => {
       expect(unit.split('\n')).toContain(line);
   });
 
+  test('systemd: HTTP settings of the context, lanes, a producer and a relative path → all reach the unit', async () => {
+    context([
+      `settings: { http: '0.0.0.0:8080', httpTokenFile: ${files['token']}, admin: '127.0.0.1:9090', id: seq-x }`,
+    ]);
+    const unit = await print(
+      'systemd',
+      '--http-ca',
+      'ca.pem',
+      '--lanes',
+      'tile-*',
+      '--',
+      'world',
+      '--cost',
+      '$5 or 9%',
+    );
+    expect(unit).toContain('run.js run --producer exec -- world --cost "$$5 or 9%%"\n');
+    for (const line of [
+      'Environment=SEQ_HTTP=0.0.0.0:8080',
+      'Environment=SEQ_ADMIN=127.0.0.1:9090',
+      'Environment=SEQ_ID=seq-x',
+      'Environment="SEQ_LANES=tile-*"',
+      `LoadCredential=http-token:${files['token']}`,
+      `LoadCredential=http-ca:${realpathSync(files['ca.pem']!)}`,
+    ])
+      expect(unit.split('\n')).toContain(line);
+  });
+
+  test.each([
+    [2, 0],
+    [3, 1],
+    [5, 1],
+    [7, 2],
+  ])('kubernetes: %i Redis servers → %i may be taken away at a time', async (count, away) => {
+    context(PLAIN);
+    const nodes = Array.from({ length: count }, (_, at) => `--node=r${at}=redis://10.0.0.${at + 1}`);
+    const last = parseAllDocuments(await print('kubernetes', ...TOKEN, ...nodes, '--node-labels', 'app=redis')).at(-1);
+    expect(last?.toJS()).toMatchObject({ spec: { maxUnavailable: away } });
+  });
+
   test.each(['systemd', 'compose', 'kubernetes'])('%s: says where secrets are, and holds none', async (kind) => {
     for (const secret of [`passwordFile: ${files['password']}`, `passwordCommand: "echo ${SECRET}"`]) {
       context(['username: seq', secret]);
@@ -117,6 +156,19 @@ describe('service print', () => {
       },
     });
   });
+
+  const NAMELESS = ['--map-user=65532', '--map-group=65532'];
+  test.skipIf(spawnSync('unshare', [...NAMELESS, 'true']).status !== 0)(
+    'containers: their user id has no name, no home and no shell → the program starts',
+    () => {
+      const env = { PATH: process.env['PATH'] } as unknown as NodeJS.ProcessEnv;
+      const ran = spawnSync('unshare', [...NAMELESS, process.execPath, bin, 'config', 'show'], {
+        env,
+        encoding: 'utf8',
+      });
+      expect(ran.status, ran.stderr).toBe(0);
+    },
+  );
 
   test('service: nodes of different credentials → refused by name', async () => {
     context(['username: seq', `passwordFile: ${files['password']}`]);

@@ -1,4 +1,4 @@
-// The first runbook of docs/DEPLOYING.md, as an operator runs it: the lines are read from the page and run on hosts of
+// The runbooks of docs/DEPLOYING.md, as an operator runs them: the lines are read from the page and run on hosts of
 // their own, with TLS. What came out is asked from outside.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,13 +28,16 @@ function blocksOf(title: string): Block[] {
 const commandsOf = ({ text }: Block): number => text.split('\n').length;
 
 const NODES = ['redis1', 'redis2', 'redis3'];
+const SEQUENCERS = ['old', 'second'];
+/** The last part of each host's address. */
+const NUMBERS = { redis1: 1, redis2: 2, redis3: 3, old: 11, second: 12, new: 13 };
 // A busy test machine must not make nodes appear dead.
 const PATIENT = { SEQ_NODE_TIMEOUT: '2s', SEQ_TTL: '8s' };
 const home = newHome();
 const local = { ...environment(home), ...PATIENT };
 const bare = 'From a bare Debian host to a member of a TLS cluster';
 
-describe.skipIf(!mayDeploy)('the first runbook of DEPLOYING.md', () => {
+describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md', () => {
   let hosts: DebianHosts;
   const files = join(home, 'seq-files');
   const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 100 });
@@ -80,12 +83,35 @@ describe.skipIf(!mayDeploy)('the first runbook of DEPLOYING.md', () => {
   const status = () => hosts.run('old', 'SEQ_CONFIG=/etc/seq/config.yaml seq status -o json', PATIENT);
   const statusData = async () => (JSON.parse(await status()) as { data: Record<string, unknown> }).data;
 
+  /** Runs lines on the operator's own machine, in the folder of all files. */
+  const atHome = (lines: string) => output('bash', ['-ec', `cd ${files}\n${hosts.located(lines)}`], local);
+  function copyFolders(): void {
+    for (const [name, number] of Object.entries(NUMBERS))
+      hosts.copy(join(files, hosts.located(`10.0.0.${number}`)), name);
+  }
+  /** Gives every host NAME.old and NAME.new. */
+  async function newSecret(name: string): Promise<void> {
+    await atHome(`cp ${name} ${name}.old; openssl rand -hex 24 | tee ${name}.new > ${name}
+      for ip in 10.0.0.*; do cp ${name} ${name}.old ${name}.new $ip; done`);
+    copyFolders();
+  }
+  async function on(names: string[], block: Block | undefined): Promise<void> {
+    for (const name of names)
+      await hosts.run(name, block!.text, { ...PATIENT, REDISCLI_AUTH: secret('admin-password') });
+  }
+  async function expectUndisturbed(): Promise<void> {
+    await more();
+    expect({ failures, leaders: epochs.size }).toEqual({ failures: [], leaders: 1 });
+  }
+  /** The status that each sequencer gives a caller with this token, on a new connection. */
+  const answers = (token: string, ca = 'ca.pem') =>
+    atHome(`for ip in 10.0.0.11 10.0.0.12; do
+      curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' --cacert ${ca} -H 'Authorization: Bearer ${token}' https://$ip:7070/v1/status || true
+    done`);
+
   beforeAll(async () => {
     hosts = new DebianHosts();
-    for (const [at, name] of NODES.entries()) await hosts.add(name, at + 1);
-    await hosts.add('old', 11);
-    await hosts.add('second', 12);
-    await hosts.add('new', 13);
+    for (const [name, number] of Object.entries(NUMBERS)) await hosts.add(name, number);
   }, 120_000);
   afterAll(async () => {
     stop.abort();
@@ -107,19 +133,10 @@ describe.skipIf(!mayDeploy)('the first runbook of DEPLOYING.md', () => {
     const own = prepare.text.replaceAll('10.0.0.12', '10.0.0.12 10.0.0.13').replaceAll('10.0.0.13:', '10.0.0.12:');
     const seq = `seq() { ${process.execPath} ${bin} "$@"; }`;
     await output('bash', ['-ec', `cd ${home}\n${seq}\n${hosts.located(own)}`], local);
-    for (const [at, name] of NODES.entries()) {
-      hosts.copy(join(files, hosts.located(`10.0.0.${at + 1}`)), name);
-      await hosts.run(name, redis.text);
-    }
-    for (const [name, number] of [
-      ['old', 11],
-      ['second', 12],
-      ['new', 13],
-    ] as const) {
-      hosts.copy(join(files, hosts.located(`10.0.0.${number}`)), name);
-      hosts.startRunit(name, PATIENT);
-      if (name !== 'new') await hosts.run(name, sequencer.text);
-    }
+    copyFolders();
+    for (const name of [...SEQUENCERS, 'new']) hosts.startRunit(name, PATIENT);
+    await on(NODES, redis);
+    await on(SEQUENCERS, sequencer);
     expect(await hosts.run('old', first.text, PATIENT)).toMatch(/initialised[\s\S]*SEQUENCED/);
 
     // From outside: TLS alone, a user of its own, and no way in without a secret.
@@ -139,4 +156,74 @@ describe.skipIf(!mayDeploy)('the first runbook of DEPLOYING.md', () => {
     await more();
     expect(failures).toEqual([]);
   }, 600_000);
+
+  test('the password of the nodes → no request fails, and the old one is refused', async () => {
+    const [add, switchOver, remove, wait] = blocksOf('The password of the nodes');
+    await newSecret('redis-password');
+    await on(NODES, add);
+    await on(SEQUENCERS, switchOver);
+    for (const name of NODES) {
+      await on([name], remove);
+      await on(['old'], wait);
+    }
+    const ping = 'REDISCLI_AUTH=$(cat redis-password.old) redis-cli -h 10.0.0.2 --tls --cacert ca.pem --user seq ping';
+    expect(await atHome(ping)).toMatch(/WRONGPASS/);
+    await expectUndisturbed();
+  });
+
+  test('certificates of a new authority → no request fails, and every server shows its new one', async () => {
+    const [trust, redis, sequencer] = blocksOf('Certificates');
+    await atHome(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=new-ca -keyout new-ca.key -out new-ca.pem
+      cat new-ca.pem >> ca.pem
+      for ip in 10.0.0.*; do
+        openssl x509 -req -in $ip/tls.csr -CA new-ca.pem -CAkey new-ca.key -copy_extensions copy -out $ip/tls.crt
+        cp ca.pem $ip
+      done`);
+    copyFolders();
+    agents = new Agents({ ca: readFileSync(join(files, 'ca.pem')) });
+    await on(SEQUENCERS, trust);
+    await on(NODES, redis);
+    await on(SEQUENCERS, sequencer);
+    await expect.poll(() => answers(client.token, 'new-ca.pem')).toBe('200 200 ');
+    expect(await atHome('redis-cli -h 10.0.0.3 --tls --cacert new-ca.pem ping')).toMatch(/NOAUTH/);
+    await expectUndisturbed();
+  });
+
+  test('the token → no request fails, and the old one is refused', async () => {
+    const [add, prefer, remove] = blocksOf('The token');
+    await newSecret('token');
+    await on(SEQUENCERS, add);
+    await expect.poll(() => answers(secret('token.new'))).toBe('200 200 ');
+    await on(SEQUENCERS, prefer);
+    client.token = secret('token.new');
+    await more();
+    await on(SEQUENCERS, remove);
+    await expect.poll(() => answers(secret('token.old'))).toBe('401 401 ');
+    await expectUndisturbed();
+  });
+
+  test('Redis servers upgraded one by one → no request fails', async () => {
+    const [restart, wait] = blocksOf('Upgrade the Redis servers one by one');
+    for (const name of NODES) {
+      await on([name], restart);
+      await on(['old'], wait);
+      const log = await hosts.run(name, 'cat /var/log/redis/redis-server.log');
+      expect([log.includes('loaded from append only file'), log.includes('NOPERM')]).toEqual([true, false]);
+    }
+    await expectUndisturbed();
+  });
+
+  test('a sequencer moves → the new host leads, and has the chain from its first item', async () => {
+    const { id } = (await statusData())['leader'] as { id: string };
+    if (id !== 'old') await hosts.run('old', 'SEQ_CONFIG=/etc/seq/config.yaml seq stepdown --to old --yes', PATIENT);
+    await on(['new'], blocksOf(bare)[2]);
+    targets = [urlOf(12)];
+    await more();
+    await on(['old'], blocksOf('Move a sequencer to another host')[0]);
+    await more();
+    expect(failures).toEqual([]);
+    expect(await statusData()).toMatchObject({ leader: { id: 'new' } });
+    const items = 'SEQ_CONFIG=/etc/seq/config.yaml seq stream tail --from 1 --items';
+    expect(await hosts.run('new', items, PATIENT)).toContain('first item');
+  });
 });

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { root } from './spawn-seq.js';
 
 /** Where each host sees this folder, the package that it installs. */
-const PACKAGE = '/opt/seqctl';
-const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+export const PACKAGE = '/opt/seqctl';
+export const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The page's hosts are in this network. In a test they are in one that this machine does not have. */
 const WRITTEN = '10.0.0.';
@@ -63,7 +63,7 @@ export class DebianHosts {
 
   /** Copies a folder of this machine, as `scp -r` would. */
   copy(from: string, name: string): void {
-    here(`cp -r ${from} ${this.folderOf(name)}/root/seq-files`);
+    here(`cp -rT ${from} ${this.folderOf(name)}/root/seq-files`);
   }
 
   /** Runs lines of the page there as root, one after the other, and returns what they wrote. The first failure is told. */
@@ -128,7 +128,7 @@ export function output(program: string, args: string[], env: NodeJS.ProcessEnv =
 }
 
 function here(line: string): void {
-  const { status, stderr } = spawnSync('bash', ['-c', line], { encoding: 'utf8' });
+  const { status, stderr } = spawnSync('sh', ['-c', line], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`${line}: ${stderr}`);
 }
 

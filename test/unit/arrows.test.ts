@@ -51,7 +51,7 @@ const ARROWS: Record<string, string> = {
   // It names the type of every code, so that a code without an entry does not compile.
   'cli/codes': 'core core/dialect-fuel core/protocol core/view',
   // What stands around a sequencer: alerts, dashboard, units and manifests. It opens nothing.
-  'cli/deploy': 'cli/cluster cli/codes core core/view',
+  'cli/deploy': 'cli/cluster cli/codes cli/support core core/protocol core/view',
   'cli/support': 'cli/present core core/log core/nodes core/protocol',
   'cli/config': 'cli/support core',
   'cli/present':

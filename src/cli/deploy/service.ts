@@ -1,5 +1,6 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
+import { resolve } from 'node:path';
 import { EXIT, SeqError } from '../../core/errors.js';
 import type { ClusterSettings, NodeSettings } from '../cluster/settings.js';
 
@@ -9,7 +10,7 @@ interface SecretFile {
   name: string;
   /** The variable that names the file for `seq run`. */
   variable: string;
-  /** Where it is on the host. */
+  /** Where it is on the host, as an absolute path. */
   path: string;
   /** How it is made, when the context names no file. '' otherwise. */
   madeBy: string;
@@ -21,9 +22,12 @@ export interface Service {
   /** Of the context. '' when nodes were named by hand. */
   context: string;
   lane: string;
+  /** The arguments of the program: `run`, and the command of an exec producer. */
+  args: string[];
   env: Record<string, string>;
   secrets: SecretFile[];
-  nodes: number;
+  /** `id` is null where the context gives none. */
+  nodes: { id: string | null; url: string }[];
   http: { host: string; port: number; tls: boolean };
   /** The port of health and metrics, where the main one asks its callers for certificates. null: the main one. */
   adminPort: number | null;
@@ -33,6 +37,8 @@ export interface ServiceOptions {
   settings: ClusterSettings;
   /** The context's own settings that `seq run` reads, by flag name. */
   run: Record<string, string>;
+  /** The command of an exec producer. Empty: there is none. */
+  child: string[];
   http: { host: string; port: number };
   /** On the host. '' when there is none. */
   files: { token: string; cert: string; key: string; ca: string; clientCa: string };
@@ -42,7 +48,7 @@ export interface ServiceOptions {
 const SECRETS_FOLDER = '/etc/seq';
 
 /** Throws SeqError 78 when the nodes need different credentials: the environment of a process has one of each. */
-export function serviceOf({ settings, run, http, files }: ServiceOptions): Service {
+export function serviceOf({ settings, run, child, http, files }: ServiceOptions): Service {
   const [first, ...others] = settings.nodes;
   const credentials = (node: NodeSettings | undefined) => {
     const { username, tls, passwordFile, passwordCommand, passwordEnv, sentinel } = node ?? {};
@@ -70,8 +76,9 @@ export function serviceOf({ settings, run, http, files }: ServiceOptions): Servi
     name,
     context: settings.context ?? '',
     lane: settings.lane,
+    args: child.length === 0 ? ['run'] : ['run', '--producer', 'exec', '--', ...child],
     env: {
-      SEQ_NODE: settings.nodes.map(({ id, url }) => (id === null ? url : `${id}=${url}`)).join(' '),
+      SEQ_NODE: nodeList(settings.nodes),
       ...(settings.lane === '' ? {} : { SEQ_LANE: settings.lane }),
       ...(first?.username === undefined ? {} : { SEQ_USERNAME: first.username }),
       ...(tls.serverName === undefined ? {} : { SEQ_TLS_SERVER_NAME: tls.serverName }),
@@ -90,16 +97,21 @@ export function serviceOf({ settings, run, http, files }: ServiceOptions): Servi
       ...given('http-ca', 'SEQ_HTTP_CA', files.ca),
       ...given('http-client-ca', 'SEQ_HTTP_CLIENT_CA', files.clientCa),
     ],
-    nodes: settings.nodes.length,
+    nodes: settings.nodes.map(({ id, url }) => ({ id, url })),
     http: { ...http, tls: files.cert !== '' },
     adminPort: files.clientCa === '' ? null : http.port + 1,
   };
 }
 
+/** The value of SEQ_NODE. */
+export function nodeList(nodes: Service['nodes']): string {
+  return nodes.map(({ id, url }) => (id === null ? url : `${id}=${url}`)).join(' ');
+}
+
 function passwordOf(node: NodeSettings | undefined): SecretFile[] {
   const { passwordFile, passwordCommand, passwordEnv } = node ?? {};
   const secret = { name: 'redis-password', variable: 'SEQ_PASSWORD_FILE' };
-  if (passwordFile !== undefined) return [{ ...secret, path: passwordFile, madeBy: '' }];
+  if (passwordFile !== undefined) return [{ ...secret, path: resolve(passwordFile), madeBy: '' }];
   const path = `${SECRETS_FOLDER}/redis-password`;
   // The command itself may hold a secret, so it is not repeated.
   if (passwordCommand !== undefined)
@@ -108,7 +120,7 @@ function passwordOf(node: NodeSettings | undefined): SecretFile[] {
 }
 
 function given(name: string, variable: string, path: string | undefined): SecretFile[] {
-  return path === undefined || path === '' ? [] : [{ name, variable, path, madeBy: '' }];
+  return path === undefined || path === '' ? [] : [{ name, variable, path: resolve(path), madeBy: '' }];
 }
 
 /** The variables that name the secrets, when they are in that folder. */

@@ -8,6 +8,8 @@ export interface SystemdOptions {
   program: readonly string[];
   /** '' for the host name. */
   id: string;
+  /** Variables that hold on this host alone, e.g. SEQ_ADVERTISE. */
+  ownEnv: Record<string, string>;
   version: string;
 }
 
@@ -51,9 +53,10 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
   const of = [context === '' ? '' : ` of ${context}`, lane === '' ? '' : `, lane ${lane}`].join('');
   const env: Record<string, string> = {
     ...service.env,
+    ...options.ownEnv,
     SEQ_HTTP: `${http.host}:${http.port}`,
   };
-  const home = options.program.some((path) => /^\/(home|root)\//.test(path));
+  const home = [...options.program, ...service.args].some((path) => /^\/(home|root)\//.test(path));
   const lines = [
     `# /etc/systemd/system/${name}.service, made by seq ${options.version}: seq service print systemd`,
     '# One sequencer. A cluster has two or three, each on a host of its own.',
@@ -73,7 +76,7 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     'NotifyAccess=all',
     'TimeoutStartSec=infinity',
     'WatchdogSec=30s',
-    `ExecStart=${[...options.program, 'run'].map(word).join(' ')}`,
+    `ExecStart=${[...options.program, ...service.args].map(word).join(' ').replaceAll('$', '$$$$')}`,
     ...Object.entries(env).map(([key, value]) => `Environment=${word(`${key}=${value}`)}`),
     // Specifiers: %S and %C are the folders for state and cache, %d is the folder of credentials, %H is the host name.
     `Environment=SEQ_ID=${options.id === '' ? '%H' : word(options.id)}`,
@@ -105,5 +108,5 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
 /** One word of a unit file: `%` begins a specifier, and quotes hold white space together. */
 function word(text: string): string {
   const plain = text.replaceAll('%', '%%');
-  return /^[\w@%+=:,./-]+$/.test(plain) ? plain : `"${plain.replace(/[\\"]/g, '\\$&').replaceAll('$', '$$$$')}"`;
+  return /^[\w@%+=:,./-]+$/.test(plain) ? plain : `"${plain.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
 }

@@ -1,8 +1,12 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { Args, Flags } from '@oclif/core';
+import { Args, Flags, type Interfaces } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { runFlagsOf } from '../../cli/compose/run-flags.js';
+import { asText, setting } from '../../cli/config/settings.js';
+import { composeFile } from '../../cli/deploy/compose.js';
+import { kubernetesFile } from '../../cli/deploy/kubernetes.js';
+import { systemdUnit } from '../../cli/deploy/systemd.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -15,8 +19,9 @@ export default class ServicePrint extends SeqCommand {
   static override summary =
     'Print a systemd unit, a Compose file or Kubernetes manifests for sequencers of this cluster';
   static override description = [
-    'Made from the context in use: nodes, lane, timing, user, and where passwords and certificates are.',
+    'Made from the context in use: nodes, lane, timing, user, HTTP, and where passwords and certificates are.',
     'Secrets are named, never printed: systemd loads them as credentials, containers get them as files.',
+    'A command after -- is the exec producer, as in seq run.',
     'The unit is for the host where it is printed. docs/DEPLOYING.md goes through each of the three.',
   ].join('\n');
   static override examples = [
@@ -28,6 +33,11 @@ export default class ServicePrint extends SeqCommand {
   };
   static override flags = {
     id: Flags.string({ helpValue: 'ID', description: 'systemd: name of the sequencer (default: the host name)' }),
+    lanes: Flags.string({
+      helpValue: 'PATTERN[,PATTERN]',
+      exclusive: ['lane'],
+      description: 'each process runs every lane that fits',
+    }),
     http: Flags.string({ helpValue: 'HOST:PORT', description: 'where it serves (127.0.0.1:7070)' }),
     'http-token-file': Flags.string({ helpValue: 'FILE', description: 'bearer tokens, on the host' }),
     'http-cert': Flags.string({ helpValue: 'FILE', dependsOn: ['http-key'], description: 'certificate, on the host' }),
@@ -47,72 +57,78 @@ export default class ServicePrint extends SeqCommand {
       multipleNonGreedy: true,
       description: 'kubernetes: labels of the pods of the Redis servers, for their disruption budget (repeat)',
     }),
+    'redis-image': Flags.string({
+      helpValue: 'IMAGE',
+      exclusive: ['node-labels'],
+      description: 'kubernetes: also print the Redis servers of a new cluster, each on a host of its own',
+    }),
   };
+  static override strict = false;
   protected readonly kind = 'service.print';
 
   protected async perform(): Promise<Result> {
-    const { args, flags } = await this.parse(ServicePrint);
+    const { args, argv, flags } = await this.parse(ServicePrint);
+    const child = (argv as string[]).slice(1);
+    if (child.length > 0 && !this.argv.includes('--'))
+      throw usageError(`unexpected argument ${child[0]}: a producer's command goes after --`, [
+        'seq service print --help',
+      ]);
     const around = await this.surroundings();
-    const listen = parseListen(flags.http ?? '127.0.0.1:7070');
+    const get = (flag: string, fallback = '') => setting(around.sources, flag, asText, fallback).value;
+    const listen = parseListen(get('http', '127.0.0.1:7070'));
     const files = {
-      token: flags['http-token-file'] ?? '',
-      cert: flags['http-cert'] ?? '',
-      key: flags['http-key'] ?? '',
-      ca: flags['http-ca'] ?? '',
-      clientCa: flags['http-client-ca'] ?? '',
+      token: get('http-token-file'),
+      cert: get('http-cert'),
+      key: get('http-key'),
+      ca: get('http-ca'),
+      clientCa: get('http-client-ca'),
     };
     // A container serves beyond its own loopback, so it needs what every such sequencer needs.
     const reached = args.kind === 'systemd' ? listen : { ...listen, host: '0.0.0.0' };
     checkListen(reached, { token: files.token !== '', tls: files.cert !== '' });
     const service = serviceOf({
       settings: around.clusterSettings(),
-      run: runFlagsOf(around.sources),
+      run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes') }) },
+      child,
       http: { host: listen.host.includes(':') ? `[${listen.host}]` : listen.host, port: listen.port },
       files,
     });
-    const text = await this.textOf(args.kind as (typeof KINDS)[number], service, flags);
+    const { version, root } = this.config;
+    const text =
+      args.kind === 'systemd'
+        ? systemdUnit(service, {
+            program: [process.execPath, realpathSync(join(root, 'bin', 'run.js'))],
+            id: get('id'),
+            ownEnv: withValues({ SEQ_ADMIN: get('admin'), SEQ_ADVERTISE: get('advertise') }),
+            version,
+          })
+        : await containerText(args.kind, service, { ...flags, version });
     return { data: { kind: args.kind, name: service.name, text }, text, asIs: true };
   }
-
-  private async textOf(
-    kind: (typeof KINDS)[number],
-    service: Service,
-    flags: { id?: string; image?: string; sequencers?: number; namespace: string; 'node-labels'?: string[] },
-  ): Promise<string> {
-    const { version, root } = this.config;
-    if (kind === 'systemd') {
-      const { systemdUnit } = await import('../../cli/deploy/systemd.js');
-      const program = [process.execPath, realpathSync(join(root, 'bin', 'run.js'))];
-      return systemdUnit(service, { program, id: flags.id ?? '', version });
-    }
-    const [{ composeFile, kubernetesManifests }, { stringify }] = await Promise.all([
-      import('../../cli/deploy/containers.js'),
-      import('../../cli/config/yaml.js'),
-    ]);
-    const options = { image: flags.image ?? `seqctl:${version}`, version };
-    const yaml = (document: object) => stringify(document, { lineWidth: 0, aliasDuplicateObjects: false });
-    const made = `# Made by seq ${version}: seq service print ${kind}`;
-    if (kind === 'compose') {
-      const document = composeFile(service, { ...options, sequencers: flags.sequencers ?? 2 });
-      return [made, ...secretComments(service), yaml(document)].join('\n');
-    }
-    const manifests = kubernetesManifests(service, {
-      ...options,
-      sequencers: flags.sequencers ?? 3,
-      namespace: flags.namespace,
-      nodeLabels: labelsOf(flags['node-labels'] ?? []),
-    });
-    const files = service.secrets.map(({ name, path }) => `--from-file=${name}=${path}`).join(' ');
-    const secret =
-      files === ''
-        ? []
-        : [
-            '# The secret is not part of this file. Make it first:',
-            `# kubectl create secret generic ${service.name}-secrets -n ${flags.namespace} ${files}`,
-          ];
-    return [made, ...secretComments(service), ...secret, manifests.map(yaml).join('---\n')].join('\n');
-  }
 }
+
+type ContainerFlags = Interfaces.InferredFlags<typeof ServicePrint.flags> & { version: string };
+
+async function containerText(kind: string, service: Service, flags: ContainerFlags): Promise<string> {
+  const { stringify } = await import('../../cli/config/yaml.js');
+  // Kubernetes reads YAML 1.1, where an unquoted `on` or `no` is not a text.
+  const yaml = (one: object) => stringify(one, { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
+  const image = flags.image ?? `seqctl:${flags.version}`;
+  const head = [`# Made by seq ${flags.version}: seq service print ${kind}`, ...secretComments(service)];
+  if (kind === 'compose')
+    return [...head, yaml(composeFile(service, { image, sequencers: flags.sequencers ?? 2 }))].join('\n');
+  const { comments, manifests } = kubernetesFile(service, {
+    image,
+    sequencers: flags.sequencers ?? 3,
+    namespace: flags.namespace,
+    nodeLabels: labelsOf(flags['node-labels'] ?? []),
+    redisImage: flags['redis-image'] ?? '',
+  });
+  return [...head, ...comments, manifests.map(yaml).join('---\n')].join('\n');
+}
+
+const withValues = (record: Record<string, string>) =>
+  Object.fromEntries(Object.entries(record).filter(([, value]) => value !== ''));
 
 function labelsOf(texts: readonly string[]): Record<string, string> {
   return Object.fromEntries(

@@ -1,0 +1,110 @@
+// Kubernetes manifests for the Redis servers of a new cluster. A restarted server votes for nothing until a leader has
+// re-admitted it. With the usual probe (PING) a rollout would restart the next one before that, and the quorum would
+// lose its memory. So a pod here is ready only while its node is admitted.
+import { quorumOf } from '../../core/protocol/quorum.js';
+import { usageError } from '../support/failure.js';
+import { SECRETS } from './containers.js';
+import {
+  disruptionBudget,
+  headlessService,
+  metadataOf,
+  restrictedPod,
+  secretVolume,
+  statefulSet,
+} from './kubernetes-parts.js';
+import { nodeList, type Service } from './service.js';
+
+const PORT = 6379;
+const DATA = '/data';
+const TLS = '/run/tls';
+const PASSWORD = `head -n 1 ${SECRETS}/redis-password`;
+
+/** Answers 1 when the admission record is finished and names this run of the server (docs/PROTOCOL.md section 8). */
+const IS_ADMITTED = [
+  "local record = redis.call('HMGET', KEYS[1], 'run', 'pending')",
+  "local run = string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')",
+  'return record[1] and not record[2] and string.find(record[1], run, 1, true)',
+].join(' ');
+
+export function nodeBudget(service: Service, namespace: string, labels: Record<string, string>): object {
+  const count = service.nodes.length;
+  return disruptionBudget(metadataOf(service, namespace, 'redis', '-nodes'), labels, count - quorumOf(count));
+}
+
+/**
+ * One server for each node of the context, and a job that initialises them. `env` tells sequencers their addresses.
+ * Throws SeqError 64 when the context has no password.
+ */
+export function ownNodes(service: Service, options: { namespace: string; image: string; redisImage: string }) {
+  if (!service.secrets.some(({ name }) => name === 'redis-password'))
+    throw usageError('--redis-image needs a context with a password: every pod can reach these servers', [
+      'seq context set --help',
+    ]);
+  const { namespace } = options;
+  const metadata = metadataOf(service, namespace, 'redis', '-nodes');
+  const { name } = metadata;
+  const tls = service.nodes.some(({ url }) => url.startsWith('rediss:'));
+  const domain = `${name}.${namespace}.svc`;
+  const urlOf = (at: number) => `${tls ? 'rediss' : 'redis'}://${name}-${at}.${domain}:${PORT}`;
+  const volumes = tls ? [secretVolume('tls', `${name}-tls`, ['tls.crt', 'tls.key'])] : [];
+  // A server gets its password, and none of the sequencers' other secrets.
+  const own = { ...service, secrets: service.secrets.filter((secret) => secret.name === 'redis-password') };
+  const pod = restrictedPod(own, redisContainer(service, options.redisImage, tls), volumes);
+  return {
+    env: { SEQ_NODE: nodeList(service.nodes.map(({ id }, at) => ({ id, url: urlOf(at) }))) },
+    comments: tls ? [`# The Redis servers need the TLS secret ${name}-tls, with a certificate for *.${domain}.`] : [],
+    manifests: [
+      headlessService(metadata, { name: 'redis', port: PORT }),
+      statefulSet(metadata, { replicas: service.nodes.length, serviceName: name, pod, storage: '5Gi' }),
+      nodeBudget(service, namespace, metadata.labels),
+      initJob(service, options),
+    ],
+  };
+}
+
+function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
+  const user = env['SEQ_USERNAME'] ?? 'default';
+  const certificate = [`tls-cert-file ${TLS}/tls.crt`, `tls-key-file ${TLS}/tls.key`, 'tls-auth-clients no'];
+  // The settings go to the server's standard input, so that the password is in no argument.
+  const start = [
+    'exec redis-server - <<END',
+    ...(tls ? ['port 0', `tls-port ${PORT}`, ...certificate] : [`port ${PORT}`]),
+    ...[`dir ${DATA}`, 'appendonly yes', 'maxmemory-policy noeviction', 'notify-keyspace-events Exg'],
+    // Without rights for the default user, Redis 7.0 skips every transaction when it loads its append-only file.
+    ...(user === 'default' ? [] : ['user default off ~* &* +@all']),
+    `user $REDIS_USER on #$(${PASSWORD} | tr -d '\\r\\n' | sha256sum | cut -c 1-64) ~* &* +@all`,
+    'END',
+  ];
+  const cli = `redis-cli --user "$REDIS_USER"${tls ? ' --tls --insecure' : ''}`;
+  const record = ['seq', lane, 'node:admission'].filter(Boolean).join(':');
+  const probe = `REDISCLI_AUTH=$(${PASSWORD}) ${cli} EVAL "${IS_ADMITTED}" 1 ${record} | grep -qx 1`;
+  return {
+    name: 'redis',
+    image,
+    command: ['sh', '-c', start.join('\n')],
+    env: [{ name: 'REDIS_USER', value: user }],
+    ports: [{ name: 'redis', containerPort: PORT }],
+    // There is no liveness probe: a restart costs a slow server its vote.
+    readinessProbe: {
+      exec: { command: ['sh', '-c', probe] },
+      periodSeconds: 5,
+      timeoutSeconds: 5,
+      // The probe sees one lane. The other lanes of a fleet get a minute more.
+      successThreshold: 'SEQ_LANES' in env ? 13 : 1,
+    },
+    resources: { requests: { cpu: '250m', memory: '1Gi' } },
+    volumeMounts: [
+      { name: 'store', mountPath: DATA },
+      ...(tls ? [{ name: 'tls', mountPath: TLS, readOnly: true }] : []),
+    ],
+  };
+}
+
+/** It is tried until all servers answer. On servers that hold a chain it changes nothing. */
+function initJob(service: Service, { namespace, image }: { namespace: string; image: string }): object {
+  const metadata = metadataOf(service, namespace, 'seq-init', '-init');
+  const envFrom = [{ configMapRef: { name: service.name } }];
+  const pod = restrictedPod(service, { name: 'init', image, command: ['seqctl', 'cluster', 'init'], envFrom });
+  const template = { metadata: { labels: metadata.labels }, spec: { restartPolicy: 'OnFailure', ...pod } };
+  return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: { backoffLimit: 10, template } };
+}

@@ -1,0 +1,87 @@
+// Kubernetes manifests for the sequencers of this cluster. Plain objects; the caller writes them as YAML.
+import { adminOn, ask, SECRETS, STORE, TMP, type ContainerOptions } from './containers.js';
+import { nodeBudget, ownNodes } from './kubernetes-nodes.js';
+import { disruptionBudget, headlessService, metadataOf, restrictedPod, statefulSet } from './kubernetes-parts.js';
+import { secretVariables, STOP_SECONDS, type Service } from './service.js';
+
+interface KubernetesOptions extends ContainerOptions {
+  namespace: string;
+  /** Select the pods of Redis servers that somebody else deploys. Empty: they get no budget. */
+  nodeLabels: Record<string, string>;
+  /** Image of Redis servers that are printed, too. '': the context names servers that exist. */
+  redisImage: string;
+}
+
+/** The manifests in the order in which they are applied, and comment lines that say what must exist before. */
+export function kubernetesFile(service: Service, options: KubernetesOptions) {
+  const { namespace, nodeLabels, sequencers } = options;
+  const nodes = options.redisImage === '' ? null : ownNodes(service, options);
+  const metadata = metadataOf(service, namespace, 'seq');
+  const peers = metadataOf(service, namespace, 'seq', '-peers');
+  const port = { name: 'http', port: service.http.port, targetPort: 'http' };
+  const data = {
+    ...service.env,
+    ...nodes?.env,
+    ...secretVariables(service, SECRETS),
+    SEQ_HTTP: `0.0.0.0:${service.http.port}`,
+    ...adminOn('0.0.0.0', service),
+    SEQ_STORE: STORE,
+    XDG_CACHE_HOME: TMP,
+  };
+  const pod = {
+    terminationGracePeriodSeconds: STOP_SECONDS + 5,
+    ...restrictedPod(service, sequencerContainer(service, options)),
+  };
+  const manifests = [
+    { apiVersion: 'v1', kind: 'ConfigMap', metadata, data },
+    ...(nodes?.manifests ?? []),
+    headlessService(peers, port),
+    { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: metadata.labels, ports: [port] } },
+    statefulSet(metadata, { replicas: sequencers, serviceName: peers.name, pod, storage: '20Gi' }),
+    // A single sequencer loses nothing by a restart, so it must not block the drain of its host.
+    disruptionBudget(metadata, metadata.labels, Math.max(1, sequencers - 1)),
+    ...(Object.keys(nodeLabels).length === 0 ? [] : [nodeBudget(service, namespace, nodeLabels)]),
+  ];
+  return { comments: [...secretCommand(service, namespace), ...(nodes?.comments ?? [])], manifests };
+}
+
+function secretCommand({ name, secrets }: Service, namespace: string): string[] {
+  if (secrets.length === 0) return [];
+  const files = secrets.map((secret) => `--from-file=${secret.name}=${secret.path}`).join(' ');
+  return [
+    '# The secret is not part of this file. Make it first:',
+    `# kubectl create secret generic ${name}-secrets -n ${namespace} ${files}`,
+  ];
+}
+
+function sequencerContainer(service: Service, { image, namespace }: KubernetesOptions) {
+  const { name, http, adminPort } = service;
+  const scheme = http.tls ? 'https' : 'http';
+  const live = { path: '/livez', port: adminPort === null ? 'http' : 'admin', scheme: scheme.toUpperCase() };
+  const probe = (periodSeconds: number, failureThreshold: number) => ({
+    periodSeconds,
+    failureThreshold,
+    timeoutSeconds: 5,
+  });
+  return {
+    name: 'seq',
+    image,
+    command: ['seqctl', ...service.args].map((word) => word.replaceAll('$', '$$$$')),
+    envFrom: [{ configMapRef: { name } }],
+    env: [
+      { name: 'SEQ_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
+      { name: 'SEQ_ADVERTISE', value: `${scheme}://$(SEQ_ID).${name}-peers.${namespace}.svc:${http.port}` },
+    ],
+    ports: [
+      { name: 'http', containerPort: http.port },
+      ...(adminPort === null ? [] : [{ name: 'admin', containerPort: adminPort }]),
+    ],
+    startupProbe: { httpGet: live, ...probe(5, 60) },
+    livenessProbe: { httpGet: live, ...probe(10, 3) },
+    readinessProbe: { exec: { command: ask(service, '/readyz') }, ...probe(5, 2) },
+    // New requests stop coming first. Then SIGTERM drains it.
+    lifecycle: { preStop: { exec: { command: ['sleep', '3'] } } },
+    resources: { requests: { cpu: '500m', memory: '512Mi' }, limits: { memory: '2Gi' } },
+    volumeMounts: [{ name: 'store', mountPath: STORE }],
+  };
+}

@@ -1,0 +1,192 @@
+// What `seq service print compose|kubernetes` prints, judged by Compose itself and by a real Kubernetes API server. No
+// kubelet can run here. So the last test does its work: each pod is a host, with the manifest's command, variables,
+// secrets, user and probes.
+import { spawn, type ChildProcess } from 'node:child_process';
+import { appendFileSync, cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { freePorts } from '../../src/lab/free-port.js';
+import { makeCertificate, makeCertificates } from '../support/certificates.js';
+import { condaTool } from '../support/conda-tools.js';
+import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/debian-hosts.js';
+import { STANDSTILL_MS } from '../support/patience.js';
+import { runSeq } from '../support/spawn-seq.js';
+
+const home = makeCertificates([]);
+makeCertificate(home, 'tls', { authority: 'ca', names: 'DNS:*.seq-prod-nodes.default.svc' });
+writeFileSync(join(home, 'redis-password'), 'a "hard" $password\n', { mode: 0o600 });
+writeFileSync(join(home, 'http-token'), 'a-token-of-some-length\n', { mode: 0o600 });
+cpSync(join(home, 'ca.crt'), join(home, 'tls-ca'));
+
+async function seq(line: string): Promise<string> {
+  const { code, stdout, stderr } = await runSeq(home, line.trim().split(/\s+/));
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+beforeAll(() =>
+  seq(`context set prod --use --node r1=rediss://a --node r2=rediss://b --node r3=rediss://c --username seq
+    --password-file ${home}/redis-password --tls-ca ${home}/tls-ca --setting httpTokenFile=${home}/http-token
+    --setting nodeTimeout=2s --setting ttl=8s --setting eager=yes`),
+);
+
+const VARIANTS = [
+  '',
+  '--http-cert tls.crt --http-key tls.key --http-client-ca ca.crt',
+  '--lanes tile-* --sequencers 5 -- node world.mjs $1',
+];
+const file = join(home, 'printed.yaml');
+
+const compose = condaTool('docker-compose', 'docker-compose');
+describe.skipIf(!compose)('Compose', () => {
+  const judge = (text: string) => (writeFileSync(file, text), output(compose!, ['-f', file, 'config', '--quiet']));
+  test.each(VARIANTS)('compose %s → taken without a warning', async (flags) => {
+    expect(await judge(await seq(`service print compose ${flags}`))).toBe('');
+  });
+  test('a misspelt field → refused', async () => {
+    const wrong = (await seq('service print compose')).replace('cap_drop', 'cap_dorp');
+    await expect(judge(wrong)).rejects.toThrow('cap_dorp');
+  });
+});
+
+const server = condaTool('kubernetes-server', 'kube-apiserver');
+const client = condaTool('kubernetes-client', 'kubectl');
+const etcd = condaTool('etcd', 'etcd');
+describe.skipIf(!server || !client || !etcd)('a Kubernetes API server', () => {
+  const started: ChildProcess[] = [];
+  const start = (program: string, flags: string) =>
+    started.push(spawn(program, flags.split(/\s+/), { cwd: home, stdio: 'ignore' }));
+  let access = '';
+  const kubectl = (line: string) => output(client!, `${access} ${line}`.split(' '), { HOME: home });
+  const judge = (text: string) => {
+    writeFileSync(file, text);
+    return kubectl(`apply --dry-run=server --validate=strict --warnings-as-errors -f ${file}`);
+  };
+
+  beforeAll(async () => {
+    const [port, ...others] = await freePorts(3);
+    const [store, peers] = others.map((one) => `http://127.0.0.1:${one}`);
+    writeFileSync(join(home, 'users.csv'), 'test,admin,1,system:masters\n');
+    start(etcd!, `--listen-client-urls=${store} --advertise-client-urls=${store} --listen-peer-urls=${peers}`);
+    start(
+      server!,
+      `--etcd-servers=${store} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${port}
+      --endpoint-reconciler-type=none --cert-dir=api --token-auth-file=users.csv --service-account-issuer=test
+      --service-account-key-file=ca.key --service-account-signing-key-file=ca.key`,
+    );
+    access = `--server=https://127.0.0.1:${port} --insecure-skip-tls-verify --token=test`;
+    const restrict = 'label namespace default pod-security.kubernetes.io/warn=restricted';
+    await vi.waitFor(() => kubectl(restrict), { interval: 1000, timeout: STANDSTILL_MS });
+  });
+  afterAll(() => started.forEach((child) => child.kill('SIGKILL')));
+
+  test.each([...VARIANTS, '--node-labels app=redis', '--redis-image redis:7', '--redis-image redis:7 --lanes *'])(
+    'kubernetes %s → taken without a warning, and so is the command of its comment',
+    async (flags) => {
+      const text = await seq(`service print kubernetes ${flags}`);
+      expect(await kubectl(`${/^# kubectl (.+)$/m.exec(text)![1]} --dry-run=server`)).toContain('created');
+      expect(await judge(text)).toContain('statefulset.apps/seq-prod created');
+    },
+  );
+  test.each([
+    ['livenessProbe', 'livenesProbe', 'unknown field'],
+    ['runAsNonRoot: true', 'runAsNonRoot: false', 'PodSecurity'],
+  ])('%s changed to %s → refused', async (right, wrong, why) => {
+    await expect(judge((await seq('service print kubernetes')).replace(right, wrong))).rejects.toThrow(why);
+  });
+});
+
+interface Container {
+  command: string[];
+  envFrom?: object;
+  env?: { name: string; value?: string }[];
+  volumeMounts: { name: string; mountPath: string }[];
+  readinessProbe: { exec: { command: string[] } };
+}
+interface Manifest {
+  kind: string;
+  metadata: { name: string };
+  data: Record<string, string>;
+  spec: {
+    replicas?: number;
+    serviceName: string;
+    template?: {
+      spec: { containers: [Container]; volumes: { name: string; secret?: { items: { key: string }[] } }[] };
+    };
+  };
+}
+
+/** Makes a host for each pod of the manifests. Returns, by pod, how its command and its readiness probe are run. */
+async function podsOn(hosts: DebianHosts, manifests: Manifest[]) {
+  const config = manifests.find(({ kind }) => kind === 'ConfigMap')!.data;
+  const all = manifests
+    .filter(({ spec }) => spec?.template)
+    .flatMap(({ metadata, spec }) =>
+      Array.from({ length: spec.replicas ?? 1 }, (_, at) => ({ name: `${metadata.name}-${at}`, spec })),
+    );
+  const names = all.map(({ name, spec }, at) => `\n10.0.0.${at + 1} ${name}.${spec.serviceName}.default.svc`);
+  const pods = all.map(async ({ name, spec }, at) => {
+    await hosts.add(name, at + 1);
+    appendFileSync(join(hosts.folderOf(name), 'etc/hosts'), hosts.located(names.join('')));
+    hosts.copy(home, name);
+    const { containers, volumes } = spec.template!.spec;
+    const [{ command, envFrom, env = [], volumeMounts, readinessProbe }] = containers;
+    for (const mount of volumeMounts) {
+      await hosts.run(name, `install -d -o 65532 ${mount.mountPath}`);
+      for (const { key } of volumes.find((one) => one.name === mount.name)?.secret?.items ?? [])
+        await hosts.run(name, `install -g 65532 -m 0440 ${key} ${mount.mountPath}`);
+    }
+    await hosts.run(name, `ln -sf ${PACKAGE}/bin/run.js /usr/local/bin/seqctl`);
+    const own = env.map((one) => [one.name, (one.value ?? name).replace('$(SEQ_ID)', name)] as const);
+    const exec = (words: string[]) =>
+      hosts.run(name, `cd /; chpst -u :65532:65532 '${words.map((one) => one.replaceAll("'", "'\\''")).join("' '")}'`, {
+        HOME: '/',
+        ...(envFrom && config),
+        ...Object.fromEntries(own),
+      });
+    /** true, or what it said. */
+    const passes = (words: string[]) =>
+      exec(words).then(
+        () => true,
+        (error: Error) => error.message,
+      );
+    return [name, { exec, run: () => passes(command), isReady: () => passes(readinessProbe.exec.command) }] as const;
+  });
+  return Object.fromEntries(await Promise.all(pods));
+}
+
+test.skipIf(!mayDeploy)(
+  'the pods make a cluster, and a Redis pod is ready only while its node is admitted',
+  async () => {
+    const hosts = new DebianHosts();
+    onTestFinished(() => hosts.close());
+    const text = await seq('service print kubernetes --redis-image redis:7 --sequencers 2');
+    const pods = await podsOn(
+      hosts,
+      parseAllDocuments(text).map((one) => one.toJS() as Manifest),
+    );
+    const nodes = [0, 1, 2].map((at) => pods[`seq-prod-nodes-${at}`]!);
+    const sequencers = [0, 1].map((at) => pods[`seq-prod-${at}`]!);
+    const eventually = (check: () => Promise<unknown>) => expect.poll(check, { interval: 500 });
+
+    const [firstRun] = nodes.map(({ run }) => run());
+    await eventually(pods['seq-prod-init-0']!.run).toBe(true);
+    const running = sequencers.map(({ run }) => run());
+    for (const { isReady } of [...nodes, ...sequencers]) await eventually(isReady).toBe(true);
+    for (const { exec } of sequencers)
+      expect(await exec(['sh', '-c', 'hostname | seqctl submit --http http://127.0.0.1:7070'])).toMatch(/SEQUENCED/);
+
+    // Each host has its own processes: pkill sees those of the pod alone.
+    for (const { exec } of sequencers) await exec(['pkill', '-x', 'node']);
+    expect(await Promise.all(running)).toEqual([true, true]);
+    await nodes[0]!.exec(['pkill', '-x', 'redis-server']);
+    await firstRun;
+    void nodes[0]!.run();
+    await eventually(() => sequencers[0]!.exec(['sh', '-c', 'seqctl node list || true'])).toMatch(/restarted/i);
+    expect(await nodes[0]!.isReady()).toContain('ended with 1');
+    const cli = 'REDISCLI_AUTH=$(cat /run/secrets/redis-password) redis-cli --user seq --tls --insecure';
+    expect(Number(await nodes[0]!.exec(['sh', '-c', `${cli} xlen seq:block:stream`]))).toBeGreaterThan(0);
+    void sequencers[0]!.run();
+    await eventually(nodes[0]!.isReady).toBe(true);
+  },
+);
