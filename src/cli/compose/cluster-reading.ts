@@ -9,11 +9,15 @@ import { inspectWithProbes } from '../../core/view/inspect.js';
 import type { ClusterReading, NodeReading } from '../../core/serve/metrics/cluster-metrics.js';
 import type { Cluster } from './open-cluster.js';
 
-/** `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. */
+/**
+ * `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. A process
+ * of many lanes follows a recovery into its generation, so it gives no `expectedCluster`.
+ */
 export function clusterReader(
   cluster: Cluster,
   members: () => readonly NodePort[],
   facts: Record<string, string>,
+  expectedCluster = '',
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
   return async () => {
@@ -22,7 +26,7 @@ export function clusterReader(
       nodes,
       limitMs: cluster.nodeTimeoutMs,
       clock,
-      expectedCluster: cluster.identity.cluster,
+      expectedCluster,
     });
     const clocks = clockReadings(probes);
     const median = medianClock(clocks.values(), view.quorum);

@@ -77,7 +77,7 @@ export async function runSequencer(
     if (listen) {
       // A sequencer keeps the connections of a node that was removed. Such a node is nobody's concern.
       const members = () => cluster.nodes.filter((node) => sequencer.status().nodes.some(({ id }) => id === node.id));
-      const readCluster = clusterReader(cluster, members, options.extra);
+      const readCluster = clusterReader(cluster, members, options.extra, cluster.identity.cluster);
       http = await serveHttp(settings, listen, { api: sequencer, readCluster });
       closers.push(() => http?.close());
       options.url = await advertise(settings.advertise, { listen, http, cluster }, log);
