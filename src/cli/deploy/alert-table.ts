@@ -97,7 +97,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     summary: 'No sequencer tells what the nodes hold: whether the cluster writes is not known.',
     // Several clusters may share the job: a sound one does not hide one that cannot be read.
     expr:
-      'absent(seq_reading_failed{JOB} == 0) or (count by (cluster, lane) (seq_reading_failed{JOB}) ' +
+      'absent(seq_reading_failed{JOB}) or (count by (cluster, lane) (seq_reading_failed{JOB}) ' +
       'unless count by (cluster, lane) (seq_reading_failed{JOB} == 0))',
     for: '15s',
   },
