@@ -33,7 +33,8 @@ async function startPrometheus(sequencers) {
   }));
   const config = { global: { scrape_interval: '1s' }, scrape_configs: [{ job_name: 'seq', static_configs }] };
   writeFileSync(join(home, 'prometheus.yml'), JSON.stringify(config));
-  return { address, child: spawn('prometheus', [`--web.listen-address=${address}`], { cwd: home, stdio: 'ignore' }) };
+  const flags = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
+  return { address, child: spawn('prometheus', flags, { cwd: home, stdio: 'ignore' }) };
 }
 
 /** Twelve seconds of submissions. Those to a dead sequencer fail, as they would. */

@@ -118,9 +118,10 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
       },
       { title: 'Lease left', kind: 'timeseries', unit: 's', queries: [['{{instance}}', 'seq_lease_seconds{SEL}']] },
       {
-        title: 'Ends of terms',
+        // Not an increase: the series of a code begins with its first end, so that one would not show.
+        title: 'Ends of terms since the start',
         kind: 'timeseries',
-        queries: [['{{code}} on {{instance}}', `increase(seq_stepdowns_total{SEL}${RATE})`]],
+        queries: [['{{code}} on {{instance}}', 'seq_stepdowns_total{SEL}']],
       },
     ],
   ],

@@ -71,6 +71,7 @@ export abstract class ProcessMetrics {
   constructor(private readonly options: MetricsOptions = {}) {
     // The first promotion must be a step from 0, not a series that begins with 1.
     for (const result of ['won', 'failed']) this.#counters.elections.inc({ result }, 0);
+    for (const phase of ['claim', 'first_block']) this.#times.takeover.zero({ phase });
     if (options.readCluster) this.#cluster = new ClusterMetrics(this.#registry, options.readCluster);
   }
 
