@@ -30,6 +30,7 @@ export const LONG = {
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/chaos/chaos.test.ts': SEARCH,
+  'test/lua/plain-way.test.ts': COMBINATIONS,
   'test/cli/alerts.test.ts': COMMANDS,
   'test/cli/client-package.test.ts': COMMANDS,
   'test/cli/every-command.test.ts': COMMANDS,

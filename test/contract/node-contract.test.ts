@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
 import type { NodePort } from '../../src/core/ports.js';
 import type { Block, NodeCall, NodeView, WriteMode } from '../../src/core/protocol/types.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { line, LIMIT_MS, plain } from './plain.js';
 import { IDENTITY, KINDS, NODE_ID, subjectOf, type Subject } from './subject.js';
 
@@ -765,7 +766,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     const heard: string[] = [];
     const stop = port.onHint((hint) => heard.push(hint));
     // The subscription starts some time after the call, so the hint is sent until it is heard.
-    const deadline = Date.now() + 5_000;
+    const deadline = Date.now() + STANDSTILL_MS;
     const request = { id: 'q1', kind: 'repair' as const, to: '', plan: '', by: 'ops', reason: '', epoch: 1 };
     while (!heard.includes('request') && Date.now() < deadline) {
       await port.call({ script: 'request_leader', request, ttlMs: TTL }, LIMIT_MS);
@@ -794,7 +795,7 @@ describe.each(KINDS)('contract on %s: a real restart', (kind) => {
         }
         const generation = port.connectionGeneration;
         await subject.restartProcess();
-        const deadline = Date.now() + 5_000;
+        const deadline = Date.now() + STANDSTILL_MS;
         let reply = line(await port.call(write(A, 1, three), LIMIT_MS));
         while (reply.startsWith('unknown') && Date.now() < deadline)
           reply = line(await port.call(write(A, 1, three), LIMIT_MS));

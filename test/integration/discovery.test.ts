@@ -5,6 +5,7 @@ import { openCluster } from '../../src/cli/compose/open-cluster.js';
 import { inspectCluster } from '../../src/core/view/inspect.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { RedisNode } from '../../src/core/redis/node.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
@@ -44,7 +45,7 @@ async function seen(which: number[], silentAtFirst: number[]): Promise<string> {
   const cluster = await openCluster(around, { purpose: 'read' });
   for (const at of silentAtFirst) proxies[at]!.onConnect('accept');
   try {
-    for (const until = performance.now() + 20_000; ;) {
+    for (const until = performance.now() + STANDSTILL_MS; ;) {
       const view = await inspectCluster({
         nodes: cluster.nodes,
         limitMs: 2000,

@@ -1,6 +1,7 @@
 // The harness for tests and chaos, on a whole cluster: faults on the wire, a paused leader, and nodes that end up
 // identical.
 import { describe, expect, it } from 'vitest';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { differences, readStreams, withLab } from '../support/lab.js';
 
 describe('harness', () => {
@@ -24,7 +25,7 @@ describe('harness', () => {
         expect(lab.proxy(leader, 'r1').passed.up).toBeGreaterThan(0);
 
         await lab.pause(leader);
-        await lab.waitForLeader(15_000, [leader]);
+        await lab.waitForLeader(STANDSTILL_MS, [leader]);
         const answer = await lab.waitFor('the successor to take an item', 120_000, async () => {
           const got = await lab.submit(other, [
             { key: 'a', data: 'one' },

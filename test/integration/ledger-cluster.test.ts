@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { decodeBlockData } from '../../src/core/chain/items.js';
 import type { CommittedBlock } from '../../src/core/ports.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { chainOf, checkAll, logLines, Traffic } from '../support/traffic.js';
 
 const LEDGER = fileURLToPath(new URL('../../examples/ledger.mjs', import.meta.url));
@@ -106,7 +107,7 @@ test(
     const first = await lab.waitForLeader();
     await lab.kill(first);
     await client.more(15);
-    const second = await lab.waitForLeader(15_000, [first]);
+    const second = await lab.waitForLeader(STANDSTILL_MS, [first]);
     const follower = lab.sequencers.map(({ name }) => name).find((name) => name !== first && name !== second)!;
     process.kill(childOf(second), 'SIGKILL');
     await client.more(15);

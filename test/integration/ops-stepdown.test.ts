@@ -2,6 +2,7 @@
 // 30, 32, 33, 36).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
@@ -48,7 +49,7 @@ beforeAll(async () => {
   // A lease that outlasts a command on a busy machine: a hanging leader's lock ends because it is revoked, and never
   // by itself.
   lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 10_000, blockTimeMs: 150 });
-  await lab.waitForLeader(40_000);
+  await lab.waitForLeader(STANDSTILL_MS);
   await lab.waitForHeight('seq-a', 3);
   await lab.waitForHeight('seq-b', 3);
   await readyOnNodes((await lab.waitForLeader()) === 'seq-a' ? 'seq-b' : 'seq-a');

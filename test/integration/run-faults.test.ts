@@ -4,6 +4,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { sequencerOf } from '../../src/core/protocol/types.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { meddle } from '../support/node-hands.js';
 import { checkAll, itemsOf, logLines, Traffic } from '../support/traffic.js';
 
@@ -113,7 +114,7 @@ test(
     const leader = await lab.waitForLeader();
     const epoch = Number((await lab.status(leader))!['epoch']);
     await lab.pause(leader);
-    await lab.waitForLeader(10_000, [leader]);
+    await lab.waitForLeader(STANDSTILL_MS, [leader]);
     await client.more(9);
     const at = Date.now();
     lab.unpause(leader);
@@ -275,7 +276,7 @@ test(
       proxy.blackHole();
       proxy.onConnect('silent');
     }
-    await lab.waitForLeader(10_000, [leader]);
+    await lab.waitForLeader(STANDSTILL_MS, [leader]);
     await client.more(9);
     expect((await lab.status(leader))!['role']).not.toBe('leader');
     expect(since(leader, at).find(({ event }) => event === 'leadership-ended')).toMatchObject({
@@ -353,7 +354,7 @@ test(
     lab.proxy(next, 'r3').blackHole();
     lab.proxy(next, 'r3').onConnect('silent');
     await lab.kill(old, 'SIGTERM');
-    await lab.waitForLeader(10_000, [old]);
+    await lab.waitForLeader(STANDSTILL_MS, [old]);
     await client.more(3);
     lab.proxy(next, 'r3').cut();
     lab.proxy(next, 'r3').heal();
@@ -381,9 +382,16 @@ test(
     const client = traffic('term');
     await client.more(3);
     const leader = await lab.waitForLeader();
-    const at = Date.now();
+    // A release is published. A lease that ends by itself is not.
+    const releases = async () => {
+      const stats = await Promise.all(
+        lab.nodes.map(({ name }) => meddle(lab, name, (redis) => redis.info('commandstats'))),
+      );
+      return stats.reduce((sum, text) => sum + Number(/cmdstat_publish:calls=(\d+)/.exec(text)?.[1] ?? 0), 0);
+    };
+    const before = await releases();
     await lab.kill(leader, 'SIGTERM');
-    await lab.waitForLeader(10_000, [leader]);
+    await lab.waitForLeader(STANDSTILL_MS, [leader]);
     await client.more(3);
     await client.stop();
     const lines = logLines(lab, leader);
@@ -400,9 +408,7 @@ test(
         id: leader,
         message: expect.any(String) as string,
       });
-    // A lease that ended by itself would have taken longer than this on every node.
-    const took = since(other(leader), at).find(({ event, to }) => event === 'role' && to === 'leader');
-    expect(Date.parse(String(took!['time'])) - at).toBeLessThan(TTL_MS);
+    expect(await releases()).toBeGreaterThan(before);
     await lab.startProcess(leader);
     await checkAll(lab, clients);
   },

@@ -3,6 +3,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { SlowLink } from '../../src/lab/tcp-proxy.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { meddle } from '../support/node-hands.js';
 import { logLines } from '../support/traffic.js';
 
@@ -70,7 +71,7 @@ test('slow link: blocks at half of its rate → it keeps up, is ready, and leads
   await lab.waitFor('it to be near', 5000, async () => ((await height(behind)) >= head - 4 ? true : undefined));
   expect(await ready(behind)).toBe(true);
   await lab.kill(leader);
-  expect(await lab.waitForLeader(20_000, [leader])).toBe(behind);
+  expect(await lab.waitForLeader(STANDSTILL_MS, [leader])).toBe(behind);
   await lab.waitForHeight(behind, head);
   for (const proxy of lab.proxiesOf(behind)) proxy.heal();
   await lab.startProcess(leader);

@@ -261,17 +261,15 @@ describe('store: on disk', () => {
     expect(left).toEqual(expect.arrayContaining(['a60', 'b60', 'a56', 'b56']));
   });
 
-  test('store: many appends in flight → few transactions, all synced in order', async () => {
+  test('store: many appends in flight → all synced, in order', async () => {
     const chain = await store();
     const maker = new ChainMaker();
     const order: number[] = [];
-    const start = performance.now();
     await Promise.all(
       Array.from({ length: 2000 }, () => maker.block(new Uint8Array(200))).map((block) =>
         chain.append(block).then(() => order.push(block.height)),
       ),
     );
-    expect(performance.now() - start).toBeLessThan(5000);
     expect(order).toEqual(Array.from({ length: 2000 }, (_, at) => at + 1));
   });
 

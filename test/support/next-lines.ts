@@ -147,7 +147,9 @@ async function runProblem(line: string, run: Runner, corrected: boolean): Promis
     .join(' ');
   if (tried.has(shape)) return null;
   tried.add(shape);
-  const { code, stdout, stderr } = await run(argv);
+  // The line was parsed as it stands. Here it must find its cluster, which needs none of the long limits that it names.
+  const brief = argv.map((word, at) => (/^--(node-)?timeout$/.test(argv[at - 1] ?? '') ? '300ms' : word));
+  const { code, stdout, stderr } = await run(brief);
   const error = /^([A-Z][A-Z_]+): /m.exec(stderr)?.[1] ?? /"code": ?"([A-Z_]+)"/.exec(stdout)?.[1] ?? '';
   return code === 64 || (!corrected && CANNOT_RUN.has(error))
     ? `run as ${argv.join(' ')} it ends with ${code}: ${stderr}`

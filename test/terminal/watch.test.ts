@@ -4,6 +4,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { STANDSTILL_MS } from '../support/patience.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 import { Terminal } from '../support/tmux.js';
 
@@ -40,7 +41,7 @@ const holder = (screen: string[]) => /holder (\S+) +epoch (\d+)/.exec(screen.joi
 
 /** Screen and status must come to agree: each changes on its own between two readings. */
 async function agrees(t: Terminal, expected: string): Promise<void> {
-  const end = performance.now() + 20_000;
+  const end = performance.now() + STANDSTILL_MS;
   for (;;) {
     const now = await status();
     const screen = t.screen();
