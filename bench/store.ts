@@ -7,6 +7,7 @@ import { Redis } from 'ioredis';
 import { hangDisk, mayHang } from '../src/lab/chaos/faults/hung-disk.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
 import { inflateStore } from '../test/support/sparse-store.js';
+import { timed } from './harness/rounds.js';
 import { median, ratioOfRounds, rowOf } from './harness/statistics.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, submitClient } from './support/load.js';
@@ -32,12 +33,6 @@ async function withCluster(options: PrivateClusterOptions, measure: (cluster: Pr
   } finally {
     await cluster.close();
   }
-}
-
-async function timed(work: () => Promise<unknown>): Promise<number> {
-  const from = performance.now();
-  await work();
-  return performance.now() - from;
 }
 
 /** Sends the item until it has a receipt. */

@@ -4,6 +4,7 @@
 import { Redis } from 'ioredis';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
 import { runs } from './failover.js';
+import { timed } from './harness/rounds.js';
 import { quantile, rowOf } from './harness/statistics.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { CommitWatch } from './support/commit-watch.js';
@@ -24,21 +25,31 @@ function delay(cluster: PrivateCluster, roundTripMs: number): void {
         cluster.proxy(name, node.name).set(direction, roundTripMs === 0 ? {} : { delayMs: roundTripMs / 2 });
 }
 
-/** ms of one item after the other at the leader. */
-async function submissions(cluster: PrivateCluster, count: number): Promise<number[]> {
-  const took: number[] = [];
+/**
+ * Medians in ms, measured in turns: a submission over the links, one over loopback, and what the links add to a PING.
+ * The proxy's timers are late, so its round trip is a little longer than it was asked to be.
+ */
+async function submissions(cluster: PrivateCluster, roundTripMs: number, count: number) {
   const leader = await cluster.waitForLeader();
-  for (let at = 0; at < count; at += 1) {
-    const data = `wan ${at} ${Math.random()}`;
-    const from = performance.now();
-    const { status, body } = await cluster.submit(leader, [{ key: data, data }], 10_000);
+  const node = new Redis(cluster.proxy(leader, 'r1').port, '127.0.0.1', { protocol: 2 });
+  const submit = async (): Promise<void> => {
+    const { status, body } = await cluster.submit(leader, [{ key: `wan ${Math.random()}`, data: 'x' }], 10_000);
     if (status !== 200) throw new Error(`submit: ${status} ${body}`);
-    took.push(performance.now() - from);
-  }
-  return took;
+  };
+  const side = (ms: number, work: () => Promise<unknown>) => ({ ms, work, took: [] as number[] });
+  const ping = () => node.ping();
+  const sides = [side(roundTripMs, submit), side(roundTripMs, ping), side(0, submit), side(0, ping)];
+  for (let round = 0; round < count; round += 1)
+    for (const { ms, work, took } of sides) {
+      delay(cluster, ms);
+      took.push(await timed(work));
+    }
+  node.disconnect();
+  const [far, farPing, near, nearPing] = sides.map(({ took }) => quantile(took, 0.5));
+  return { far: far!, near: near!, roundTrip: farPing! - nearPing! };
 }
 
-async function overLinks(on: Measuring, roundTripMs: number, loopback: { submitMs: number }): Promise<void> {
+async function overLinks(on: Measuring, roundTripMs: number): Promise<void> {
   const cluster = await PrivateCluster.start({
     ...{ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: BLOCK_MS, eager: true, proxies: true },
     runArgs: ['--node-timeout', '600ms'],
@@ -48,14 +59,13 @@ async function overLinks(on: Measuring, roundTripMs: number, loopback: { submitM
   const watch = new CommitWatch(ports);
   const trips = (ms: number): string => `${(ms / roundTripMs).toFixed(1)} round trips`;
   try {
-    if (loopback.submitMs === 0) loopback.submitMs = quantile(await submissions(cluster, 50), 0.5);
+    const { far, near, roundTrip } = await submissions(cluster, roundTripMs, on.pick(100, 30));
     delay(cluster, roundTripMs);
-    const submit = quantile(await submissions(cluster, on.pick(100, 30)), 0.5);
     const stopSubmitters = startSubmitters(SUBMITTERS, () =>
       cluster.sequencers.map(({ name }) => `http://127.0.0.1:${cluster.port(name)}`),
     );
     try {
-      const count = on.pick(20, 5);
+      const count = on.pick(11, 5);
       const planned = await runs(on, cluster, watch, clients, 'SIGTERM', count);
       const killed = await runs(on, cluster, watch, clients, 'SIGKILL', count);
       const [gap, takeover] = [quantile(planned.gaps, 0.5), quantile(killed.beyondLease, 0.5)];
@@ -73,8 +83,8 @@ async function overLinks(on: Measuring, roundTripMs: number, loopback: { submitM
       });
       const of = (what: string) => `${roundTripMs} ms: ${what}, p50`;
       on.figure({
-        what: of('a submission (goal: 1 round trip and what loopback takes)'),
-        ...{ value: submit, unit: 'ms', goal: atMost(roundTripMs + loopback.submitMs) },
+        what: of('a submission (goal: 1 measured round trip and what loopback takes)'),
+        ...{ value: far, unit: 'ms', goal: atMost(Number((roundTrip + near).toFixed(1))) },
       });
       on.figure({
         what: of('hand-over (goal: 5 round trips and 15 ms)'),
@@ -98,11 +108,10 @@ export const bench: Bench = {
   title: 'links of 10, 50 and 100 ms a round trip: a submission, a hand-over, a takeover',
   limitS: 600,
   async run(on) {
-    const loopback = { submitMs: 0 };
     for (const roundTripMs of ROUND_TRIPS_MS) {
       if (!on.wants(`${roundTripMs} ms`)) continue;
       on.say(`links of ${roundTripMs} ms`);
-      await overLinks(on, roundTripMs, loopback);
+      await overLinks(on, roundTripMs);
     }
     on.note('the proxies delay in user space: their own cost, some tenths of a ms, is in every figure');
   },

@@ -54,3 +54,10 @@ export async function interleave(
     tail: (a, b) => ratioOfTails(of(a), of(b), 0.99),
   };
 }
+
+/** How long the work took, in ms. */
+export async function timed(work: () => Promise<unknown>): Promise<number> {
+  const from = performance.now();
+  await work();
+  return performance.now() - from;
+}
