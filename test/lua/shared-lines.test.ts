@@ -1,7 +1,7 @@
 // Many lanes over the connections of one process to one server: what one lane is told is its own, and the server has
 // at most six connections however many lanes there are.
 import type { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, onTestFinished, beforeAll, beforeEach, expect, test } from 'vitest';
 import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
 import type { RedisNode } from '../../src/core/redis/node.js';
 import { LinePool } from '../../src/core/redis/shared/lines.js';
@@ -29,7 +29,7 @@ afterEach(() => pool.close());
 const laneNode = (lane: string): RedisNode => nodeOf({ url: server.url, identity: { ...IDENTITY, lane }, pool });
 
 /** A led node of that lane, with its first blocks. */
-async function led(lane: string, count: number): Promise<{ node: RedisNode; blocks: Block[] }> {
+async function led(lane: string, count: number, bytes = 0): Promise<{ node: RedisNode; blocks: Block[] }> {
   const node = laneNode(lane);
   await must(node, { script: 'bootstrap_prepare', nonce: 'n' });
   const { challenge } = (await must(node, { script: 'inspect' })).value;
@@ -39,7 +39,7 @@ async function led(lane: string, count: number): Promise<{ node: RedisNode; bloc
   const blocks: Block[] = [];
   for (let height = 1; height <= count; height++) {
     const parent = blocks[height - 2]?.hash ?? genesisHash('test', lane);
-    blocks.push(makeBlock({ height, parent, timestamp: 1000, data: Buffer.from(`${lane} ${height}`) }));
+    blocks.push(makeBlock({ height, parent, timestamp: 1000, data: Buffer.from(`${lane} ${height}`.padEnd(bytes)) }));
     await write(node, blocks.at(-1)!);
   }
   return { node, blocks };
@@ -64,6 +64,21 @@ test('shared lines: each lane reads its own stream, with its own record', async 
     const entries = reply.outcome === 'accepted' ? reply.value.entries : [];
     expect(entries.map(({ hash }) => hash)).toEqual(all[i]!.blocks.map(({ hash }) => hash));
   });
+});
+
+test('shared lines: the server cuts answers of more than two blocks → every lane gets its blocks', async () => {
+  const all = await Promise.all(['a', 'b', 'c', 'd', 'e'].map((lane) => led(lane, 4, 100_000)));
+  await redis.config('SET', 'client-output-buffer-limit', 'normal 250000 0 0');
+  onTestFinished(async () => void (await redis.config('SET', 'client-output-buffer-limit', 'normal 0 0 0')));
+  const reached = all.map(async ({ node }) => {
+    let after = '0-0';
+    for (let attempt = 0; attempt < 50 && after !== '4-1'; attempt++) {
+      const reply = await node.tail(after, 5000, 10);
+      if (reply.outcome === 'accepted') after = reply.value.lastId || after;
+    }
+    return after;
+  });
+  expect(await Promise.all(reached)).toEqual(all.map(() => '4-1'));
 });
 
 test('shared lines: an entry that comes later ends the wait of its own lane alone', async () => {

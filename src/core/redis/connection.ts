@@ -75,6 +75,11 @@ export function unknown(step: Step, cause: string, limitMs?: number): Unknown {
     : { outcome: 'unknown', step, cause, limitMs: Math.round(limitMs) };
 }
 
+/** The connection ended while the answer was due: no limit ran out. */
+export function isCut(reply: Refused | Unknown): boolean {
+  return reply.outcome === 'unknown' && reply.step === 'call' && reply.limitMs === undefined;
+}
+
 /** True for an error that the server itself sent. */
 export function isErrorReply(error: unknown): error is Error {
   return error instanceof Error && error.name === 'ReplyError';

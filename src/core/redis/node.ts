@@ -19,6 +19,7 @@ import { FastAppend } from './fast-append/fast-append.js';
 import type { WriteCall } from './fast-append/watched-state.js';
 import {
   Connection,
+  isCut,
   isErrorReply,
   received,
   send,
@@ -432,7 +433,6 @@ export class RedisNode implements NodePort {
     if (shared !== null) return this.tailShared(shared, { stream, after, count: limit, waitMs: blockMs });
     const asked = tailSize.asked(limit);
     const startedAt = performance.now();
-    const { generation } = tailing;
     let bytes = 0;
     const answer = await tailing.stream(blockMs + TAIL_SLACK_MS, async (client) => {
       const before = received(client);
@@ -446,7 +446,7 @@ export class RedisNode implements NodePort {
     this.tailed = () => 0;
     if (!answer.answered) {
       if (answer.reply.outcome === 'unknown' && answer.reply.step === 'call')
-        tailSize.failed(asked, tailing.generation !== generation);
+        tailSize.failed(asked, isCut(answer.reply));
       return answer.reply;
     }
     const tookMs = performance.now() - startedAt;
@@ -463,7 +463,12 @@ export class RedisNode implements NodePort {
     question: { stream: string; after: string; count: number; waitMs: number },
   ): Promise<NodeReply<EntriesRead>> {
     const answer = await tail.read({ ...question, admission: this.context.keys.admission });
-    if (!answer.answered) return answer.reply;
+    // The shared tail sizes its reads itself. This lane only pauses, and tells the cause.
+    if (!answer.answered) {
+      if (isCut(answer.reply)) this.tailSize.failed(question.count, true);
+      return answer.reply;
+    }
+    this.tailSize.passed(question.count, false, 0, 0);
     return this.entriesReply(answer.value.record, answer.value.entries ?? [], true);
   }
 

@@ -2,7 +2,7 @@
 // is done again in smaller pieces (docs/PROTOCOL.md section 7). The stream may change between two pieces, and a seam
 // must never look like damage: pieces count only when they come from one memory and link to each other.
 import type { Accepted, EntriesRead, NodeReply } from '../protocol/types.js';
-import { unknown } from './connection.js';
+import { isCut, unknown } from './connection.js';
 
 /** Reads at most `count` entries of the range, in ascending order. `afterId` '': from its start. */
 type ReadPiece = (afterId: string, count: number) => Promise<NodeReply<EntriesRead>>;
@@ -13,8 +13,7 @@ export async function readInPieces(limit: number, read: ReadPiece): Promise<Node
   for (let count = limit, left = limit; ; count = Math.min(count, left)) {
     const piece = await read(whole?.value.lastId ?? '', count);
     if (piece.outcome !== 'accepted') {
-      const cut = piece.outcome === 'unknown' && piece.step === 'call' && piece.limitMs === undefined;
-      if (!cut || count === 1) return piece;
+      if (!isCut(piece) || count === 1) return piece;
       count = Math.floor(count / 2);
       continue;
     }

@@ -2,7 +2,7 @@
 // XREAD costs by the streams that it names and ends with the first entry, so a busy lane must not share it with a
 // thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next one. No rule of safety
 // depends on when a follower reads.
-import { send, unknown, type Answer, type Connection } from '../connection.js';
+import { isCut, send, unknown, type Answer, type Connection } from '../connection.js';
 import { list, text } from '../replies.js';
 
 export interface TailQuestion {
@@ -44,10 +44,14 @@ const GATHER_MS = 4;
 /** The pause between two XREADs grows with their streams, so that they take a bounded share of the server's time. */
 const PAUSE_MS_A_STREAM = 0.1;
 const SLACK_MS = 1000;
+/** After an answer was cut off, reads stay smaller for this long. */
+const SHRUNK_MS = 10_000;
 
 export class SharedTail {
   private readonly busy: Reader;
   private readonly quiet: Reader;
+  /** Entries of all streams together that one XREAD asks for, since an answer was cut off. */
+  private shrunk = { entries: Infinity, until: 0 };
 
   constructor(busy: Connection, quiet: Connection) {
     this.busy = { line: busy, waiting: new Map(), blockMs: BUSY_BLOCK_MS, running: false };
@@ -58,7 +62,8 @@ export class SharedTail {
   read(question: TailQuestion): Promise<Answer<TailRead>> {
     const { stream, waitMs } = question;
     const former = this.busy.waiting.get(stream) ?? this.quiet.waiting.get(stream);
-    if (former) this.settle(former, { answered: false, reply: unknown('call', 'the stream was asked for anew') });
+    if (former)
+      this.settle(former, { answered: false, reply: unknown('call', 'the stream was asked for anew', former.waitMs) });
     return new Promise((resolve) => {
       const askedAt = performance.now();
       this.busy.waiting.set(stream, { ...question, askedAt, dueAt: askedAt + waitMs, resolve });
@@ -91,11 +96,22 @@ export class SharedTail {
     }
   }
 
-  private async readOnce(reader: Reader): Promise<void> {
-    const asked = [...reader.waiting.values()];
+  /** What the next XREAD asks for. Streams that do not all fit take turns, and then none of them blocks. */
+  private plan({ waiting, blockMs }: Reader): { asked: Waiting[]; count: number; blockMs: number } {
+    const now = performance.now();
+    const most = now < this.shrunk.until ? this.shrunk.entries : Infinity;
+    const asked = [...waiting.values()].slice(0, most);
+    const count = asked.reduce((least, one) => Math.min(least, one.count), Math.floor(most / asked.length));
+    if (asked.length < waiting.size) {
+      for (const one of asked) if (waiting.delete(one.stream)) waiting.set(one.stream, one);
+      return { asked, count, blockMs: 1 };
+    }
     const dueAt = asked.reduce((least, one) => Math.min(least, one.dueAt), Infinity);
-    const blockMs = Math.max(1, Math.min(reader.blockMs, Math.floor(dueAt - performance.now())));
-    const count = asked.reduce((least, one) => Math.min(least, one.count), Infinity);
+    return { asked, count, blockMs: Math.max(1, Math.min(blockMs, Math.floor(dueAt - now))) };
+  }
+
+  private async readOnce(reader: Reader): Promise<void> {
+    const { asked, count, blockMs } = this.plan(reader);
     const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
       const read = await send(client, 'xread', [
         ...['COUNT', count, 'BLOCK', blockMs, 'STREAMS'],
@@ -118,6 +134,8 @@ export class SharedTail {
         read: { entries: found.get(one.stream) ?? null, record: [...list(records[i]), server, replication] },
       }));
     });
+    if (!answer.answered && isCut(answer.reply))
+      this.shrunk = { entries: Math.ceil((count * asked.length) / 2), until: performance.now() + SHRUNK_MS };
     if (answer.answered) for (const { one, read } of answer.value) this.settle(one, { answered: true, value: read });
     else for (const one of asked) this.settle(one, answer);
   }
