@@ -44,6 +44,7 @@ export const LONG = {
   'test/integration/bundle.test.ts': COMMANDS,
   'test/integration/copied-node.test.ts': LEASES,
   'test/integration/example-runbooks.test.ts': COMMANDS,
+  'test/integration/exec-lanes.test.ts': COMBINATIONS,
   'test/integration/first-configuration.test.ts': LEASES,
   'test/integration/fuel.test.ts': COMMANDS,
   'test/integration/hosts.test.ts': LEASES,

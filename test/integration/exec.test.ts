@@ -10,6 +10,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodeBlockData, encodeExec, encodeItems, itemDigest, keysOf } from '../../src/core/chain/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { Item, Producer } from '../../src/core/ports.js';
+import { ChildHost, type HostOptions } from '../../src/core/produce/child-host.js';
 import { execProducer, type ExecOptions } from '../../src/core/produce/exec.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
@@ -39,18 +40,22 @@ afterEach(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-function start(plan: object, options: Partial<ExecOptions> = {}): Producer {
-  const producer = execProducer({
+function start(plan: object, options: Partial<ExecOptions & HostOptions> = {}): Producer {
+  const all = {
+    id: 'seq-a',
+    manyLanes: false,
+    identity: { cluster: 'c1.1', lane: '' },
     command: process.execPath,
     args: [CHILD, JSON.stringify({ log, ...plan })],
     clock: systemClock,
     chain: store,
     maxBlockBytes: 4096,
-    log: (line) => stderr.push(line),
+    log: (line: string) => stderr.push(line),
     restartMs: 10,
     killAfterMs: 300,
     ...options,
-  });
+  };
+  const producer = execProducer({ ...all, host: new ChildHost(all) });
   producer.onFailure((why) => failures.push(why));
   producers.push(producer);
   return producer;
@@ -81,7 +86,9 @@ const isGone = (pid: number): boolean => {
   }
 };
 
-/** Offers the items as a leader does: what was not taken comes again with the next block. Returns what was set aside. */
+/**
+ * Offers the items as a leader does: what was not taken comes again with the next block. Returns what was set aside.
+ */
 async function sequence(
   producer: Producer,
   clients: Item[],
@@ -249,7 +256,7 @@ describe('exec: failures end the term with a reason; the child is started again'
   });
 
   test.each([
-    ['other protocol', {}, /hello with protocol "2"/],
+    ['other protocol', {}, /hello with protocol "two"/],
     ['silent hello', {}, /did not say hello within 200 ms/],
     ['ahead', { hello: 5 }, /block 5, but the chain here ends at 0/],
   ])('exec: hello, %s → failed with the reason', async (mode, plan, why) => {
@@ -403,8 +410,8 @@ describe('ledger: the example', () => {
         { data: text('no transfer') },
       ]);
       await commit(all[0]!, []);
-      const leader = all[0] as unknown as { child: { pid: number } };
-      process.kill(leader.child.pid, 'SIGKILL');
+      const leader = all[0] as unknown as { options: { host: { run: { child: { pid: number } } } } };
+      process.kill(leader.options.host.run.child.pid, 'SIGKILL');
       await until('failure', () => failures[0]);
       await commit(all[1]!, [
         transfer('bob', 'carol', 60),

@@ -1,5 +1,5 @@
-// `seq run --lanes`: one process for many lanes, on real servers. Each lane keeps its chain, its leader and its promises
-// through what happens to processes, to nodes, and to other lanes.
+// `seq run --lanes`: one process for many lanes, on real servers. Each lane keeps its chain, its leader and its
+// promises through what happens to processes, to nodes, and to other lanes.
 import { writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
@@ -253,7 +253,6 @@ test('run --lanes: two processes with one id → the later one ends, and says wh
 
 test.each([
   ['one lane besides', ['--lanes', 'tile-*', '--lane', 'tile-1'], 64, 'USAGE'],
-  ['a child', ['--lanes', 'tile-*', '--producer', 'exec', '--', 'cat'], 64, 'USAGE'],
   ['a bootstrap', ['--lanes', 'tile-*', '--bootstrap'], 64, 'USAGE'],
   ['no pattern', ['--lanes', 'tile[1]'], 78, 'BAD_LANE'],
 ])('run --lanes: %s → refused before anything is opened', async (_, args, code, error) => {

@@ -15,7 +15,7 @@ if (mode === 'exit at start') process.exit(3);
 process.stderr.write('child speaks\n' + (mode === 'noisy' ? 'x\n'.repeat(500) + 'y'.repeat(10_000) + '\n' : ''));
 if (mode === 'ignores SIGTERM') process.on('SIGTERM', () => note('SIGTERM'));
 if (mode === 'silent hello') setInterval(() => {}, 1000);
-else say({ type: 'hello', protocol: mode === 'other protocol' ? 2 : 1, height: plan.hello ?? 0 });
+else say({ type: 'hello', protocol: mode === 'other protocol' ? 'two' : 1, height: plan.hello ?? 0 });
 
 let held;
 createInterface({ input: process.stdin }).on('line', (line) => {

@@ -1,16 +1,22 @@
-// A process that runs an exec child until it is killed. It reports on stdout when the child is ready. Arguments: the command.
+// A process that runs an exec child until it is killed. It reports on stdout when the child is ready. Arguments: the
+// command.
 import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
 import { execProducer } from '../../src/core/produce/exec.js';
 
 const [command, ...args] = process.argv.slice(2) as [string, ...string[]];
-const producer = execProducer({
+const options = {
+  id: 'seq-a',
+  manyLanes: false,
+  identity: { cluster: 'c1.1', lane: '' },
   command,
   args,
   clock: systemClock,
   chain: { head: () => ({ height: 0 }), get: () => undefined },
   maxBlockBytes: 4096,
   log: () => undefined,
-});
+};
+const producer = execProducer({ ...options, host: new ChildHost(options) });
 setInterval(() => {
   if (producer.ready().ready) process.stdout.write('ready\n');
 }, 20);

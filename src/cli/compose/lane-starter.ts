@@ -15,11 +15,12 @@ import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import type { ChainStore, NodePort, Producer, SequencerApi } from '../../core/ports.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import type { NodeView } from '../../core/protocol/types.js';
-import { batchProducer, largestItem } from '../../core/produce/batch.js';
+import { largestItem } from '../../core/produce/batch.js';
 import { Sequencer } from '../../core/sequencer/sequencer.js';
 import type { LaneStores } from '../../core/store/lane-stores.js';
 import { agreedBy, firstSettings } from './agreed-settings.js';
 import type { Cluster, LaneOpener } from './open-cluster.js';
+import type { MakeProducer } from './fleet/producers.js';
 import { makeInbox } from './run-sequencer.js';
 import type { RunSettings } from './run-settings.js';
 
@@ -33,6 +34,7 @@ export interface LaneStarterOptions {
   lanes: LaneOpener;
   home: DefaultLaneNodes;
   stores: LaneStores;
+  makeProducer: MakeProducer;
   /** For the presence records. */
   facts: Record<string, string>;
   emit(lane: string, event: SeqEvent): void;
@@ -66,9 +68,9 @@ export class LaneStarter {
     const { dedupItems: keepItems, dedupMs: keepMs } = agreed;
     const generation = generationOf(name);
     const store = await stores.lane({ cluster: familyOf(name), lane, generation, keepItems, keepMs });
-    const producer = batchProducer({ maxBlockBytes: limits.maxBlockBytes });
     const maxItemsBytes = largestItem(limits.maxBlockBytes);
     const identity = { cluster: name, lane };
+    const producer = this.options.makeProducer({ ...limits, identity, store, emit: (event) => emit(lane, event) });
     const timing = this.timing();
     // The default lane is held, not served: it takes nothing in. Whoever runs it for its own sake says its producer.
     const own = settings.agreed.producer.value;

@@ -24,6 +24,7 @@ import type { Cluster } from './open-cluster.js';
 import { RegistryTurns } from './keep-lanes.js';
 import { laneAccess } from './lanes.js';
 import { watchLanes } from './watch-lanes.js';
+import { producersOf } from './fleet/producers.js';
 import { reload } from './reload.js';
 import { waitForCluster } from './run-preflight.js';
 import {
@@ -73,9 +74,10 @@ export async function runLanes(
     const facts = factsOf(settings);
     closers.push(await watchDisk(dir, facts));
     const lanes = await cluster.lanes();
+    const makeProducer = await producersOf(settings, log);
     const access = { ...(await laneAccess(cluster)), seeksNodes: settings.seeksNodes };
     const home = new DefaultLaneNodes(access, cluster.identity.cluster);
-    const starter = new LaneStarter({ settings, cluster, lanes, home, stores, facts, emit });
+    const starter = new LaneStarter({ settings, cluster, lanes, home, stores, makeProducer, facts, emit });
     const set = laneSet(settings, starter, log);
     const loop = new LoopClock();
     closers.push(() => loop.stop());

@@ -24,6 +24,7 @@ import { closeStore } from './close-store.js';
 import { clusterReader } from './cluster-reading.js';
 import type { Cluster } from './open-cluster.js';
 import { waitForCluster } from './run-preflight.js';
+import { producersOf } from './fleet/producers.js';
 import { reload } from './reload.js';
 import type { RunSettings } from './run-settings.js';
 import type { ServiceManager } from './service-manager.js';
@@ -60,7 +61,8 @@ export async function runSequencer(
     closers.push(() => cluster.close());
     const { store, dir } = await openOwnStore(settings, cluster, agreed, log);
     closers.push(() => closeStore(store, dir, log));
-    const producer = await makeProducer(settings, store, log);
+    const makeProducer = await producersOf(settings, log);
+    const producer = makeProducer({ ...settings.limits, identity: cluster.identity, store, emit: (e) => log.event(e) });
     closers.push(() => producer.close());
 
     let http: HttpServer | undefined;
@@ -273,20 +275,6 @@ export async function startWarmUp(
       busy,
     }),
   ];
-}
-
-async function makeProducer(settings: RunSettings, store: ChainStore, log: SeqLog): Promise<Producer> {
-  const { maxBlockBytes } = settings.limits;
-  if (!settings.exec) return batchProducer({ maxBlockBytes });
-  const { execProducer } = await import('../../core/produce/exec.js');
-  return execProducer({
-    ...settings.exec,
-    clock: systemClock,
-    chain: store,
-    maxBlockBytes,
-    log: (line) => log.line('info', line, { from: 'producer' }),
-    onRestarted: () => log.event({ type: 'producer', state: 'restarted', why: 'its child was started again' }),
-  });
 }
 
 /** Even after a bug anywhere the process ends in order: the lock is released, and the last log line says why. */

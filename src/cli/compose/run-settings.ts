@@ -126,7 +126,7 @@ export async function runSettings(
   if (admin) checkListen(admin, protection, '--admin');
   const bootstrap = get('bootstrap', asSwitch, false);
   const adoptNodes = get('adopt-nodes', asSwitch, false);
-  const lanes = lanesOf(get('lanes', asText, ''), cluster, { exec, bootstrap, adoptNodes });
+  const lanes = lanesOf(get('lanes', asText, ''), cluster, { bootstrap, adoptNodes });
   const id = idOf(get('id', asText, hostname()));
   const store = get('store', asText, '');
   const peers = get('peer', asList, [] as string[]);
@@ -187,20 +187,12 @@ function execOf(producer: string, child: string[] | null): RunSettings['exec'] {
 }
 
 /** Throws for what does not go together with many lanes. */
-function lanesOf(
-  text: string,
-  cluster: ClusterSettings,
-  given: Record<'exec' | 'bootstrap' | 'adoptNodes', unknown>,
-): string {
+function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstrap' | 'adoptNodes', unknown>): string {
   if (text === '') return '';
   lanePattern(text);
   if (cluster.lane !== '')
     throw usageError(`--lanes runs many lanes, and lane ${cluster.lane} is named as the only one`, [
       'leave out --lane (and the lane of the context)',
-    ]);
-  if (given.exec)
-    throw usageError('--lanes and --producer exec do not go together: a child serves one lane', [
-      'seq run --lane LANE',
     ]);
   if (given.bootstrap)
     throw usageError('--lanes and --bootstrap do not go together', ['seq cluster init', 'seq lane add LANE']);

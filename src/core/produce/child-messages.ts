@@ -1,50 +1,58 @@
-// The messages between `seq` and an exec child: one JSON object per line, version 1. This file decides what a
-// well-formed answer is. Any other answer is garbage: it ends the term, never the chain.
-//
-// child → seq   {"type":"hello","protocol":1,"height":H}
-//               At start. H is the last block that its state holds, 0 for none.
-// seq → child   {"type":"committed","height":H,"hash":…,"data":base64}
-//               Every block from hello.height+1 on, in order, once.
-// child → seq   {"type":"ack"}
-//               One for each `committed`, in order.
-// seq → child   {"type":"produce","height":H,"parent":…,"epoch":E,"deadlineMs":D,"maxBytes":B,
-//                "items":[{"key"?,"data":base64}]}
-// child → seq   {"type":"block","height":H,"data":base64,"taken":T}
-//               One for each `produce`, even when it was revoked meanwhile.
-// seq → child   {"type":"revoked","reason":…}
-//               The term is gone. A block under way is void.
+// The messages between `seq` and an exec child: one JSON object per line (docs/EXEC.md). This file decides what a
+// well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
+// The rest of the room speaks version 2. A child of version 1 gets the part of it that version 1 has.
 import type { CommittedBlock, Item, ProduceRequest } from '../ports.js';
+import type { Epoch } from '../protocol/types.js';
 
-const CHILD_PROTOCOL = 1;
+export const NEWEST_PROTOCOL = 2;
 
-export type ChildMessage =
-  | { type: 'hello'; height: number }
+/** What a child says about one lane. */
+export type LaneMessage =
+  | { type: 'opened'; height: number }
   | { type: 'ack' }
   | { type: 'block'; height: number; data: Uint8Array; taken: number }
+  | { type: 'failed'; reason: string }
   | { type: 'garbage'; why: string };
 
-export function committedLine(block: CommittedBlock, data: Uint8Array): string {
-  return line({ type: 'committed', height: block.height, hash: block.hash, data: base64(data) });
+/** `protocol`: the newest version that both sides speak. Only version 1 has a height in its hello. */
+type ChildMessage = (LaneMessage | { type: 'hello'; protocol: 1 | 2; height: number }) & { lane?: string };
+
+/** What `seq` says about one lane. */
+export type SeqMessage =
+  | { type: 'open'; cluster: string; id: string }
+  | { type: 'committed'; block: CommittedBlock; data: Uint8Array }
+  | { type: 'leading'; epoch: Epoch }
+  | { type: 'produce'; request: ProduceRequest; items: readonly Item[]; maxBytes: number }
+  /** `epoch`: that of the last `leading`. Null when the child was not told of this leadership. */
+  | { type: 'revoked'; epoch: Epoch | null; reason: string }
+  | { type: 'close' };
+
+/** With its newline. '' for a message that this version does not have. */
+export function lineOf(message: SeqMessage, protocol: 1 | 2, lane: string): string {
+  const fields = fieldsOf(message, protocol);
+  if (fields === null) return '';
+  return `${JSON.stringify({ type: message.type, ...(protocol === 1 ? {} : { lane }), ...fields })}\n`;
 }
 
-export function produceLine(request: ProduceRequest, items: readonly Item[], maxBytes: number): string {
-  const { height, parent, epoch } = request;
-  const wire = items.map((item) =>
-    item.key === undefined ? { data: base64(item.data) } : { key: item.key, data: base64(item.data) },
-  );
-  return line({
-    type: 'produce',
-    height,
-    parent,
-    epoch,
-    deadlineMs: Math.floor(request.deadlineMs),
-    maxBytes,
-    items: wire,
-  });
-}
-
-export function revokedLine(reason: string): string {
-  return line({ type: 'revoked', reason });
+function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
+  switch (message.type) {
+    case 'committed': {
+      const { height, hash, parent, epoch, timestamp } = message.block;
+      return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp }), data: base64(message.data) };
+    }
+    case 'produce': {
+      const { height, parent, epoch, deadlineMs } = message.request;
+      const items = message.items.map(({ key, data }) => ({ key, data: base64(data) }));
+      return { height, parent, epoch, deadlineMs: Math.floor(deadlineMs), maxBytes: message.maxBytes, items };
+    }
+    case 'revoked':
+      if (protocol === 1) return { reason: message.reason };
+      return message.epoch === null ? null : message;
+    case 'open':
+      return protocol === 1 ? null : { protocol, ...message };
+    default:
+      return protocol === 1 ? null : message;
+  }
 }
 
 export function parseChildLine(text: string): ChildMessage {
@@ -56,14 +64,21 @@ export function parseChildLine(text: string): ChildMessage {
   }
   if (typeof value !== 'object' || value === null) return garbage(`a line that is not an object: ${excerpt(text)}`);
   const message = value as Record<string, unknown>;
+  return { ...parseFields(message), ...(typeof message.lane === 'string' ? { lane: message.lane } : {}) };
+}
+
+function parseFields(message: Record<string, unknown>): ChildMessage {
   switch (message.type) {
     case 'hello':
-      if (message.protocol !== CHILD_PROTOCOL)
-        return garbage(
-          `hello with protocol ${excerpt(words(message.protocol))}; this version speaks ${CHILD_PROTOCOL}`,
-        );
+      if (!isCount(message.protocol) || message.protocol === 0)
+        return garbage(`hello with protocol ${excerpt(words(message.protocol))}; this version speaks 1 and 2`);
+      if (message.protocol > 1) return { type: 'hello', protocol: NEWEST_PROTOCOL, height: 0 };
       if (!isCount(message.height)) return garbage('hello without a height');
-      return { type: 'hello', height: message.height };
+      return { type: 'hello', protocol: 1, height: message.height };
+    case 'opened':
+      return isCount(message.height) ? { type: 'opened', height: message.height } : garbage('opened without a height');
+    case 'failed':
+      return { type: 'failed', reason: excerpt(words(message.reason), 300) };
     case 'ack':
       return { type: 'ack' };
     case 'block': {
@@ -76,10 +91,6 @@ export function parseChildLine(text: string): ChildMessage {
     default:
       return garbage(`a message of unknown type ${excerpt(words(message.type))}`);
   }
-}
-
-function line(message: object): string {
-  return `${JSON.stringify(message)}\n`;
 }
 
 function base64(data: Uint8Array): string {
@@ -105,6 +116,6 @@ function words(value: unknown): string {
   return typeof value === 'string' ? value : (JSON.stringify(value) ?? 'undefined');
 }
 
-function excerpt(value: string): string {
-  return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
+function excerpt(value: string, most = 80): string {
+  return JSON.stringify(value.length > most ? `${value.slice(0, most)}…` : value);
 }

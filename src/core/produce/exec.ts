@@ -1,32 +1,26 @@
 // The producer that asks a child process for the content of blocks (docs/PROTOCOL.md section 6). It also gives the
 // child every committed block, in order, once, so that the child's state is warm on every sequencer. It decides when
 // the child has failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the
-// reason, never the chain. The child is started again with back-off.
+// reason, never the chain. The lane is opened again with back-off (child-host.ts says in which child).
 import { decodeBlockData, encodeExec, execOverhead, itemDigest, type TakenItem } from '../chain/items.js';
 import { EXIT, SeqError } from '../errors.js';
-import type { Clock, CommittedBlock, Item, Producer, ProduceRequest } from '../ports.js';
-import type { Height } from '../protocol/types.js';
-import { committedLine, parseChildLine, produceLine, revokedLine, type ChildMessage } from './child-messages.js';
-import { Child } from './child-process.js';
+import type { Clock, ClusterIdentity, CommittedBlock, Item, Producer, ProduceRequest } from '../ports.js';
+import type { Epoch, Height } from '../protocol/types.js';
+import type { ChildHost, Session } from './child-host.js';
+import type { LaneMessage, SeqMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';
 
 export interface ExecOptions {
-  command: string;
-  args: readonly string[];
-  env?: Record<string, string>;
-  cwd?: string;
+  host: ChildHost;
+  identity: ClusterIdentity;
   clock: Clock;
   /** The local store. A child that starts gets its missing blocks from here. */
   chain: { head(): { height: Height }; get(height: Height): CommittedBlock | undefined };
   maxBlockBytes: number;
-  /** The child's stderr, line by line; never written to stdout. */
-  log: (line: string) => void;
-  /** Time from the child's start to its hello. */
+  /** Time until the child has said which block of this lane its state holds. */
   helloMs?: number;
   /** Time to acknowledge the oldest block that the child was told. */
   ackMs?: number;
-  /** From SIGTERM to SIGKILL. */
-  killAfterMs?: number;
   /** Delay before a restart after a failure. It doubles for each further failure in a row. */
   restartMs?: number;
   /** After MAX_FAILURES failures in a row. */
@@ -41,8 +35,6 @@ const LONGEST_RESTART_MS = 5000;
 /** How many blocks and bytes may be sent before they are acknowledged. */
 const TOLD_AHEAD_BLOCKS = 64;
 const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
-/** Space in a line for everything except the base64 of the block's data. */
-const LINE_MARGIN_BYTES = 64 * 1024;
 
 type Phase =
   | { phase: 'starting' }
@@ -69,7 +61,9 @@ class ExecProducer implements Producer {
   readonly name = 'exec';
   readonly needsChain = true;
   private state: Phase = { phase: 'starting' };
-  private child: Child | null = null;
+  private readonly session: Session;
+  /** The epoch under which the child was told that it leads. */
+  private leads: Epoch | null = null;
   /** Highest committed block that the engine has passed to this producer. */
   private target: Height;
   /** The last block that was sent to the present child, and the last one that it acknowledged. */
@@ -92,6 +86,18 @@ class ExecProducer implements Producer {
 
   constructor(private readonly options: ExecOptions) {
     this.target = options.chain.head().height;
+    this.session = {
+      ...options.identity,
+      hear: (message) => this.hear(message),
+      broken: (why) => this.fail(why),
+      drained: () => {
+        this.pipeFull = false;
+        this.tell();
+      },
+      ended: () => {
+        if (this.state.phase === 'down') this.restartLater();
+      },
+    };
     this.start();
   }
 
@@ -155,7 +161,9 @@ class ExecProducer implements Producer {
       if (build.sent) this.voidBuild = build;
       else build.cancelDeadline();
     }
-    if (this.state.phase === 'up' || this.state.phase === 'catching-up') this.send(revokedLine(reason));
+    if (this.state.phase === 'up' || this.state.phase === 'catching-up')
+      this.send({ type: 'revoked', epoch: this.leads, reason });
+    this.leads = null;
   }
 
   onFailure(listener: (why: string) => void): void {
@@ -167,7 +175,7 @@ class ExecProducer implements Producer {
     this.cancelRestart();
     this.cancelSilence();
     this.dropBuilds('the producer is closed');
-    await this.child?.end();
+    await this.options.host.close(this.session, 'done');
   }
 
   private start(): void {
@@ -178,55 +186,23 @@ class ExecProducer implements Producer {
     this.toldBytes = [];
     this.toldAheadBytes = 0;
     this.pipeFull = false;
-    // Lines from an earlier child are ignored.
-    const ifCurrent = (run: () => void): void => void (this.child === child && run());
-    let child: Child;
-    try {
-      child = new Child(
-        {
-          command: options.command,
-          args: options.args,
-          env: options.env,
-          cwd: options.cwd,
-          clock: options.clock,
-          log: options.log,
-          maxLineBytes: Math.ceil(options.maxBlockBytes / 3) * 4 + LINE_MARGIN_BYTES,
-          killAfterMs: options.killAfterMs ?? 2000,
-        },
-        {
-          line: (text) => ifCurrent(() => this.hear(parseChildLine(text))),
-          garbage: (why) => ifCurrent(() => this.fail(`it wrote ${why}`)),
-          ended: (how) =>
-            ifCurrent(() => {
-              this.fail(`it ${how}`);
-              this.child = null;
-              if (this.state.phase === 'down') this.restartLater();
-            }),
-        },
-      );
-    } catch (error) {
-      this.child = null;
-      this.fail(`it could not be started: ${(error as Error).message}`);
-      return this.restartLater();
-    }
-    this.child = child;
-    child.onDrain(() =>
-      ifCurrent(() => {
-        this.pipeFull = false;
-        this.tell();
-      }),
-    );
+    this.leads = null;
     const helloMs = options.helloMs ?? 10_000;
-    this.cancelSilence = options.clock.after(helloMs, () => this.fail(`it did not say hello within ${helloMs} ms`));
+    this.cancelSilence = options.clock.after(helloMs, () =>
+      this.fail(`it did not say hello within ${helloMs} ms, or did not answer open`),
+    );
+    options.host.open(this.session);
   }
 
-  private hear(message: ChildMessage): void {
+  private hear(message: LaneMessage): void {
     if (this.state.phase === 'down' || this.state.phase === 'closed') return;
     switch (message.type) {
       case 'garbage':
         return this.fail(`it wrote ${message.why}`);
-      case 'hello':
-        return this.hello(message.height);
+      case 'failed':
+        return this.fail(`it gave the lane up: ${message.reason}`);
+      case 'opened':
+        return this.opened(message.height);
       case 'ack':
         return this.ack();
       case 'block':
@@ -234,8 +210,8 @@ class ExecProducer implements Producer {
     }
   }
 
-  private hello(height: Height): void {
-    if (this.state.phase !== 'starting') return this.fail('it said hello twice');
+  private opened(height: Height): void {
+    if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
     if (height > this.target)
       return this.fail(
         `it says that it has applied block ${height}, but the chain here ends at ${this.target}: its ` +
@@ -284,12 +260,12 @@ class ExecProducer implements Producer {
       if (block === undefined)
         return this.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
       const content = decodeBlockData(block.data);
-      const line = committedLine(block, content.format === 'exec' ? content.data : block.data);
+      const data = content.format === 'exec' ? content.data : block.data;
       const idle = this.told === this.acked;
       this.told++;
-      this.toldBytes.push(line.length);
-      this.toldAheadBytes += line.length;
-      this.send(line);
+      this.toldBytes.push(data.length);
+      this.toldAheadBytes += data.length;
+      this.send({ type: 'committed', block, data });
       if (idle) this.watchSilence();
     }
   }
@@ -309,10 +285,14 @@ class ExecProducer implements Producer {
     const build = this.build;
     if (build === null || build.sent || this.voidBuild !== null || this.acked < build.request.height - 1) return;
     build.sent = true;
-    this.send(produceLine(build.request, build.offered, this.options.maxBlockBytes - execOverhead(build.offered)));
+    const { request, offered: items } = build;
+    // Every term makes a block. So the child hears of each, and only when its state holds the whole chain.
+    if (this.leads !== request.epoch) this.send({ type: 'leading', epoch: request.epoch });
+    this.leads = request.epoch;
+    this.send({ type: 'produce', request, items, maxBytes: this.options.maxBlockBytes - execOverhead(items) });
   }
 
-  private answer(message: Extract<ChildMessage, { type: 'block' }>): void {
+  private answer(message: Extract<LaneMessage, { type: 'block' }>): void {
     if (this.voidBuild !== null) {
       this.voidBuild.cancelDeadline();
       this.voidBuild = null;
@@ -355,22 +335,22 @@ class ExecProducer implements Producer {
     return `it did not answer for block ${request.height} within ${Math.floor(request.deadlineMs)} ms`;
   }
 
-  private send(line: string): void {
-    if (this.child !== null && !this.child.send(line)) this.pipeFull = true;
+  private send(message: SeqMessage): void {
+    if (!this.options.host.send(this.session, message)) this.pipeFull = true;
   }
 
-  /** Ends this child. The next child starts only when this one is gone, because two would write to one state. */
+  /** Ends the session. The next one begins when the host says that this one has ended. */
   private fail(why: string): void {
     if (this.state.phase === 'down' || this.state.phase === 'closed') return;
     // When a child ran well for long before it failed, the count of failures starts anew.
     if (this.options.clock.now() - this.startedAt >= (this.options.coolDownMs ?? COOL_DOWN_MS)) this.failures = 0;
     this.failures++;
     const asked = this.voidBuild ?? (this.build?.sent === true ? this.build : null);
-    if (asked !== null) this.suspects.failed(asked.offered, why);
+    if (asked !== null && !this.options.host.isBehindOthers(this.session)) this.suspects.failed(asked.offered, why);
     this.state = { phase: 'down', why: `the producer failed: ${why}` };
     this.cancelSilence();
     this.dropBuilds(`the producer failed: ${why}`);
-    void this.child?.end();
+    void this.options.host.close(this.session, 'failed');
     for (const listener of this.listeners) listener(this.state.why);
   }
 

@@ -50,6 +50,7 @@ export const DEFAULT_AGREED: AgreedSettings = {
   producer: '',
   other: {},
 };
+export const LARGEST_BLOCK_BYTES = 16_777_216;
 /** The most members, because a proof keeps one bit for each node. */
 const MAX_MEMBERS = 15;
 const MAX_CONFIGURATION_BYTES = 16_384;
@@ -60,7 +61,7 @@ export const MAX_TURN = 999_999;
 const COUNTS = [
   { name: 'dedup-ms', least: 0, most: MAX_NUMBER },
   { name: 'dedup-items', least: 0, most: MAX_NUMBER },
-  { name: 'max-block', least: 1024, most: 16 * 1024 * 1024 },
+  { name: 'max-block', least: 1024, most: LARGEST_BLOCK_BYTES },
 ];
 const COUNT_NAMES = COUNTS.map(({ name }) => name);
 const PRODUCER = 'producer';

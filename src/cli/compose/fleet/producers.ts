@@ -1,0 +1,39 @@
+// Who makes the blocks of the lanes of one `seq run`? Each lane batches its items, or one exec child serves them all.
+import type { EmitEvent } from '../../../core/events.js';
+import type { SeqLog } from '../../../core/log/log.js';
+import { systemClock } from '../../../core/nodes/system-clock.js';
+import type { ChainStore, ClusterIdentity, Producer } from '../../../core/ports.js';
+import { batchProducer } from '../../../core/produce/batch.js';
+import { LARGEST_BLOCK_BYTES } from '../../../core/protocol/configuration.js';
+import type { RunSettings } from '../run-settings.js';
+
+/** The child ends when the last of its producers is closed. */
+export type MakeProducer = (lane: {
+  identity: ClusterIdentity;
+  store: ChainStore;
+  maxBlockBytes: number;
+  emit: EmitEvent;
+}) => Producer;
+
+export async function producersOf({ id, exec, lanes, limits }: RunSettings, log: SeqLog): Promise<MakeProducer> {
+  if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
+  const [{ ChildHost }, { execProducer }] = await Promise.all([
+    import('../../../core/produce/child-host.js'),
+    import('../../../core/produce/exec.js'),
+  ]);
+  const manyLanes = lanes !== '';
+  const host = new ChildHost({
+    ...exec,
+    ...{ id, manyLanes, clock: systemClock },
+    // Each lane agrees on its own size, also one that is added later.
+    maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : limits.maxBlockBytes,
+    log: (line) => log.line('info', line, { from: 'producer' }),
+  });
+  return ({ identity, store, maxBlockBytes, emit }) => {
+    // A fleet only holds the default lane. It is nothing of the child's.
+    if (manyLanes && identity.lane === '') return batchProducer({ maxBlockBytes });
+    const why = manyLanes ? 'its child has opened the lane again' : 'its child was started again';
+    const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
+    return execProducer({ host, identity, maxBlockBytes, onRestarted, clock: systemClock, chain: store });
+  };
+}
