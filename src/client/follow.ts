@@ -68,7 +68,7 @@ export async function* followBlocks(
         trouble = `${error.message} (${error.why})`;
       }
     }
-    const none = sequencers.urls.every((url) => lacking.has(url)) || (patience.isOver && lacking.size > 0);
+    const none = answers.every(({ url }) => lacking.has(url)) || (patience.isOver && lacking.size > 0);
     if (none) throw [...lacking.values()][0]!;
     if (patience.isOver) throw noSequencer(giveUpMs, trouble === '' ? whyNobody(answers) : trouble);
     await patience.wait();

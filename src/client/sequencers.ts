@@ -36,7 +36,7 @@ export class Sequencers {
       if (typeof target === 'string') throw usage(target, "urls: ['http://HOST:PORT']");
     }
     this.urls = [...new Set(urls)];
-    this.access = access;
+    this.access = { ...access, lane: wanted.lane };
     this.#wanted = wanted;
   }
 

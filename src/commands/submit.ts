@@ -11,6 +11,8 @@ import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { submitItems } from '../core/submit/submit.js';
 import { targetOf } from '../core/http-call.js';
+import { requireLane } from '../cli/compose/fleet/require-lane.js';
+import { laneAddresses } from '../core/nodes/sequencer-client.js';
 import { CALLER_FLAGS, readCallerFiles } from '../cli/compose/caller.js';
 
 export default class Submit extends SeqCommand {
@@ -86,6 +88,7 @@ export default class Submit extends SeqCommand {
     const files = await this.callerFiles();
     const access = readCallerFiles(files);
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
+    if (cluster) await requireLane(cluster);
     if (job.source.path === '' && process.stdin.isTTY)
       this.note('reading items from the terminal, one a line; end with Ctrl-D');
     this.step('searching for the leader');
@@ -124,8 +127,9 @@ export default class Submit extends SeqCommand {
         ...access,
         readProofs: () => readCallerFiles(files),
       });
+      const http = await laneAddresses(flags.http?.slice(0, 1) ?? [], { ...access, lane: flags.lane }, 1000);
       return {
-        ...submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, flags)),
+        ...submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http })),
         ...(cluster ? { meta: { nodesAnswered: answering } } : {}),
       };
     } finally {

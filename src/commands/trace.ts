@@ -3,12 +3,14 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import { countFlag, heightFlag } from '../cli/support/flags.js';
 import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { requireLane } from '../cli/compose/fleet/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { Result } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses } from '../cli/submit/addresses.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
 import { targetOf } from '../core/http-call.js';
+import { laneAddresses } from '../core/nodes/sequencer-client.js';
 import { traceItem } from '../core/report/trace.js';
 import { inspectCluster } from '../core/view/inspect.js';
 import { refuseNoAnswer } from '../core/view/no-answer.js';
@@ -54,17 +56,19 @@ export default class Trace extends SeqCommand {
     }
     const access = await this.callerAccess();
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
+    if (cluster) await requireLane(cluster);
     this.step('asking the nodes for the addresses of the sequencers');
     const announced =
       cluster && (await announcedAddresses(cluster.nodes, cluster.nodeTimeoutMs, cluster.settings.sequencers));
     if (cluster && announced?.urls.length === 0 && announced.nodesAnswered === 0)
       refuseNoAnswer(await inspectCluster(askOptions(cluster)));
     this.step('asking every sequencer about the item');
+    const lane = cluster?.settings.lane ?? flags.lane;
     const trace = await traceItem({
-      urls: announced?.urls ?? flags.http ?? [],
+      urls: await laneAddresses(announced?.urls ?? flags.http ?? [], { ...access, lane }, LIMIT_MS),
       access,
       wanted,
-      lane: cluster?.settings.lane ?? flags.lane ?? null,
+      lane: lane ?? null,
       limitMs: LIMIT_MS,
       wall: Date.now,
       signal: this.signal,

@@ -165,9 +165,17 @@ export async function removeLabContext(nodes: { url: string }[]): Promise<boolea
 }
 
 /** The lab's nodes, open; the caller closes them. */
-export async function openLabCluster(directory: string, state: LabState, signal?: AbortSignal): Promise<Cluster> {
+export async function openLabCluster(
+  directory: string,
+  state: LabState,
+  signal?: AbortSignal,
+  lane?: string,
+): Promise<Cluster> {
   const node = nodeFlags(state);
-  return openCluster(await surroundings({ node }, plainEnvironment(directory)), signal === undefined ? {} : { signal });
+  return openCluster(
+    await surroundings({ node, lane }, plainEnvironment(directory)),
+    signal === undefined ? {} : { signal },
+  );
 }
 
 export async function inspectLab(cluster: Pick<Cluster, 'nodes' | 'nodeTimeoutMs'>): Promise<ClusterView> {
@@ -180,13 +188,18 @@ export async function inspectLab(cluster: Pick<Cluster, 'nodes' | 'nodeTimeoutMs
 }
 
 /**
- * `leader` → the sequencer that leads now according to the nodes. Any other name is returned unchanged. Throws SeqError
- * 75 when nobody leads, 69 when that cannot be determined.
+ * `leader` → the sequencer that leads the lane now according to the nodes. Any other name is returned unchanged. Throws
+ * SeqError 75 when nobody leads, 69 when that cannot be determined.
  */
-export async function resolveName(directory: string, name: string, signal?: AbortSignal): Promise<string> {
+export async function resolveName(
+  directory: string,
+  name: string,
+  signal?: AbortSignal,
+  lane?: string,
+): Promise<string> {
   if (name !== 'leader') return name;
   const state = openState(directory);
-  const cluster = await openLabCluster(directory, state, signal);
+  const cluster = await openLabCluster(directory, state, signal, lane);
   try {
     const view = await inspectLab(cluster);
     if (view.leader !== null) return find(state, view.leader.id).name;

@@ -25,7 +25,7 @@ export default class LabKill extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(LabKill);
     const signal = signalOf(flags.signal ?? 'SIGKILL');
-    const name = await resolveName(labDirectory(), args.name, this.signal);
+    const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);
     this.step(`sending ${signal} to ${name}`);
     const act = await labKill(labDirectory(), name, signal);
     const next = ['seq status -c lab', ...(act.state === 'dead' ? [`seq lab start ${name}`] : [])];

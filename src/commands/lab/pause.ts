@@ -14,8 +14,8 @@ export default class LabPause extends SeqCommand {
   protected readonly kind = 'lab.pause';
 
   protected async perform(): Promise<Result> {
-    const { args } = await this.parse(LabPause);
-    const name = await resolveName(labDirectory(), args.name, this.signal);
+    const { args, flags } = await this.parse(LabPause);
+    const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);
     this.step(`pausing ${name}`);
     return actResult('paused', 'paused already', await labPause(labDirectory(), name), [
       `seq lab unpause ${name}`,

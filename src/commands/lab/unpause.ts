@@ -13,8 +13,8 @@ export default class LabUnpause extends SeqCommand {
   protected readonly kind = 'lab.unpause';
 
   protected async perform(): Promise<Result> {
-    const { args } = await this.parse(LabUnpause);
-    const name = await resolveName(labDirectory(), args.name, this.signal);
+    const { args, flags } = await this.parse(LabUnpause);
+    const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);
     this.step(`letting ${name} go on`);
     return actResult('unpaused', 'running already', await labUnpause(labDirectory(), name), ['seq status -c lab']);
   }

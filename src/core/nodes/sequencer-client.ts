@@ -8,6 +8,8 @@ export interface SequencerAccess {
   token?: string;
   tls?: ClientTls;
   agents?: Agents;
+  /** The lane that is asked for where an address is that of a process with many lanes. */
+  lane?: string | undefined;
 }
 
 /** The answer of `/v1/status`: what the sequencer says about itself, and the limits of its HTTP server. */
@@ -30,7 +32,9 @@ export type StatusAnswer =
   | { url: string; answered: false; why: string; code?: string; stranger?: true };
 
 const MAX_STATUS_BYTES = 256 * 1024;
+const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 
+/** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(
   url: string,
   access: SequencerAccess,
@@ -49,6 +53,8 @@ export async function askStatus(
   if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why };
   const said = parseObject(answer.body);
   const error = errorWord(said);
+  if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url))
+    return askStatus(`${url.replace(/\/+$/, '')}/lanes/${access.lane}`, access, limitMs, signal);
   if (error) return { url, answered: false, why: `it answered ${answer.status} ${error.code}`, code: error.code };
   const status = said as RemoteStatus | undefined;
   if (
@@ -61,6 +67,17 @@ export async function askStatus(
     return { url, answered: false, why: inBetween(answer) };
   }
   return { url, answered: true, status };
+}
+
+/** The addresses of `access.lane`, each once. An address that does not answer stays as it is. */
+export async function laneAddresses(
+  urls: readonly string[],
+  access: SequencerAccess,
+  limitMs: number,
+): Promise<string[]> {
+  const ofLane = async (url: string): Promise<string> =>
+    !access.lane || LANE_ADDRESS.test(url) ? url : (await askStatus(url, access, limitMs)).url;
+  return [...new Set(await Promise.all(urls.map(ofLane)))];
 }
 
 export interface Choice {

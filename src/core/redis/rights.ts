@@ -1,7 +1,7 @@
 // The rights that a Redis user needs for seq (docs/PROTOCOL.md section 8): commands, keys, channels, and nothing more.
 // `seq doctor --acl` prints the rule. ACL DRYRUN tries every command where the server has it. A test compares this list
 // with the scripts.
-import type { NodeKeys } from './keys.js';
+import { hintChannelOf, type NodeKeys } from './keys.js';
 
 /** Commands with arguments as seq sends them, from scripts or directly. */
 export function rightsOf(keys: NodeKeys, channel: string): [command: string, ...args: string[]][] {
@@ -71,7 +71,9 @@ export function keyPattern({ lock }: NodeKeys): string {
 
 /** Our own channel, and those on which the server says that a lock has ended. */
 export function channelsOf(channel: string, db: number): string[] {
-  return [`&${channel}`, `&__keyevent@${db}__:expired`, `&__keyevent@${db}__:del`];
+  // The keys of the default lane's rule cover all lanes, so its channels do too.
+  const ofLanes = channel === hintChannelOf('') ? ['&seq:*:hints'] : [];
+  return [`&${channel}`, ...ofLanes, `&__keyevent@${db}__:expired`, `&__keyevent@${db}__:del`];
 }
 
 /** One line for `redis-cli`. For an ACL file, leave out `ACL SETUSER`. The operator inserts the password. */

@@ -395,7 +395,7 @@ class Submission {
   }
 
   #access() {
-    return { ...this.#proofs, agents: this.#agents };
+    return { ...this.#proofs, agents: this.#agents, lane: this.options.wanted?.lane };
   }
 
   /** True when token or certificates are others now. Files that cannot be used change nothing. */

@@ -1,0 +1,38 @@
+// Can any sequencer ever answer for the lane of this command? In a cluster with lanes, a wrong or missing `--lane` is
+// told at once: waiting for a leader would not help. Whatever is not certain is left to the command.
+import { EXIT, SeqError } from '../../../core/errors.js';
+import { entriesOf, judgeLanes } from '../../../core/fleet/entries.js';
+import { MANY_LANES } from '../../../core/fleet/lane-set.js';
+import { newest } from '../../../core/protocol/configuration.js';
+import type { Cluster } from '../open-cluster.js';
+
+/** Throws LANE_NOT_FOUND (66) or LANE_REMOVED (76). */
+export async function requireLane({ identity: { lane }, views, nodes, quorum, nodeTimeoutMs }: Cluster): Promise<void> {
+  const seen = [...views.values()].flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
+  if (seen.length < quorum) return;
+  const running = seen.flatMap(({ sequencers }) => sequencers).filter(({ role }) => role !== 'stopping');
+  if (lane === '') {
+    // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
+    const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
+    if (wasServed || running.length === 0 || running.some(({ extra }) => extra['lanes'] !== MANY_LANES.lanes)) return;
+    throw refusal('LANE_NOT_FOUND', 'no lane is named, and the sequencers of this cluster serve lanes only');
+  }
+  if (running.length > 0) return;
+  const replies = await Promise.all(nodes.map((node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)));
+  const lists = replies.flatMap((reply) => (reply.outcome === 'accepted' ? [entriesOf(reply.value.entries)] : []));
+  const { lanes, possible } = judgeLanes(lists, nodes.length);
+  const state = lanes.get(lane)?.state ?? 'open';
+  if (state !== 'open') throw refusal('LANE_REMOVED', `lane ${lane} is ${state}: it takes no items`);
+  if (lanes.size > 0 && !possible.has(lane) && seen.every(({ admission }) => admission === 'pristine'))
+    throw refusal('LANE_NOT_FOUND', `the cluster has no lane ${lane}`);
+}
+
+function refusal(code: 'LANE_NOT_FOUND' | 'LANE_REMOVED', message: string): SeqError {
+  return new SeqError({
+    ...{ code, message },
+    exit: code === 'LANE_REMOVED' ? EXIT.precondition : EXIT.notFound,
+    why: 'items belong to one open lane, which --lane names',
+    changed: 'nothing',
+    next: ['seq lane ls'],
+  });
+}
