@@ -10,7 +10,7 @@ import { everyNamed, startCommands, targetFlags } from '../cli/compose/target.js
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 import { parseCondition, waitFor, type Waited, type WaitOptions } from '../core/report/wait.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT } from '../core/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 
@@ -90,10 +90,7 @@ export default class Wait extends SeqCommand {
   }
 
   private async waitForMany(fleet: Fleet, asked: Asked): Promise<Outcome> {
-    // Silent nodes are waited for. A pattern that fits no lane is a mistake.
-    await fleet.list().catch((error: unknown) => {
-      if (!(error instanceof SeqError && error.retryable)) throw error;
-    });
+    await fleet.refuseMistakes();
     return (await import('../core/fleet/report/wait.js')).waitForLanes(fleet.reader, asked);
   }
 }

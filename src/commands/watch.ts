@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { BUNDLE_FLAG, durationFlag, positiveFlag } from '../cli/support/flags.js';
+import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js';
 import { usageError } from '../cli/support/failure.js';
 import { asDuration, asLane } from '../cli/config/settings.js';
 import { Interrupted } from '../cli/support/interrupt.js';
@@ -9,6 +9,8 @@ import { everyNamed, startCommands, targetFlags } from '../cli/compose/target.js
 import type { Cluster } from '../cli/compose/open-cluster.js';
 import { EXIT } from '../core/errors.js';
 import type { Clock, NodePort } from '../core/ports.js';
+import type { SessionEnd } from '../tui/components/live-terminal.js';
+import type { FleetWatch } from '../tui/fleet/readings.js';
 import type { OnceOptions } from '../tui/once.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 
@@ -17,6 +19,7 @@ type Common = Pick<OnceOptions, 'limitMs' | 'clock' | 'theme'> & { still: boolea
 type Lane = Pick<OnceOptions, 'title' | 'nodes' | 'rediscover' | 'identified' | 'fixed' | 'summarize'> & {
   name: string;
 };
+type Way = 'data' | 'once' | 'lines' | 'screen';
 type RunSession = Awaited<ReturnType<typeof loadSession>>;
 
 interface Pace {
@@ -32,12 +35,14 @@ export default class Watch extends SeqCommand {
     'Says what `seq status` says, again and again, from the same reading of the nodes. No key ' +
       'changes the cluster; y copies the command that would.',
     'Without a terminal on stdin and stdout it is `seq status --watch -o ndjson`. --once prints one frame as text.',
+    '--lanes shows a fleet: a map of all lanes, who leads how many, and the worst lanes. Enter opens one lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> watch -c lab',
     '<%= config.bin %> watch --interval 250ms',
     '<%= config.bin %> watch --once',
     '<%= config.bin %> watch --lane orders,payments',
+    "<%= config.bin %> watch --lanes 'tile-*'",
   ];
   static override deadline = false;
   // Long enough to restore the terminal and print the last lines.
@@ -51,6 +56,7 @@ export default class Watch extends SeqCommand {
       helpValue: 'LANE[,LANE]',
       description: 'lane of the cluster; several become tabs (an empty name is the default lane: --lane ,orders)',
     }),
+    ...LANES_FLAG,
     once: Flags.boolean({ helpGroup: 'WATCH', description: 'print one frame as text and end' }),
     interval: durationFlag({ helpGroup: 'WATCH', description: 'pause between two probes (1s; 250ms to 60s)' }),
     bell: Flags.boolean({
@@ -81,6 +87,13 @@ export default class Watch extends SeqCommand {
     // that.
     const runSession = way === 'screen' ? await loadSession() : null;
     const { themeOf } = await import('../tui/theme.js');
+    const theme = themeOf(process.env, this.colour);
+    const pace = { bell: flags.bell, intervalMs: interval.value, count: flags.count };
+    if (flags.lanes !== undefined) {
+      const intervalMs = interval.from === 'default' ? undefined : interval.value;
+      await this.asFleet(flags.lanes, way, { ...pace, intervalMs, theme });
+      return null;
+    }
     const [cluster, ...besides] = await Promise.all(
       (lanes.length === 0 ? [undefined] : lanes).map((lane) => this.cluster({ lane })),
     );
@@ -90,14 +103,36 @@ export default class Watch extends SeqCommand {
       limitMs: cluster.nodeTimeoutMs,
       clock: still ? stillClock(cluster.clock) : systemClock,
       still,
-      theme: themeOf(process.env, this.colour),
+      theme,
     };
     const lanesShown = [cluster, ...besides].map((one) => this.laneOf(one, still));
-    const pace = { bell: flags.bell, intervalMs: interval.value, count: flags.count };
     if (way === 'once') await this.asFrames(common, lanesShown);
     if (way === 'lines') await this.asLines(common, lanesShown, pace);
-    if (runSession !== null) await this.asScreen(runSession, common, lanesShown, pace);
+    if (runSession !== null) this.endBy(await this.asScreen(runSession, common, lanesShown, pace));
     return null;
+  }
+
+  private async asFleet(pattern: string, way: Way, shown: Omit<FleetWatch, 'reader' | 'title'>): Promise<void> {
+    const [fleet, { fleetLines, fleetOnce }] = await Promise.all([
+      this.fleet(pattern),
+      import('../tui/fleet/readings.js'),
+    ]);
+    await fleet.refuseMistakes('closed too');
+    const watch = { ...shown, reader: fleet.reader, title: fleet.cluster.settings.context ?? pattern };
+    if (way === 'lines') return fleetLines(watch, (text) => this.write(text));
+    if (way === 'once') {
+      const { text, verdict } = await fleetOnce(watch, frameSize());
+      return this.write(process.stdout.isTTY ? `${text}${verdict}\n` : text);
+    }
+    const [{ FleetSession }, run] = await Promise.all([import('../tui/fleet/session.js'), loadSession()]);
+    const openLane = async (lane: string) => {
+      const cluster = await this.cluster({ lane });
+      const common = { limitMs: cluster.nodeTimeoutMs, clock: systemClock, still: false, theme: shown.theme };
+      const pace = { bell: shown.bell, intervalMs: shown.intervalMs ?? 1000, count: undefined, nested: true };
+      return () => this.asScreen(run, common, [this.laneOf(cluster, false)], pace).finally(() => cluster.close());
+    };
+    const { stdin, stdout } = process;
+    this.endBy(await new FleetSession({ ...watch, openLane, stdin, stdout, signal: this.signal }).run());
   }
 
   private laneOf(cluster: Cluster, still: boolean): Lane {
@@ -122,10 +157,8 @@ export default class Watch extends SeqCommand {
   /** One frame of each lane. */
   private async asFrames(common: Common, lanes: readonly Lane[]): Promise<void> {
     const { watchOnce } = await import('../tui/once.js');
-    const columns = process.stdout.columns ?? (Number(process.env['COLUMNS']) || 100);
-    const rows = process.stdout.rows ?? (Number(process.env['LINES']) || 30);
     for (const [at, lane] of lanes.entries()) {
-      const { text, state } = await watchOnce({ ...common, ...lane, size: { columns, rows } });
+      const { text, state } = await watchOnce({ ...common, ...lane, size: frameSize() });
       // The frame is as high as the terminal: the prompt below it pushes its first line out of sight.
       const { view } = state.data;
       const last = process.stdout.isTTY && view !== null ? `${view.verdict}  ${view.reason}\n` : '';
@@ -153,9 +186,9 @@ export default class Watch extends SeqCommand {
     this.signal.throwIfAborted();
   }
 
-  private async asScreen(run: RunSession, common: Common, lanes: readonly Lane[], pace: Pace): Promise<void> {
+  private asScreen(run: RunSession, common: Common, lanes: readonly Lane[], pace: Pace): Promise<SessionEnd> {
     this.step('showing the screen');
-    const end = await run({
+    return run({
       ...common,
       ...pace,
       lanes,
@@ -164,6 +197,9 @@ export default class Watch extends SeqCommand {
       stdout: process.stdout,
       snapshot: (data) => this.snapshot(data),
     });
+  }
+
+  private endBy(end: SessionEnd): void {
     const { reason } = this.signal as { reason: unknown };
     process.exitCode =
       end === 'interrupt' ? EXIT.sigint : end === 'signal' && reason instanceof Interrupted ? reason.exit : EXIT.ok;
@@ -241,7 +277,7 @@ export default class Watch extends SeqCommand {
 }
 
 /** How it shows the cluster. Data is what `seq status --watch` prints. */
-function wayOf(flags: { once: boolean; output?: string; json: boolean }): 'data' | 'once' | 'lines' | 'screen' {
+function wayOf(flags: { once: boolean; output?: string; json: boolean }): Way {
   const { stdin, stdout } = process;
   const dumb = process.env['TERM'] === 'dumb';
   if (flags.output !== undefined || flags.json) return 'data';
@@ -249,6 +285,12 @@ function wayOf(flags: { once: boolean; output?: string; json: boolean }): 'data'
   // For a screen reader, or a terminal whose cursor cannot be moved: lines that are only appended.
   if (stdout.isTTY && (dumb || process.env['INK_SCREEN_READER'] === 'true')) return 'lines';
   return stdin.isTTY && stdout.isTTY && !dumb ? 'screen' : 'data';
+}
+
+function frameSize(): OnceOptions['size'] {
+  const columns = process.stdout.columns ?? (Number(process.env['COLUMNS']) || 100);
+  const rows = process.stdout.rows ?? (Number(process.env['LINES']) || 30);
+  return { columns, rows };
 }
 
 /** In a bundle every age is relative to when it was made. */

@@ -31,6 +31,7 @@ export type Key =
 export type Effect =
   | { do: 'quit' }
   | { do: 'interrupt' }
+  | { do: 'back' }
   | { do: 'suspend' }
   | { do: 'probe' }
   | { do: 'redraw' }
@@ -62,6 +63,7 @@ export function press(state: WatchState, key: Key): Pressed {
     case 'escape':
       if (ui.help) return to({ help: false });
       if (ui.detail !== null) return to({ detail: null, scroll: 0 });
+      if (ui.filters[ui.panel] === '') return to({}, { do: 'back' });
       return to({ filters: { ...ui.filters, [ui.panel]: '' } });
     case 'tab':
       return beside(state, 1, to);

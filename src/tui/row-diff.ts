@@ -9,7 +9,7 @@ interface Cells {
   styles: string[];
 }
 
-const NARROW = /^[\x20-\x7e─│┌┐└┘█░…▁▂▃▄▅▆▇›]*$/;
+const NARROW = /^[\x20-\x7e─│┌┐└┘█░…▁▂▃▄▅▆▇›·]*$/;
 // eslint-disable-next-line no-control-regex
 const SGR = /\u001b\[([\d;]*)m/g;
 

@@ -1,16 +1,13 @@
 // One use of the live screen: terminal, keys, probes and drawing together. Ends on request and restores the terminal.
-// Ink draws into a stream of this program and never into the terminal. The terminal gets only the rows that changed
-// (screen.ts).
 import type { Clock, NodePort } from '../core/ports.js';
 import { InvariantError } from '../core/errors.js';
 import type { SummarizeOptions } from '../core/view/cluster-view.js';
-import { FrameSink } from './frame-sink.js';
+import { LiveTerminal, sizeOf, type SessionEnd, type TerminalOptions } from './components/live-terminal.js';
 import { initialState } from './model.js';
 import { press, type Effect, type Key } from './model-ui.js';
 import { isWorse } from './model-since.js';
 import { lastWords, verdictOf } from './panels/banner.js';
 import { Budget, Poller, type PollOptions } from './poll.js';
-import { Screen, terminalOf } from './screen.js';
 import { WatchStore } from './store.js';
 import type { Theme } from './theme.js';
 
@@ -25,7 +22,7 @@ interface SessionLane {
   summarize: SummarizeOptions;
 }
 
-interface SessionOptions {
+interface SessionOptions extends TerminalOptions {
   /** At least one. The first is shown, the others are tabs. */
   lanes: readonly SessionLane[];
   /** The nodes are files: one probe, and keys. */
@@ -36,16 +33,13 @@ interface SessionOptions {
   bell?: boolean;
   clock: Clock;
   theme: Theme;
-  signal: AbortSignal;
-  stdin: NodeJS.ReadStream;
-  stdout: NodeJS.WriteStream;
+  /** It was opened from the screen of a fleet: Esc goes back there. */
+  nested?: boolean;
   /** End after this many probes. */
   count?: number;
   /** Writes what is known to a file and returns where. */
   snapshot(data: unknown): Promise<string>;
 }
-
-type SessionEnd = 'quit' | 'interrupt' | 'signal';
 
 /** Call it only on a real terminal. */
 export async function loadInk() {
@@ -53,11 +47,9 @@ export async function loadInk() {
   // says.
   process.env['CI'] = '0';
   process.env['CONTINUOUS_INTEGRATION'] = '0';
-  const [{ render }, { App }] = await Promise.all([import('ink'), import('./components/app.js')]);
-  return { render, App };
+  const [{ render }, { App, FleetApp }] = await Promise.all([import('ink'), import('./components/app.js')]);
+  return { render, App, FleetApp };
 }
-
-const BELL = '\u0007';
 
 /** The lanes that are not shown probe a node twice a second in total. */
 const BESIDE_MS = 500;
@@ -79,68 +71,39 @@ async function watching(
 
 export async function runSession(options: SessionOptions): Promise<SessionEnd> {
   const ink = await loadInk();
-  if (options.signal.aborted) return 'signal';
   return new Session(options).run(ink);
 }
 
 class Session {
   private readonly store: WatchStore;
-  private readonly screen: Screen;
-  private readonly sink: FrameSink;
+  private readonly terminal: LiveTerminal;
   private readonly pollers: readonly Poller[];
-  private readonly ended: Promise<SessionEnd>;
-  private finish: (end: SessionEnd) => void = () => undefined;
-  private fail: (error: unknown) => void = () => undefined;
 
   constructor(private readonly options: SessionOptions) {
-    const { theme, stdout } = options;
     this.store = this.openStore();
-    this.screen = new Screen(terminalOf((stdout as NodeJS.WriteStream & { fd: number }).fd), () =>
-      lastWords(this.store.state, theme),
-    );
-    this.sink = new FrameSink((frame) => this.screen.draw(frame));
-    Object.assign(this.sink, this.size());
-    this.pollers = this.openPollers();
-    this.ended = new Promise<SessionEnd>((resolve, reject) => {
-      this.finish = resolve;
-      this.fail = reject;
+    this.terminal = new LiveTerminal(options, {
+      lastWords: () => lastWords(this.store.state, options.theme),
+      resized: (size) => this.store.dispatch({ type: 'resized', ...size }),
+      resumed: () => this.start({ do: 'probe' }),
     });
+    this.pollers = this.openPollers();
   }
 
   async run({ render, App }: Awaited<ReturnType<typeof loadInk>>): Promise<SessionEnd> {
-    const stopListening = this.listen();
-    this.screen.enter();
-    const app = render(<App store={this.store} onKey={this.onKey} />, {
-      stdout: this.sink as unknown as NodeJS.WriteStream,
-      stderr: this.sink as unknown as NodeJS.WriteStream,
-      stdin: this.options.stdin,
-      debug: true,
-      exitOnCtrlC: false,
-      patchConsole: false,
-      isScreenReaderEnabled: false,
+    const { count, still, nested } = this.options;
+    const unsubscribe = this.store.subscribe(() => {
+      if (count !== undefined && this.store.state.data.polls >= count) this.terminal.finish('quit');
     });
-    const failed = app.waitUntilExit().then(() => 'quit' as const);
     const stopClock = this.startClock();
+    if (nested === true) this.tell('Esc goes back to all lanes');
     try {
-      // An error of probing ends the session here. The terminal is restored before the error is shown.
-      const probing = watching(this.pollers, this.options.still === true, this.pause);
-      return await Promise.race([this.ended, failed, probing.then(() => this.ended)]);
+      const probing = () => watching(this.pollers, still === true, this.pause);
+      return await this.terminal.show(render, <App store={this.store} onKey={this.onKey} />, probing);
     } finally {
-      this.pollers.forEach((one) => {
-        one.stop();
-      });
+      for (const poller of this.pollers) poller.stop();
       stopClock();
-      stopListening();
-      this.sink.close();
-      app.unmount();
-      failed.catch(() => undefined);
-      this.restoreTerminal();
+      unsubscribe();
     }
-  }
-
-  private size(): { columns: number; rows: number } {
-    const { stdout } = this.options;
-    return { columns: stdout.columns || 80, rows: stdout.rows || 24 };
   }
 
   private openStore(): WatchStore {
@@ -151,7 +114,7 @@ class Session {
         title,
         still,
         nodes,
-        size: this.size(),
+        size: sizeOf(this.options.stdout),
         at: clock.now(),
         wall: clock.wall(),
         intervalMs,
@@ -182,36 +145,13 @@ class Session {
           dispatch: (input) => {
             const before = verdictOf(store.stateOf(lane).data).verdict;
             store.dispatch(input, lane);
-            if (bell === true && isWorse(before, verdictOf(store.stateOf(lane).data).verdict)) this.screen.raw(BELL);
+            if (bell === true && isWorse(before, verdictOf(store.stateOf(lane).data).verdict)) this.terminal.bell();
           },
-          onError: (error) => this.fail(error),
+          onError: (error) => this.terminal.fail(error),
           shown: () => store.lane === lane,
           everyMs: () => Math.max(store.state.ui.intervalMs, store.lane === lane ? 0 : besideMs),
         }),
     );
-  }
-
-  /** Listens to the terminal, to the signals and to the store. Returns what ends that. */
-  private listen(): () => void {
-    const { stdin, stdout, signal, count } = this.options;
-    const unsubscribe = this.store.subscribe(() => {
-      if (count !== undefined && this.store.state.data.polls >= count) this.finish('quit');
-    });
-    // Also runs after a crash: every end of the process emits `exit`.
-    process.on('exit', this.leave);
-    stdout.on('resize', this.onResize);
-    process.on('SIGTSTP', this.suspend);
-    process.on('SIGCONT', this.resume);
-    signal.addEventListener('abort', this.onAbort, { once: true });
-    stdin.on('end', this.onAbort);
-    return () => {
-      unsubscribe();
-      stdout.off('resize', this.onResize);
-      process.off('SIGTSTP', this.suspend);
-      process.off('SIGCONT', this.resume);
-      signal.removeEventListener('abort', this.onAbort);
-      stdin.off('end', this.onAbort);
-    };
   }
 
   private startClock(): () => void {
@@ -226,37 +166,6 @@ class Session {
     beat();
     return () => stop();
   }
-
-  private restoreTerminal(): void {
-    const { stdin } = this.options;
-    if (stdin.isTTY) stdin.setRawMode(false);
-    this.screen.leave();
-    process.off('exit', this.leave);
-  }
-
-  private readonly leave = (): void => this.screen.leave();
-
-  private readonly onAbort = (): void => this.finish('signal');
-
-  private readonly onResize = (): void => {
-    const size = this.size();
-    Object.assign(this.sink, size);
-    this.screen.forget();
-    this.store.dispatch({ type: 'resized', ...size });
-  };
-
-  private readonly suspend = (): void => {
-    this.screen.pause();
-    this.options.stdin.setRawMode(false);
-    process.kill(process.pid, 'SIGSTOP');
-  };
-
-  private readonly resume = (): void => {
-    this.options.stdin.setRawMode(true);
-    this.screen.enter();
-    this.onResize();
-    this.start({ do: 'probe' });
-  };
 
   private readonly pause = (ms: number): Promise<void> =>
     new Promise((resolve) => {
@@ -273,21 +182,23 @@ class Session {
   };
 
   private start(effect: Effect): void {
-    this.act(effect).catch((error: unknown) => this.fail(error));
+    this.act(effect).catch((error: unknown) => this.terminal.fail(error));
   }
 
   private async act(effect: Effect): Promise<void> {
     switch (effect.do) {
       case 'quit':
-        return this.finish('quit');
+        return this.terminal.finish('quit');
       case 'interrupt':
-        return this.finish('interrupt');
+        return this.terminal.finish('interrupt');
+      case 'back':
+        return this.options.nested === true ? this.terminal.finish('switch') : undefined;
       case 'suspend':
-        return this.suspend();
+        return this.terminal.suspend();
       case 'probe':
         return this.probe();
       case 'redraw':
-        return this.onResize();
+        return this.terminal.redraw();
       case 'interval':
         if (this.options.still !== true) this.restartPollers();
         return;
@@ -296,8 +207,7 @@ class Session {
         this.restartPollers();
         return this.probe();
       case 'copy':
-        this.screen.raw(`\u001b]52;c;${Buffer.from(effect.text).toString('base64')}\u0007`);
-        return this.tell(`sent to the clipboard: ${effect.text}`);
+        return this.tell(this.terminal.copy(effect.text));
       case 'snapshot':
         return this.tell(await this.writeSnapshot());
     }

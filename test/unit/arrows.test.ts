@@ -76,7 +76,7 @@ const ARROWS: Record<string, string> = {
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
   lab: 'core core/chain core/fleet core/nodes core/protocol core/stream core/submit core/view',
-  tui: 'core core/nodes core/protocol core/view',
+  tui: 'core core/fleet core/fleet/report core/nodes core/protocol core/view',
   commands:
     'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present cli/start ' +
     'cli/stream cli/submit cli/support core core/bench core/bundle core/dialect-fuel core/fleet core/fleet/report core/log core/nodes core/operate ' +

@@ -27,15 +27,35 @@ export function App({ store, onKey }: { store: WatchStore; onKey: (key: Key) => 
   );
 }
 
+/** What the screen of a fleet gives Ink. */
+interface FleetSource {
+  subscribe(listener: () => void): () => void;
+  /** A new array for each frame. */
+  rows: readonly string[];
+  typing: boolean;
+  press(key: Key): void;
+}
+
+export function FleetApp({ source }: { source: FleetSource }) {
+  const rows = useSyncExternalStore(source.subscribe, () => source.rows);
+  useInput((input, key) => {
+    for (const one of keysOf(input, key, source.typing)) source.press(one);
+  });
+  return <Rows rows={rows} />;
+}
+
+function Band({ store, band }: { store: WatchStore; band: BandPlace }) {
+  return <Rows rows={useSyncExternalStore(store.subscribe, () => store.text(band)).split('\n')} />;
+}
+
 /**
  * The rows are passed in as the transformation of a placeholder that never changes. Ink remembers the size of every
  * text that it ever measured. A screen with new text every second would use more and more memory.
  */
-function Band({ store, band }: { store: WatchStore; band: BandPlace }) {
-  const rows = useSyncExternalStore(store.subscribe, () => store.text(band)).split('\n');
+function Rows({ rows }: { rows: readonly string[] }) {
   return (
     <Transform transform={(_line, index) => rows[index] ?? ''}>
-      <Text>{Array.from({ length: band.height }, () => '.').join('\n')}</Text>
+      <Text>{rows.map(() => '.').join('\n')}</Text>
     </Transform>
   );
 }

@@ -60,6 +60,13 @@ export class Fleet {
     });
   }
 
+  /** For a command that waits for silent nodes. Throws what waiting cannot change, such as a wrong pattern. */
+  async refuseMistakes(which?: 'closed too'): Promise<void> {
+    await this.list(which).catch((error: unknown) => {
+      if (!(error instanceof SeqError && error.retryable)) throw error;
+    });
+  }
+
   /** Throws when there is no cluster, or when too few nodes showed the list. */
   async requireCertain({ doubt }: LaneList): Promise<void> {
     await fleetOf(this.cluster);

@@ -1,0 +1,111 @@
+// The screen of a fleet as rows of text: verdict and worst reason, the map of all lanes, who leads how many, the worst
+// lanes, the next command. Pure. A frame has one row less than the terminal. A small one keeps what matters most.
+import { countsText, whichLanes } from '../../core/fleet/report/whole.js';
+import { labelOf } from '../../core/steps.js';
+import { badgeTone } from '../panels/banner.js';
+import { beside, box, ends, line, type Span } from '../panels/box.js';
+import { age, clean, clockOf, cut, widthOf } from '../text.js';
+import { paint, type Theme } from '../theme.js';
+import { laneMap } from './map.js';
+import { shownReading, stepsOf, type FleetState, type Reading } from './model.js';
+import { keyBox, laneBox, laneLines, nodeBox, sequencerBox, type Room } from './panels.js';
+
+const KEYS = ['Enter opens  / filter  s sort  q quit  ? help ', 'Enter opens  ? help ', ''];
+
+export function fleetFrame(state: FleetState, theme: Theme): string[] {
+  const { columns: width, rows } = state.size;
+  const top = [banner(state, theme), line(theme, [{ text: ' ' }, headline(shownReading(state))], width)];
+  const height = rows - 4;
+  if (height < 0) return top.slice(0, Math.max(1, rows - 1));
+  const lines = body(state, { theme, width, height });
+  return [...top, ...Array.from({ length: height }, (_, at) => lines[at] ?? ' '.repeat(width)), footer(state, theme)];
+}
+
+function body(state: FleetState, room: Room): string[] {
+  const { theme, width, height } = room;
+  const reading = shownReading(state);
+  if (state.help && width >= 20) return keyBox(room);
+  if (reading === null || width < 60 || height < 12) return laneLines(state, room);
+  const { lanes, sequencers, nodes } = reading.survey;
+  const map = laneMap(lanes, theme, width - 4, Math.floor(height / 4));
+  const drawn = box(theme, map.rows, { title: 'MAP', note: `(${map.legend})`, width, height: map.rows.length + 2 });
+  if (height >= 20) {
+    const tall = 2 + Math.min(Math.floor(height / 5), Math.max(sequencers.length, nodes.length));
+    const left = Math.floor(width * 0.62);
+    drawn.push(
+      ...beside(
+        sequencerBox(reading, { theme, width: left, height: tall }),
+        nodeBox(reading, { theme, width: width - left, height: tall }),
+      ),
+    );
+  }
+  return [...drawn, ...laneBox(state, { theme, width, height: height - drawn.length })];
+}
+
+function banner(state: FleetState, theme: Theme): string {
+  const { columns } = state.size;
+  const survey = shownReading(state)?.survey;
+  const verdict = survey?.whole.verdict ?? '?';
+  const left: Span[] = [
+    { text: columns >= 60 ? ` [${cut(state.title, Math.floor(columns / 6))}] ` : '', tone: 'bold' },
+    { text: ` ${verdict} `, tone: badgeTone(verdict) },
+    { text: survey?.lanes.length ? ` ${countsText(survey.whole.counts)}` : '' },
+  ];
+  const right = freshness(state);
+  // The counts matter more than the margin, and the margin more than the clock.
+  for (const span of [marginOf(survey?.margin ?? null), { text: ` ${clockOf(state.wall)} `, tone: 'dim' } as const])
+    if (widthOf([...left, ...right, span].map(({ text }) => text).join('')) <= columns) right.push(span);
+  return ends(theme, left, right, columns);
+}
+
+function freshness({ frozen, reading, now, intervalMs }: FleetState): Span[] {
+  if (frozen !== null) return [{ text: ` FROZEN ${age(now - frozen.at)} `, tone: 'badge-unknown' }];
+  const isOld = reading !== null && now - reading.at > Math.max(2500, 2.5 * intervalMs);
+  return isOld ? [{ text: ` data ${age(now - reading.at)} old `, tone: 'warn' }] : [];
+}
+
+function marginOf(margin: number | null): Span {
+  if (margin !== null && margin < 0) return { text: ` ${-margin} missing `, tone: 'crit' };
+  return { text: ` may lose ${margin ?? '?'} `, tone: margin === 0 ? 'warn' : 'plain' };
+}
+
+/** The worst trouble; without one, how much is written. */
+function headline(reading: Reading | null): Span {
+  if (reading === null) return { text: 'asking the nodes', tone: 'dim' };
+  const { whole, lanes } = reading.survey;
+  const [worst] = whole.troubles;
+  if (worst?.verdict === whole.verdict)
+    return { text: `${whichLanes(worst)}: ${worst.reason}`, tone: worst.verdict === 'CRIT' ? 'crit' : 'plain' };
+  if (whole.verdict !== 'OK') return { text: whole.reason };
+  if (lanes.length === 0) return { text: 'no lane fits any more' };
+  if (lanes.every(({ rate }) => rate === null)) return { text: 'measuring the rates', tone: 'dim' };
+  const rates = lanes.flatMap(({ rate }) => rate || []);
+  return {
+    text: `${rates.reduce((a, b) => a + b, 0).toFixed(1)} blocks/s in ${rates.length} of ${lanes.length} lanes`,
+  };
+}
+
+function footer(state: FleetState, theme: Theme): string {
+  const { columns } = state.size;
+  const [step] = stepsOf(state);
+  const text = state.typing ? `filter: ${state.filter}_` : state.told || (state.reading ? stepText(step) : '');
+  const choices = state.typing ? ['Enter keeps  Esc drops '] : KEYS;
+  const keys = choices.find((one) => widthOf(text) + one.length + 3 <= columns) ?? '';
+  return ends(theme, [{ text: ` ${text}`, tone: 'accent' }], [{ text: keys, tone: 'dim' }], columns);
+}
+
+function stepText(step: string | undefined): string {
+  return step === undefined ? 'next: nothing to do' : `${labelOf(step)}: ${step}`;
+}
+
+/** What stays on the normal screen: verdict, who leads how many lanes, next command. */
+export function fleetWords(reading: Reading | null, theme: Theme): string[] {
+  if (reading === null) return ['?  the nodes were not read yet'];
+  const { whole, sequencers } = reading.survey;
+  const shares = sequencers.flatMap(({ id, leads }) => (leads > 0 ? [`${id} ${leads}`] : []));
+  return [
+    `${paint(theme, badgeTone(whole.verdict), whole.verdict)}  ${clean(whole.reason)}`,
+    clean(`leaders: ${shares.join(', ') || 'none is known'}`),
+    clean(stepText(whole.next[0])),
+  ];
+}
