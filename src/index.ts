@@ -1,6 +1,6 @@
 // The public interface of the package: the client, its types and the codes of its errors (docs/CLIENT.md). It loads
 // built-in modules of Node alone. Commands are not part of it.
-export { SequencerClient, itemsOf } from './client/client.js';
+export { SequencerClient, childDataOf, itemsOf } from './client/client.js';
 export type {
   CallOptions,
   ChainItem,

@@ -249,3 +249,9 @@ function tlsOf({ ca, certificate }: ClientOptions): ClientTls {
     ...(certificate === undefined ? {} : { cert: pem(certificate.cert), key: pem(certificate.key) }),
   };
 }
+
+/** The data that a child process put into the block (`--producer exec`). Null for every other block. */
+export function childDataOf(block: CommittedBlock): Uint8Array | null {
+  const content = decodeBlockData(block.data);
+  return content.format === 'exec' ? content.data : null;
+}

@@ -242,6 +242,7 @@ describe('tail: below the floor', () => {
     const archives =
       (from: { store?: string; peers?: string[] }) => (view: Parameters<NonNullable<TailOptions['archives']>>[0]) =>
         openArchives({
+          lane: '',
           store: from.store,
           peers: from.peers ?? [],
           announced: true,

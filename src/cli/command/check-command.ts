@@ -101,7 +101,11 @@ export abstract class CheckCommand extends SeqCommand {
       return own;
     }
     const { answers, whole, lanes } = await checkLanes(fleet.reader, list, asked);
-    const nodes = { configured: cluster.nodes.length, answered: cluster.answers(), quorum: cluster.quorum };
+    const nodes = {
+      configured: cluster.nodes.length,
+      answered: cluster.nodes.length - list.silent.length,
+      quorum: cluster.quorum,
+    };
     const of = { ...nodes, cluster: cluster.identity.cluster, reasonCode: whole.reasonCode };
     const { data, tables = [], ...result } = checkResult(this.what, of, answers);
     if (lanes.length > 0) tables.push(verdictTable(lanes, await this.isBrief()));

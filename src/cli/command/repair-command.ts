@@ -102,6 +102,7 @@ export abstract class RepairCommand extends SeqCommand {
       endProgress: () => progress.end(),
       archives: (view) =>
         openArchives({
+          lane: cluster.identity.lane,
           store: flags.store,
           announced: flags['from-bundle'] === undefined ? 'all' : false,
           peers: flags.peer ?? [],

@@ -2,10 +2,13 @@
 // feeds.
 import type { ClusterView } from '../../core/view/cluster-view.js';
 import type { Archive } from '../../core/stream/tail-archive.js';
+import { laneAddresses } from '../../core/nodes/sequencer-client.js';
 import { peerArchive } from '../../core/stream/tail-peer.js';
 import type { CallerAccess } from './caller.js';
 
 export interface ArchiveOptions {
+  /** The store and the address of a process may serve many lanes. */
+  lane: string;
   store: string | undefined;
   peers: readonly string[];
   /**
@@ -25,7 +28,7 @@ export async function openArchives(options: ArchiveOptions): Promise<Archive[]> 
   const archives: Archive[] = [];
   if (options.store !== undefined) {
     const { openStoreReader } = await import('../../core/store/lmdb-reader.js');
-    const reader = openStoreReader(options.store);
+    const reader = openStoreReader(options.store, options.lane);
     options.onClose(() => reader.close());
     archives.push({
       name: `the store ${options.store}`,
@@ -37,12 +40,13 @@ export async function openArchives(options: ArchiveOptions): Promise<Archive[]> 
     });
   }
   const access = { limitMs: PEER_LIMIT_MS, ...(await options.access()) };
+  const peers = await laneAddresses(options.peers, { ...access, lane: options.lane }, PEER_LIMIT_MS);
   const announced = options.view.sequencers.filter((s) => s.url !== '').sort((a, b) => b.height - a.height);
   if (options.announced === 'all') {
-    const others = options.view.sequencers.filter(({ url }) => !options.peers.includes(url));
-    archives.push(...options.peers.map((url) => peerArchive('', url, access)));
+    const others = options.view.sequencers.filter(({ url }) => !peers.includes(url));
+    archives.push(...peers.map((url) => peerArchive('', url, access)));
     archives.push(...others.map(({ id, url }) => (url === '' ? unreachable(id) : peerArchive(id, url, access))));
-  } else if (options.peers.length > 0) archives.push(...options.peers.map((url) => peerArchive('', url, access)));
+  } else if (peers.length > 0) archives.push(...peers.map((url) => peerArchive('', url, access)));
   else if (options.announced) archives.push(...announced.map((s) => peerArchive(s.id, s.url, access)));
   return archives;
 }

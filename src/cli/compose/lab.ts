@@ -15,9 +15,10 @@ import { urlOf } from '../../lab/plan.js';
 import { openState, type LabState } from '../../lab/state.js';
 import type { LabOutside, Recovered } from '../../lab/up.js';
 import { configPath, readConfig, updateConfig } from '../config/file.js';
+import { recoverLanes } from './all-lanes/recover.js';
 import { fleetOf } from './lanes.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';
-import { probeForRecovery, recoverAsPlanned, rejoin, type Confirming } from './recovery.js';
+import { probeForRecovery, recoverAsPlanned, rejoin, type Confirming, type RecoveryRequest } from './recovery.js';
 import { surroundings } from '../cluster/settings.js';
 
 export const LAB_CONTEXT = 'lab';
@@ -113,13 +114,13 @@ async function recoverLab(
       { signal },
     );
     closers.push(() => found.close());
-    const probed = await probeForRecovery({
+    const request: RecoveryRequest = {
       // A sequencer that never wrote a store of its own has no evidence to give.
       found,
       peers: [],
       // The lab knows every server that it ever started.
       oldGone: nodes.map(({ id }) => id),
-      stores: stores.filter(({ dir }) => existsSync(join(dir, 'chain.mdb'))),
+      stores: stores.filter(({ dir }) => existsSync(join(dir, 'chain.mdb')) || existsSync(join(dir, 'lanes.mdb'))),
       command: confirming.command,
       insteadOf: () => [`seq status -c ${LAB_CONTEXT}`, 'seq lab down'],
       signal,
@@ -128,7 +129,14 @@ async function recoverLab(
       },
       step: confirming.step,
       changed: confirming.changed,
-    });
+    };
+    const state = openState(directory);
+    if (state.settings.lanes !== undefined) {
+      const { warnings } = await recoverLanes({ ...request, found, pattern: '*', dryRun: false }, confirming);
+      const { cluster, committed } = await withLab(directory, state, inspectLab);
+      return { cluster, head: committed?.height ?? 0, warnings };
+    }
+    const probed = await probeForRecovery(request);
     const { decision, evidence } = probed;
     if (decision.outcome === 'plan') {
       const warning = await recoverAsPlanned(decision.plan, probed, confirming);

@@ -12,7 +12,7 @@ import { targetFlags } from './target.js';
 import type { Cluster } from './open-cluster.js';
 
 /** A call of many lanes at once waits for the others. */
-export const LANE_LIMIT_MS = 1000;
+const LANE_LIMIT_MS = 1000;
 
 export interface FleetOf {
   nodes: Cluster['nodes'];

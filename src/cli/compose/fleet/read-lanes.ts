@@ -5,7 +5,7 @@ import { lanePattern } from '../../../core/fleet/pattern.js';
 import { LaneReader, type LaneList, type ReadLane } from '../../../core/fleet/report/reader.js';
 import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
 import type { Result } from '../../present/result.js';
-import { fleetOf, LANE_LIMIT_MS } from '../lanes.js';
+import { fleetOf, laneAccess } from '../lanes.js';
 import type { Cluster } from '../open-cluster.js';
 import { startCommands, targetFlags } from '../target.js';
 
@@ -24,22 +24,21 @@ export class Fleet {
 
   /** Asks no node. Throws BAD_LANE for a pattern that no lane can fit. */
   static async open(cluster: Cluster, pattern: string, signal: AbortSignal): Promise<Fleet> {
-    const { nodes, clock, settings, identity } = cluster;
+    const { nodes, settings, identity } = cluster;
     const lanes = await cluster.lanes();
     const commands = startCommands(settings);
     const reader = new LaneReader({
-      ...{ nodes, clock, signal },
+      ...(await laneAccess(cluster)),
+      signal,
       ...commands,
       // Whoever looks at many lanes does not want to start a process for each.
       complete: (line) => commands.complete!(line.replace(RUN_OF_ONE, `$1 --lanes '${pattern}'`)),
       cluster: identity.cluster,
-      limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
       target: targetFlags(settings, nodes),
       wanted: lanePattern(pattern),
       openMember: (member) => lanes.openMember(identity, member),
       // A lane says itself to which generation of the cluster it belongs.
-      openLane: (lane) => lanes.open(lane, ''),
-      openLaneMember: (lane, member) => lanes.openMember({ cluster: '', lane }, member),
+      openLane: (lane) => lanes.open(lane, lane === '' ? identity.cluster : ''),
     });
     return new Fleet(cluster, reader, pattern);
   }

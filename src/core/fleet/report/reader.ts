@@ -1,24 +1,23 @@
 // Reads many lanes for every command that looks at a fleet. Each lane is counted by its own configuration and judged as
-// `seq status --lane` judges it. A server that hangs costs its time limit once, not once for each lane.
+// `seq status --lane` judges it.
 import { SeqError } from '../../errors.js';
-import { familyOf } from '../../generation.js';
-import { showsMemory, whichAddress } from '../../nodes/node-address.js';
+import { clusterNamed, familyOf } from '../../generation.js';
 import type { NodePort } from '../../ports.js';
-import type { Member } from '../../protocol/configuration.js';
-import type { NodeReply } from '../../protocol/types.js';
 import type { ClusterView, NodeProbe, StartCommands } from '../../view/cluster-view.js';
 import { inspectWithProbes } from '../../view/inspect.js';
 import { configurationAmong } from '../../view/membership.js';
 import type { LaneEntry } from '../entries.js';
 import { inTurns, type OpenLane } from '../lane-nodes.js';
+import { findLane, openFound, type LaneAccess, type NodeAt } from '../members/find-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../registry.js';
+import { HangingServers } from './hanging.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */
   cluster: string;
   /** The ports share their connections, so they need no closing. */
   openLane: OpenLane;
-  openLaneMember(lane: string, member: { id: string; url: string }): Promise<NodePort>;
+  openLaneNode: LaneAccess['openLaneNode'];
   wanted(lane: string): boolean;
   /** Flags that name the cluster in a command. */
   target: string;
@@ -44,22 +43,19 @@ export interface ReadLane {
   target: string;
 }
 
-type Silence = Extract<NodeReply<never>, { outcome: 'unknown' }>;
-
 const AT_ONCE = 64;
-/** A member that was just found may know a later configuration. */
-const MEMBER_ROUNDS = 3;
 
 export class LaneReader {
-  /** The servers that let two limits pass, by address. They are not waited for until they answer again. */
-  private readonly hanging = new Map<string, { port: NodePort; reply: Silence }>();
+  private readonly hanging: HangingServers;
 
-  constructor(readonly options: LaneReaderOptions) {}
+  constructor(readonly options: LaneReaderOptions) {
+    this.hanging = new HangingServers(options.clock);
+  }
 
   /** A lane that only a silent node could confirm is listed too: to leave it out would hide its trouble. */
   async list(): Promise<LaneList> {
-    const { nodes, wanted } = this.options;
-    const registry = await surveyRegistry({ ...this.options, nodes: nodes.map((node) => this.unlessHanging(node)) });
+    const { openLane, wanted } = this.options;
+    const registry = await surveyRegistry({ ...this.options, nodes: openLane('').map(this.hanging.guard) });
     const entries = [...registry.possible.values()]
       .map((entry) => registry.lanes.get(entry.name) ?? entry)
       .filter(({ name, state }) => state !== 'removed' && wanted(name));
@@ -78,10 +74,6 @@ export class LaneReader {
 
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
   each<R>(entries: readonly LaneEntry[], take: (lane: ReadLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
-    for (const [url, { port }] of this.hanging)
-      void port.call({ script: 'inspect', brief: true }, this.options.limitMs).then(({ outcome }) => {
-        if (outcome !== 'unknown') this.hanging.delete(url);
-      });
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
       return take(await this.read(entry));
@@ -89,45 +81,30 @@ export class LaneReader {
   }
 
   private async read(entry: LaneEntry): Promise<ReadLane> {
-    const { openLane, cluster } = this.options;
-    let lane = await this.inspect(entry, openLane(entry.name));
-    if (cluster !== '' && lane.view.cluster !== '' && familyOf(lane.view.cluster) !== familyOf(cluster))
+    const { openLane, openLaneNode, cluster } = this.options;
+    const { guard } = this.hanging;
+    const lane = await this.inspect(entry, openLane(entry.name).map(guard));
+    const own = clusterNamed(lane.view.cluster);
+    if (cluster !== '' && own !== '' && familyOf(own) !== familyOf(cluster))
       return this.inspect(entry, lane.nodes, cluster);
-    for (let round = 0; round < MEMBER_ROUNDS; round += 1) {
-      const members = configurationAmong(lane.probes)?.members;
-      if (members === undefined) break;
-      const ports = (await Promise.all(members.map((member) => this.portOf(member, lane)))).flatMap((one) => one ?? []);
-      if (ports.length === lane.nodes.length && ports.every((port) => lane.nodes.includes(port))) break;
-      lane = await this.inspect(entry, ports);
-    }
-    return lane;
+    if (hasTheseMembers(lane)) return lane;
+    const access: LaneAccess = { ...this.options, openLaneNode: (...args) => openLaneNode(...args).then(guard) };
+    // Members that cannot be opened are rows without an answer in the first reading.
+    const members = await openFound(access, await findLane(access, entry.name), '').catch(() => null);
+    return members === null ? lane : this.inspect(entry, members);
   }
 
-  private async inspect(entry: LaneEntry, ports: NodePort[], expectedCluster = ''): Promise<ReadLane> {
-    const nodes = ports.map((port) => this.unlessHanging(port));
+  private async inspect(entry: LaneEntry, nodes: NodePort[], expectedCluster = ''): Promise<ReadLane> {
     const target = `${this.options.target} --lane ${entry.name}`.trim();
     const { view, probes } = await inspectWithProbes({ ...this.options, nodes, target, expectedCluster, brief: true });
-    for (const [at, { url, reply }] of probes.entries())
-      if (reply.outcome === 'unknown' && reply.cause.startsWith('no answer') && nodes[at] === ports[at])
-        this.hanging.set(url, this.hanging.get(url) ?? { port: ports[at]!, reply });
     return { entry, nodes, view, probes, target };
   }
+}
 
-  /** A lane may have other servers than the default lane. Undefined: the member cannot be opened. */
-  private async portOf(member: Member, { entry, nodes, probes, view }: ReadLane): Promise<NodePort | undefined> {
-    const port = nodes.find(({ id }) => id === member.id);
-    const listed = probes.find(({ id }) => id === member.id)?.reply ?? null;
-    if (port?.url === member.url || showsMemory(listed, member, view.cluster)) return port;
-    const other = await this.options.openLaneMember(entry.name, member).catch(() => undefined);
-    if (port === undefined || other === undefined) return port ?? other;
-    const agreed = (await this.inspect(entry, [other])).probes[0]!.reply;
-    return whichAddress(member, view.cluster, { listed, agreed }) === 'listed' ? port : other;
-  }
-
-  private unlessHanging(port: NodePort): NodePort {
-    const known = this.hanging.get(port.url);
-    if (known === undefined) return port;
-    const silence = async (): Promise<Silence> => known.reply;
-    return Object.assign(Object.create(port) as NodePort, { call: silence, read: silence });
-  }
+/** As a rule a lane stands on the servers of the default lane, and one reading is enough. */
+function hasTheseMembers({ probes, view }: ReadLane): boolean {
+  if (view.answered === 0 || view.nodes.every(({ admitted }) => admitted)) return true;
+  const members = configurationAmong(probes)?.members ?? [];
+  const isAsked = ({ id, url }: NodeAt): boolean => probes.some((probe) => probe.id === id && probe.url === url);
+  return members.length === probes.length && members.every(isAsked);
 }

@@ -99,18 +99,16 @@ function headOf(row: LaneRow, { nodes, view }: ReadLane, at: number): Head[] {
   return node === undefined ? [] : [{ row, node, height: current!.head ?? 0, at }];
 }
 
-/** Asks one node of each lane for its head again. A node that does not answer is not asked for the other lanes. */
+/** Asks one node of each lane for its head again. */
 async function measureRates({ options }: LaneReader, heads: readonly Head[], rateMs: number): Promise<void> {
   const { clock, limitMs, signal } = options;
   const last = heads.at(-1);
   if (last === undefined) return;
   await pause(clock, Math.max(0, (heads[0]!.at + last.at) / 2 + rateMs - clock.now()), signal);
-  const silent = new Set<string>();
   await inTurns(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
-    if (silent.has(node.url) || signal.aborted) return;
+    if (signal.aborted) return;
     const reply = await node.call({ script: 'inspect', brief: true }, limitMs);
     if (reply.outcome === 'accepted') row.rate = rateOf(reply.value.head - height, clock.now() - at);
-    else if (reply.outcome === 'unknown') silent.add(node.url);
   });
 }
 
