@@ -140,14 +140,43 @@ elseif length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(
   admission, why = 'damaged', string.format('the stream reaches above the head of the record, %d-%d', head, head_epoch)
 end
 
+-- A process of many lanes writes a lane's record only when it changes, under `<id>+`. The record lives as long as the
+-- one record of that very process, and takes its age from there. Returns its ms to live; nil when the process is gone.
+local PROCESS, PROCESSES, FROM_PROCESS = 'seq:_fleet:sequencer:', 'seq:_fleet:sequencers', { 'seenAtMs', 'recordTtlMs', 'draining' }
+-- The last record of a lane that stops stands by itself: it may say why the process has gone.
+local function join_process(id, key, presence)
+  local own = {}
+  for i = 1, #presence, 2 do own[presence[i]] = presence[i + 1] end
+  if own.role == 'stopping' then return redis.call('PTTL', key) end
+  local process = redis.pcall('HMGET', PROCESS .. id, 'instance', unpack(FROM_PROCESS))
+  if not process[1] or process[1] ~= own.instance then return nil end
+  for i, field in ipairs(FROM_PROCESS) do
+    presence[#presence + 1] = field
+    presence[#presence + 1] = process[i + 1] or ''
+  end
+  return redis.call('PTTL', PROCESS .. id)
+end
+local function process_ended_at(id)
+  if redis.pcall('EXISTS', PROCESS .. id) ~= 0 then return nil end
+  local index = redis.pcall('ZRANGE', PROCESSES, 0, -1, 'WITHSCORES')
+  for i = 1, #index, 2 do if index[i] == id then return index[i + 1] end end
+end
+
 local sequencers, absent = {}, {}
 for i = 1, #ids, 2 do
-  local id = ids[i]
-  local presence = redis.pcall('HGETALL', sequencer_key .. id)
-  if not presence.err and #presence > 0 then
-    sequencers[#sequencers + 1] = { id, redis.call('PTTL', sequencer_key .. id), presence }
-  elseif not presence.err and whole(ids[i + 1]) then
-    absent[#absent + 1] = { id, ids[i + 1] }
+  local key, seen_at, left = sequencer_key .. ids[i], ids[i + 1], nil
+  local id = string.match(ids[i], '^(.+)%+$') or ids[i]
+  local presence = redis.pcall('HGETALL', key)
+  if #presence > 0 and id == ids[i] then
+    left = redis.call('PTTL', key)
+  elseif #presence > 0 then
+    left = join_process(id, key, presence)
+    seen_at = not left and process_ended_at(id) or seen_at
+  end
+  if left then
+    sequencers[#sequencers + 1] = { id, left, presence }
+  elseif not presence.err and whole(seen_at) then
+    absent[#absent + 1] = { id, seen_at }
   end
 end
 

@@ -30,6 +30,7 @@ const ORDER = [
   'repair',
   'startup',
   'lanes',
+  'fleet',
   'rent',
 ];
 const CHECK_LIMIT_S = 600;

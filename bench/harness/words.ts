@@ -1,7 +1,8 @@
 // What a bench passes to the harness. Ratios can be compared between machines, so only ratios are compared with the
 // baseline. Figures are absolute, with the goal where there is one. They are shown, and a person judges them.
 
-export type Unit = 'leases' | 'requests' | 'ms' | 'MB/s' | 'MB' | '%' | 'items/s' | '1/s' | 'µs' | 's' | 'KB' | '×';
+export type Unit =
+  'leases' | 'requests' | 'ms' | 'MB/s' | 'MB' | '%' | 'items/s' | '1/s' | 'µs' | 's' | 'KB' | '×' | '';
 
 /** One side of a comparison, in the unit of its table. */
 export interface Row {

@@ -73,9 +73,9 @@ const ANSWER_LIMIT_MS = 20_000;
  * POST /v1/submit over one kept connection, without a client library, because only the sequencer is measured. If the
  * server has ended an idle connection, the next request opens a new one.
  */
-export function submitClient(port: number, body: string, items: number): Client {
+export function submitClient(port: number, body: string, items: number, lane = ''): Client {
   const request = Buffer.from(
-    `POST /v1/submit HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\nContent-Type: ` +
+    `POST /v1${lane && `/lanes/${lane}`}/submit HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\nContent-Type: ` +
       `application/x-ndjson\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
   );
   let waiting: { resolve: (count: number) => void; reject: (error: Error) => void; timer: NodeJS.Timeout } | null =

@@ -29,6 +29,8 @@ export default class Run extends SeqCommand {
       helpValue: 'PATTERN[,PATTERN]',
       description: 'run every lane of seq lane ls that fits, also later ones (* is any text, ? one character)',
     }),
+    capacity: positiveFlag({ description: 'with --lanes: its share of the lanes, relative to the others (1)' }),
+    'drain-timeout': durationFlag({ description: 'with --lanes: how long SIGTERM hands lanes over (10s)' }),
     store: Flags.string({
       helpValue: 'DIR',
       description: 'directory of the local chain (default: under $XDG_STATE_HOME/seq/run)',
@@ -132,6 +134,7 @@ export default class Run extends SeqCommand {
       this.child,
       this.config.version,
     );
+    if (settings.lanes !== '') Run.graceMs += settings.drainTimeoutMs;
     const [{ openLog }, run] = await Promise.all([
       import('../core/log/log.js'),
       settings.lanes === ''

@@ -89,6 +89,8 @@ export interface NodePort {
   moveTo?(url: string): void;
   /** The same node at another address, with the same credentials, on connections of its own. The caller closes it. */
   elsewhere?(url: string): NodePort;
+  /** The same server in another lane, at its present address. The caller closes it. */
+  inLane?(lane: string): NodePort;
   /** Grows each time the connection is lost. Data that was read before may be stale. */
   readonly connectionGeneration: number;
   close(): Promise<void>;

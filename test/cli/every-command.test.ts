@@ -37,6 +37,9 @@ const ONE_OF: Record<string, string[]> = {
   'cluster:set': ['--dedup-window', '1d'],
   'lane:add': ['tile-1'],
   'lane:rm': ['tile-1'],
+  'lane:move': ['tile-1'],
+  'lane:pin': ['tile-1'],
+  'lane:unpin': ['tile-1'],
 };
 /** Values for what a command requires, so that only the flag under test is wrong. */
 const needed = (id: string) => {

@@ -3,6 +3,7 @@
 // real Redis. The order of the checks is part of the contract: cluster and node, admission, then the script's own
 // checks. Nothing is written before the last check.
 import {
+  leaseState,
   MAX_EPOCH_LEAP,
   MAX_NUMBER,
   recoveryExpectation,
@@ -99,6 +100,14 @@ function run(
   const bad = badArgument(call);
   if (bad !== null) return bad;
   if (call.script === 'inspect') return accepted(s, viewOf(s, identity, nodeId, now));
+  if (call.script === 'read_lease') {
+    const view = viewOf(s, identity, nodeId, now);
+    return accepted(s, {
+      lock: view.lock,
+      head: view.head,
+      state: leaseState({ ...view, config: s.record?.config ?? '' }),
+    });
+  }
   if (call.script === 'recover_node') return recoverNode(s, call, identity, nodeId);
   if (call.script === 'forget_lane') return forgetLane(s, identity, nodeId);
   const foreign = wrongCluster(s, identity, nodeId);
@@ -944,22 +953,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
     hold: s.hold === null ? null : { by: s.hold.by, reason: s.hold.reason, pttlMs: pttl(s.hold.expiresAtMs, now) },
     handover: s.handover === null ? null : { to: s.handover.to, pttlMs: pttl(s.handover.expiresAtMs, now) },
     request: s.request === null ? null : { ...s.request.request },
-    sequencers: s.sequencers.map(
-      ({ presence: { id, role, height, version, url, pid, configDigest, extra }, expiresAtMs }) => ({
-        id,
-        role,
-        height,
-        version,
-        url,
-        pid,
-        configDigest,
-        pttlMs: pttl(expiresAtMs, now),
-        extra,
-      }),
-    ),
-    absent: s.seen
-      .filter(({ id }) => !s.sequencers.some((one) => one.presence.id === id))
-      .map(({ id, atMs }) => ({ id, seenAtMs: atMs })),
+    ...presenceIn(s, now),
     timeMs: Math.floor(now),
     info: {},
   };
@@ -968,6 +962,29 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (record?.movedTo) view.movedTo = record.movedTo;
   if (stray !== '') view.strayConfig = record!.config;
   return withLastWords(view);
+}
+
+/** The record `<id>+` lives by the record of its process. */
+function presenceIn(s: MemoryNodeState, now: number): Pick<NodeView, 'sequencers' | 'absent'> {
+  const sequencers: NodeView['sequencers'] = [];
+  const absent = new Map(s.seen.map(({ id, atMs }) => [id, atMs]));
+  for (const { presence, expiresAtMs } of s.sequencers) {
+    const id = presence.id.replace(/\+$/, '');
+    const process = s.processes?.sequencers.find((one) => one.presence.id === id && one.expiresAtMs > now);
+    if (id === presence.id || presence.role === 'stopping')
+      sequencers.push({ ...presence, id, pttlMs: pttl(expiresAtMs, now) });
+    else if (process && process.presence.extra['instance'] === presence.extra['instance']) {
+      const { seenAtMs = '', recordTtlMs = '', draining = '' } = process.presence.extra;
+      const extra = { ...presence.extra, seenAtMs, recordTtlMs, draining };
+      sequencers.push({ ...presence, id, extra, pttlMs: pttl(process.expiresAtMs, now) });
+    } else {
+      const last = process ? undefined : s.processes?.seen.find((one) => one.id === id);
+      if (last) absent.set(presence.id, last.atMs);
+      continue;
+    }
+    absent.delete(presence.id);
+  }
+  return { sequencers, absent: [...absent].map(([id, seenAtMs]) => ({ id: id.replace(/\+$/, ''), seenAtMs })) };
 }
 
 function entryId(entry: { height: Height; epoch: Epoch }): string {

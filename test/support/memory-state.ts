@@ -74,6 +74,8 @@ export interface MemoryNodeState {
   lanes: ReadonlyMap<string, string>;
   /** The memory that the lane registry belongs to. */
   lanesMark: string;
+  /** The same server in PROCESS_LANE, where a test runs fleets. Wipes and restarts leave the link. */
+  processes?: MemoryNodeState;
 }
 
 /** A server without any key of `seq`. */

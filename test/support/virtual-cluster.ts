@@ -115,7 +115,7 @@ class SwitchablePort implements NodePort {
   }
 }
 
-function seededRandom(seed: number): Random {
+export function seededRandom(seed: number): Random {
   let state = seed >>> 0 || 1;
   const unit = () => {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0;

@@ -1,28 +1,28 @@
 import { expect, test } from 'vitest';
-import { Slots } from '../../src/core/fleet/slots.js';
+import { Slots } from '../../src/core/fleet/process/slots.js';
 
-test('slots: so many at once; who waits is told in the order of asking, one for each slot that is given back', () => {
-  const slots = new Slots(2);
-  const told: string[] = [];
-  const ask = (who: string) => slots.take(() => told.push(who));
-  const [a, b] = [ask('a'), ask('b')];
-  expect([ask('c'), ask('d'), ask('e')]).toEqual([null, null, null]);
-  a!();
-  expect(told).toEqual(['c']);
-  // It is told that it may ask again. Whoever asks first gets the slot.
-  const c = ask('c');
-  expect(c).not.toBeNull();
-  expect(ask('f')).toBeNull();
-  b!();
-  c!();
-  expect(told).toEqual(['c', 'd', 'e']);
+function queue(most: number) {
+  const slots = new Slots(most);
+  const running = new Map<string, () => void>();
+  return { running, take: (name: string, urgent = false) => slots.take((done) => running.set(name, done), urgent) };
+}
+
+test('slots: waiting work goes first, then the order of arrival; who has left is passed over', () => {
+  const { running, take } = queue(1);
+  take('first');
+  const leave = take('gone');
+  take('quiet');
+  take('busy', true);
+  leave();
+  expect([...running.keys()]).toEqual(['first']);
+  for (const done of running.values()) done();
+  expect([...running.keys()]).toEqual(['first', 'busy', 'quiet']);
 });
 
-test('slots: given back twice → counts once', () => {
-  const slots = new Slots(1);
-  const first = slots.take(() => undefined)!;
-  first();
-  first();
-  expect(slots.take(() => undefined)).not.toBeNull();
-  expect(slots.take(() => undefined)).toBeNull();
+test('slots: one that is given back twice is one slot', () => {
+  const { running, take } = queue(1);
+  for (const name of ['a', 'b', 'c']) take(name);
+  running.get('a')!();
+  running.get('a')!();
+  expect([...running.keys()]).toEqual(['a', 'b']);
 });

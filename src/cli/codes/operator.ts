@@ -65,6 +65,25 @@ export const OPERATOR = {
     causes: ['a sequencer that was started for that lane alone', 'one that stopped seconds ago'],
     todo: ['stop it', 'run the same command again'],
   },
+  LANE_MOVED: {
+    meaning: 'This process is being drained, and another one leads the lane now. Nothing of the request was taken in.',
+    causes: ['seq lane drain', 'SIGTERM'],
+    todo: ['send the same request to the address in the answer, or to another process'],
+  },
+  LANE_PINNED: {
+    meaning: 'The lane is pinned to another process, so it is not moved.',
+    causes: ['seq lane pin'],
+    todo: ['pin it to the new process with seq lane pin, or remove the pin with seq lane unpin'],
+  },
+  LANES_NOT_MOVED: {
+    meaning: 'Some lanes have not reached their new process in time. The fleet goes on by itself.',
+    causes: [
+      'the new process is still catching up, or has gone',
+      'the lane is on hold, or a node is being admitted',
+      'the lane rests after it has changed its leader',
+    ],
+    todo: ['seq lane ls', 'run the same command again: it goes on waiting'],
+  },
   NODE_MOVED: {
     meaning: 'The command names a node by an old address. The server at that address is not that node any more.',
     causes: ['the node was moved with seq node replace'],

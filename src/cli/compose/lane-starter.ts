@@ -1,31 +1,29 @@
 // Starts the sequencer of one lane in a process that runs many: finds out to which cluster and generation the lane
 // belongs, opens its part of the store, and joins both with the engine. Everything that is shared is given to it.
 import { closesInTime } from './close-store.js';
-import type { Timing } from '../../core/config.js';
 import { EXIT, SeqError } from '../../core/errors.js';
 import type { SeqEvent, StopCode } from '../../core/events.js';
 import { whatLaneShows, type LaneShows } from '../../core/fleet/lane-nodes.js';
 import { MANY_LANES, type RunningLane } from '../../core/fleet/lane-set.js';
 import type { DefaultLaneNodes } from '../../core/fleet/members/default-lane.js';
 import { findLane, memberViews, openFound, type FoundLane } from '../../core/fleet/members/find-lane.js';
-import { placementKey } from '../../core/fleet/placement.js';
-import { Slots } from '../../core/fleet/slots.js';
 import { familyOf, generationOf } from '../../core/generation.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import type { ChainStore, NodePort, Producer, SequencerApi } from '../../core/ports.js';
+import type { ChainStore, NodePort, Producer } from '../../core/ports.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { largestItem } from '../../core/produce/batch.js';
 import { Sequencer } from '../../core/sequencer/sequencer.js';
 import type { LaneStores } from '../../core/store/lane-stores.js';
 import { agreedBy, firstSettings } from './agreed-settings.js';
+import type { FleetRun } from './fleet/fleet-run.js';
 import type { Cluster, LaneOpener } from './open-cluster.js';
 import type { MakeProducer } from './fleet/producers.js';
 import { makeInbox } from './run-sequencer.js';
 import type { RunSettings } from './run-settings.js';
 
 export interface FleetLane extends RunningLane {
-  api: SequencerApi;
+  api: Sequencer;
 }
 
 export interface LaneStarterOptions {
@@ -35,29 +33,17 @@ export interface LaneStarterOptions {
   home: DefaultLaneNodes;
   stores: LaneStores;
   makeProducer: MakeProducer;
+  fleet: FleetRun;
   /** For the presence records. */
   facts: Record<string, string>;
   emit(lane: string, event: SeqEvent): void;
 }
 
-/** Lanes that are promoted at once. */
-const PROMOTIONS = 16;
-/** Polls of one process a second, over all its lanes and each node: the fallback must not be what the nodes do. */
-const POLLS_A_SECOND = 200;
-
 export class LaneStarter {
   /** The address of the process for others. '' while it has none. */
   url = '';
-  private readonly instance = systemRandom.hex(8);
-  private readonly promotions = new Slots(PROMOTIONS);
-  private count = 0;
 
   constructor(private readonly options: LaneStarterOptions) {}
-
-  /** How many lanes there are. Lanes that are started later poll accordingly. */
-  expect(count: number): void {
-    this.count = count;
-  }
 
   async start(lane: string): Promise<FleetLane> {
     const { settings, lanes, stores, emit } = this.options;
@@ -71,7 +57,7 @@ export class LaneStarter {
     const maxItemsBytes = largestItem(limits.maxBlockBytes);
     const identity = { cluster: name, lane };
     const producer = this.options.makeProducer({ ...limits, identity, store, emit: (event) => emit(lane, event) });
-    const timing = this.timing();
+    const { timing } = settings;
     // The default lane is held, not served: it takes nothing in. Whoever runs it for its own sake says its producer.
     const own = settings.agreed.producer.value;
     const served = lane !== '';
@@ -88,12 +74,11 @@ export class LaneStarter {
       readmit: settings.readmit,
       seeksNodes: settings.seeksNodes,
       priority: settings.priority,
-      turnKey: (id) => placementKey(lane, id),
-      slot: (free) => this.promotions.take(free),
+      fleet: this.options.fleet.process.share(lane),
       version: settings.version,
       url: this.url === '' || !served ? '' : `${this.url}/lanes/${lane}`,
       pid: process.pid,
-      instance: this.instance,
+      instance: this.options.fleet.instance,
       extra: { ...this.options.facts, ...MANY_LANES, maxBlockBytes: String(limits.maxBlockBytes) },
       peers: served ? settings.peers.map((peer) => `${peer.replace(/\/+$/, '')}/lanes/${lane}`) : [],
       ...(settings.files.tokens === undefined ? {} : { peerToken: () => settings.files.tokens!.current()[0].token }),
@@ -119,13 +104,6 @@ export class LaneStarter {
       found,
       agreed: agreedBy(settings.agreed, views, settings.adoptProducer) ?? firstSettings(settings.agreed),
     };
-  }
-
-  /** Arriving blocks and leases say when to act. Polls are the fallback, and rarer the more lanes there are. */
-  private timing(): Timing {
-    const { timing } = this.options.settings;
-    const pollMs = Math.max(timing.pollMs, timing.ttlMs / 2, (this.count / POLLS_A_SECOND) * 1000);
-    return { ...timing, pollMs, pollJitterMs: pollMs / 2 };
   }
 }
 

@@ -84,9 +84,13 @@ export async function giveLanes(nodes: Cluster['nodes'], { identity, nodeTimeout
 }
 
 /** The names of the command line and of a file, each once. Throws for a name that no lane can have. */
-export function laneNames(given: readonly string[], file: string | undefined): string[] {
+export function laneNames(
+  given: readonly string[],
+  file: string | undefined,
+  next = ['seq lane add tile-1 tile-2', '--from-file FILE'],
+): string[] {
   const names = [...given, ...(file === undefined ? [] : namesIn(file))];
-  if (names.length === 0) throw usageError('no lane is named', ['seq lane add tile-1 tile-2', '--from-file FILE']);
+  if (names.length === 0) throw usageError('no lane is named', next);
   for (const name of names) if (asLane(name, 'LANE') === '') throw usageError('a lane has a name', ['seq lane ls']);
   return [...new Set(names)];
 }

@@ -19,6 +19,7 @@ import { LaneStores } from '../../core/store/lane-stores.js';
 import type { SequencerApi, SequencerStatus } from '../../core/ports.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
+import { FleetRun } from './fleet/fleet-run.js';
 import { LaneStarter, type FleetLane } from './lane-starter.js';
 import type { Cluster } from './open-cluster.js';
 import { RegistryTurns } from './keep-lanes.js';
@@ -28,7 +29,6 @@ import { producersOf } from './fleet/producers.js';
 import { reload } from './reload.js';
 import { waitForCluster } from './run-preflight.js';
 import {
-  aborted,
   advertise,
   askedManager,
   httpBounds,
@@ -77,13 +77,21 @@ export async function runLanes(
     const makeProducer = await producersOf(settings, log);
     const access = { ...(await laneAccess(cluster)), seeksNodes: settings.seeksNodes };
     const home = new DefaultLaneNodes(access, cluster.identity.cluster);
-    const starter = new LaneStarter({ settings, cluster, lanes, home, stores, makeProducer, facts, emit });
+    let callers: HttpServer['callers'] = () => ({ submissions: 0, readers: 0 });
+    const fleet: FleetRun = new FleetRun(settings, log, {
+      home: () => home.now.nodes,
+      lanes: () => set.running().map(({ name, lane }) => ({ name, sequencer: lane.api })),
+      callers: () => callers(),
+      reread: () => turns.soon(),
+    });
+    closers.push(() => fleet.stop());
+    const starter = new LaneStarter({ fleet, settings, cluster, lanes, home, stores, makeProducer, facts, emit });
     const set = laneSet(settings, starter, log);
     const loop = new LoopClock();
     closers.push(() => loop.stop());
     const { listen } = settings;
     if (listen) {
-      const directory = directoryOf(set);
+      const directory = { ...directoryOf(set), draining: fleet.process.draining };
       const { id, version } = settings;
       metrics = new FleetMetrics(directory, {
         version,
@@ -91,19 +99,30 @@ export async function runLanes(
       });
       const http = await serveLanes(settings, { directory, metrics, api: processApi(id, cluster, loop) });
       closers.push(() => http.close());
+      callers = () => http.callers();
       starter.url = await advertise(settings.advertise, { listen, http, cluster }, log);
       log.line('info', `listening on ${http.url}`, { url: http.url });
       onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log, http }));
     } else onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log }));
     const watching = new AbortController();
-    const watched = watchLanes({ home, set, starter, turns, log, signal: watching.signal });
+    const watched = fleet.process.join(watching.signal).then(async (joined) => {
+      if (joined) await watchLanes({ home, set, fleet: fleet.process, turns, log, signal: watching.signal });
+    });
     manager?.ready(() => loop.ageMs() < 10_000);
     // The connections that the lanes share, opened by a lane that nobody leads here: it changes nothing there.
     if (settings.warmUp) closers.push(...(await startWarmUp(settings, lanes.open(''), () => isBusy(set))));
-    const failed = await Promise.race([aborted(signal).then(() => null), set.failure, unexpected(closers)]);
+    // A service manager limits the time after STOPPING, and an operator's drain has no limit.
+    signal.addEventListener('abort', () => manager?.stopping());
+    const failed = await Promise.race([
+      fleet.drained(signal).then(() => null),
+      set.failure,
+      fleet.failure,
+      unexpected(closers),
+    ]);
     watching.abort();
-    const stopped = set.stop(failed?.code ?? stopCode(signal), failed?.message ?? `${stopCode(signal)} received`);
-    manager?.stopping();
+    const why = signal.aborted ? `${stopCode(signal)} received` : 'drained';
+    const stopped = set.stop(failed?.code ?? stopCode(signal), failed?.message ?? why);
+    if (!signal.aborted) manager?.stopping();
     await Promise.all([stopped, watched]);
     if (failed) throw failed;
   } finally {
@@ -131,6 +150,7 @@ function directoryOf(set: LaneSet<FleetLane>): LaneDirectory {
     get: (lane) => (lane === '' ? undefined : set.get(lane)?.api),
     list: () => set.running().flatMap(({ name, lane }) => (name === '' ? [] : [{ name, api: lane.api }])),
     wanted: () => set.size,
+    isClosed: (lane) => set.isClosed(lane),
   };
 }
 

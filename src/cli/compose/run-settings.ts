@@ -29,6 +29,10 @@ export interface RunSettings {
   limits: Limits;
   eager: boolean;
   priority: number;
+  /** Its share of the lanes, relative to the other processes. */
+  capacity: number;
+  /** How long a signal lets it hand lanes over, before the ordinary stop. */
+  drainTimeoutMs: number;
   listen: Listen | null;
   /** The address for other sequencers. '' to find one. */
   advertise: string;
@@ -145,6 +149,8 @@ export async function runSettings(
     version,
     eager: get('eager', asSwitch, false),
     priority: get('priority', asCount, 0),
+    capacity: capacityOf(get('capacity', asCount, 1)),
+    drainTimeoutMs: get('drain-timeout', asDuration, 10_000),
     bootstrap,
     adoptNodes,
     adoptProducer: get('adopt-producer', asSwitch, false),
@@ -199,6 +205,11 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
   if (given.adoptNodes)
     throw usageError('--lanes and --adopt-nodes do not go together', ['seq run --adopt-nodes, for one lane at a time']);
   return text;
+}
+
+function capacityOf(capacity: number): number {
+  if (capacity >= 1) return capacity;
+  throw usageError('--capacity must be at least 1', ['a standby that gets no share has a higher --priority']);
 }
 
 function idOf(text: string): string {

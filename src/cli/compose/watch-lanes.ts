@@ -6,12 +6,13 @@ import { keepRegistry, remembersWhole } from '../../core/fleet/keep-registry.js'
 import type { DefaultLaneNodes } from '../../core/fleet/members/default-lane.js';
 import { memberViews } from '../../core/fleet/members/find-lane.js';
 import { MANY_LANES, type LaneSet } from '../../core/fleet/lane-set.js';
+import type { FleetProcess } from '../../core/fleet/process/fleet-process.js';
 import type { SeqError } from '../../core/errors.js';
 import type { SeqLog } from '../../core/log/log.js';
 import { newest } from '../../core/protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../../core/protocol/producers.js';
 import type { NodeView } from '../../core/protocol/types.js';
-import type { FleetLane, LaneStarter } from './lane-starter.js';
+import type { FleetLane } from './lane-starter.js';
 import { tellWritten, type RegistryTurns } from './keep-lanes.js';
 
 /** How often the registry is read. A large one less often: it is read from every node. */
@@ -23,7 +24,7 @@ const UNATTENDED_READINGS = 3;
 export interface WatchLanesOptions {
   home: DefaultLaneNodes;
   set: LaneSet<FleetLane>;
-  starter: LaneStarter;
+  fleet: FleetProcess;
   turns: RegistryTurns;
   log: SeqLog;
   signal: AbortSignal;
@@ -31,7 +32,7 @@ export interface WatchLanesOptions {
 
 /** What cannot be read now is read later: the lanes that run go on. */
 export async function watchLanes(options: WatchLanesOptions): Promise<void> {
-  const { home, set, starter, turns, log, signal } = options;
+  const { home, set, fleet, turns, log, signal } = options;
   const defaultLane = new DefaultLane();
   let known: Lanes = new Map();
   let told = false;
@@ -50,7 +51,7 @@ export async function watchLanes(options: WatchLanesOptions): Promise<void> {
       const { message, code } = error as SeqError;
       log.line('warn', `the lanes cannot be read: ${message}`, { code }, `lanes ${code}`);
     }
-    starter.expect(known.size);
+    fleet.takeLanes(known);
     set.update(known, defaultLane.isToBeHeld(views));
     if (read && set.size === 0 && !told)
       log.line('warn', 'no open lane fits the pattern yet: it waits', { event: 'lanes' });

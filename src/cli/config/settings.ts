@@ -144,6 +144,8 @@ export const SETTING_READERS: Record<string, (text: string, what: string) => unk
   admin: asText,
   peer: asList,
   priority: asCount,
+  capacity: asCount,
+  drainTimeout: asDuration,
   logLevel: asText,
   id: asText,
 };

@@ -17,24 +17,36 @@ export interface LaneEntry {
   by: string;
   /** When it was written, by the writer's clock, ms. */
   atMs: number;
+  /** The process that an operator wants to lead it. `seq lane balance` forgets a place that is not pinned. */
+  place?: { on: string; pinned: boolean };
 }
 
 /** As lua/note_lanes.lua takes it. Later versions of seq may add words behind these. */
-const ENTRY = /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14}) by=([!-~]+)(?: [ -~]*)?$/;
+const ENTRY =
+  /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14}) by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: [ -~]*)?$/;
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
 
-export function entryText({ version, state, writer, atMs, by }: LaneEntry): string {
-  return `${version} ${state} ${writer} at=${atMs} by=${by.replace(/[^!-~]/g, '_').slice(0, 200) || '-'}`;
+export function entryText({ version, state, writer, atMs, by, place }: LaneEntry): string {
+  const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
+  return `${version} ${state} ${writer} at=${atMs} by=${by.replace(/[^!-~]/g, '_').slice(0, 200) || '-'}${placed}`;
 }
 
 /** Null for a text that no version of seq wrote. Every entry replaces such a text. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = ''] = ENTRY.exec(text) ?? [];
+  const [, digits, state, writer = '', at, by = '', how, on] = ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const [version, atMs] = [Number(digits), Number(at)];
   if (version > MAX_NUMBER || atMs > MAX_NUMBER) return null;
-  return { name, version, state: state as LaneState, writer, by, atMs };
+  return {
+    name,
+    version,
+    state: state as LaneState,
+    writer,
+    by,
+    atMs,
+    ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
+  };
 }
 
 export type Lanes = ReadonlyMap<string, LaneEntry>;

@@ -49,6 +49,7 @@ function isOfAll({ code, cause }: SeqError): boolean {
 export class LaneSet<L extends RunningLane> {
   private readonly slots = new Map<string, Slot<L>>();
   private open = new Set<string>();
+  private listed: Lanes = new Map();
   private stopping = false;
   private starting = 0;
   private settle!: (error: SeqError) => void;
@@ -61,6 +62,10 @@ export class LaneSet<L extends RunningLane> {
 
   get(lane: string): L | undefined {
     return this.slots.get(lane)?.running ?? undefined;
+  }
+
+  isClosed(lane: string): boolean {
+    return (this.listed.get(lane)?.state ?? 'open') !== 'open';
   }
 
   /** Those that run, by name. */
@@ -79,6 +84,7 @@ export class LaneSet<L extends RunningLane> {
    */
   update(lanes: Lanes, holdsDefault = false): void {
     if (this.stopping) return;
+    this.listed = lanes;
     const open = [...lanes.values()].filter(({ name, state }) => state === 'open' && this.options.wanted(name));
     this.open = new Set([...(holdsDefault ? [''] : []), ...open.map(({ name }) => name)]);
     for (const [name, slot] of this.slots)

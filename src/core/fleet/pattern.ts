@@ -17,6 +17,20 @@ export function lanePattern(text: string): (lane: string) => boolean {
       changed: 'nothing',
       next: ["--lanes 'tile-*'"],
     });
-  const expressions = parts.map((part) => new RegExp(`^${part.replaceAll('*', '.*').replaceAll('?', '.')}$`));
-  return (lane) => expressions.some((one) => one.test(lane));
+  const names = new Set(parts);
+  const wild = parts.filter((part) => /[*?]/.test(part));
+  return (lane) => names.has(lane) || wild.some((part) => fits(part, lane));
+}
+
+/** Only the last `*` is ever tried again. A regular expression would try all of them, for minutes. */
+function fits(pattern: string, lane: string): boolean {
+  let [p, l, star, from] = [0, 0, -1, 0];
+  while (l < lane.length) {
+    if (pattern[p] === '*') [star, from] = [p++, l];
+    else if (pattern[p] === '?' || pattern[p] === lane[l]) [p, l] = [p + 1, l + 1];
+    else if (star >= 0) [p, l] = [star + 1, ++from];
+    else return false;
+  }
+  while (pattern[p] === '*') p++;
+  return p === pattern.length;
 }

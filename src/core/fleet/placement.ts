@@ -1,17 +1,53 @@
-// Who should lead a lane, and who is next (docs/decisions/0015)? Every sequencer ranks the others for itself, by
-// rendezvous hashing: no manager, no agreement, and a sequencer that comes or goes moves its own share alone. Two that
-// disagree about who is there cost a turn, never safety. Pure.
+// Who should lead a lane, who is next, and when may it be moved (docs/LANES.md)? Every process ranks the others for
+// itself, by weighted rendezvous hashing: no manager, and a process that comes or goes moves its own share alone. Two
+// that disagree about who is there cost a turn, never safety. Pure.
 import { createHash } from 'node:crypto';
 
-/** Where this sequencer stands for the lane: the least value is first. */
-export function placementKey(lane: string, sequencer: string): string {
-  return createHash('sha256').update(`seq/placement/1\0${lane}\0${sequencer}`).digest('hex').slice(0, 16);
+export interface Candidate {
+  id: string;
+  /** Its share of the lanes is in proportion to this. */
+  capacity: number;
+  /** A higher number gets a lane only when no lower one is there. */
+  priority: number;
+  draining: boolean;
+  runs(lane: string): boolean;
 }
 
-/** The sequencers in the order in which they should lead the lane. */
-export function placementOrder(lane: string, sequencers: readonly string[]): string[] {
-  return [...new Set(sequencers)]
-    .map((id) => ({ id, key: placementKey(lane, id) }))
-    .sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.id < b.id ? -1 : 1))
-    .map(({ id }) => id);
+/** Those that run the lane and stay, in the order in which they should lead it. `placedOn`: an operator's choice. */
+export function placementOrder<C extends Candidate>(lane: string, all: readonly C[], placedOn?: string): C[] {
+  return all
+    .filter((one) => !one.draining && one.runs(lane))
+    .map((one) => ({ one, tier: one.id === placedOn ? -1 : one.priority, draw: drawOf(lane, one) }))
+    .sort((a, b) => a.tier - b.tier || a.draw - b.draw || (a.one.id < b.one.id ? -1 : 1))
+    .map(({ one }) => one);
+}
+
+/** Exponentially distributed, with the capacity as its rate. So each has the least draw in proportion to its capacity. */
+function drawOf(lane: string, { id, capacity }: Candidate): number {
+  const hash = createHash('sha256').update(`seq/placement/1\0${lane}\0${id}`).digest();
+  return -Math.log1p(-hash.readUIntBE(0, 6) / 2 ** 48) / capacity;
+}
+
+/** What a leader knows of a lane for which another process comes first. */
+export interface Misplaced {
+  /** That process announces the same processes and the same places as the leader. */
+  agreed: boolean;
+  /** An operator has changed the lane's place, and no hand-over was made for that yet. */
+  ordered: boolean;
+  /** For how long no process has come or gone. */
+  steadyMs: number;
+  /** For how long this process has led the lane. */
+  ledMs: number;
+  /** How often it has handed the lane to that very process, and got it back. */
+  returns: number;
+}
+
+/** A lane stays with a new leader for at least so many leases. */
+export const REST_LEASES = 3;
+const MOST_DOUBLINGS = 6;
+
+/** Whether the leader hands the lane over now. A lane that keeps coming back rests twice as long each time. */
+export function isDue({ agreed, ordered, steadyMs, ledMs, returns }: Misplaced, ttlMs: number): boolean {
+  if (!agreed) return false;
+  return ordered || (steadyMs >= ttlMs && ledMs >= REST_LEASES * ttlMs * 2 ** Math.min(returns, MOST_DOUBLINGS));
 }

@@ -160,7 +160,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
   }
 }
 
-function laneNotFound(names: readonly string[]): SeqError {
+export function laneNotFound(names: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_NOT_FOUND',
     exit: EXIT.notFound,

@@ -142,7 +142,7 @@ async function* linked(
       if (error)
         throw peerError(
           range.url,
-          'PEER_LACKS_BLOCKS',
+          error.code === 'LANE_MOVED' ? 'PEER_UNREACHABLE' : 'PEER_LACKS_BLOCKS',
           `its feed ended after block ${height}: ${error.message}`,
           error.why,
         );
@@ -217,7 +217,11 @@ function notAFeed(url: string, { statusCode: status = 0, headers }: IncomingMess
   if (!error)
     return peerError(url, 'PEER_UNREACHABLE', 'somebody in between answers', inBetween({ status, headers, body }));
   const code: Failure =
-    status === 404 ? 'PEER_LACKS_BLOCKS' : status === 503 || status === 401 ? 'PEER_UNREACHABLE' : 'PEER_SPOKE_GARBAGE';
+    status === 404
+      ? 'PEER_LACKS_BLOCKS'
+      : [307, 401, 421, 503].includes(status)
+        ? 'PEER_UNREACHABLE'
+        : 'PEER_SPOKE_GARBAGE';
   return peerError(url, code, error.message, error.why);
 }
 

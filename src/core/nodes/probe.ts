@@ -5,13 +5,20 @@ import { clusterNamed, familyOf, generationOf, isOfRemovedLane } from '../genera
 import type { Clock, NodePort } from '../ports.js';
 import { memberOf, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { MAX_EPOCH_LEAP, sequencerOf, type NodeReply, type NodeView } from '../protocol/types.js';
+import {
+  MAX_EPOCH_LEAP,
+  sequencerOf,
+  type CallResult,
+  type NodeCall,
+  type NodeReply,
+  type NodeView,
+} from '../protocol/types.js';
 
-export interface ProbeResult {
+export interface ProbeResult<T = NodeView> {
   sentAt: number;
   at: number;
   /** One per node, in the configured order. null = no answer before the probe was closed. */
-  replies: (NodeReply<NodeView> | null)[];
+  replies: (NodeReply<T> | null)[];
   /** When each answer came. */
   heardAt: (number | null)[];
 }
@@ -20,24 +27,45 @@ export interface ProbeResult {
  * Asks every node at once. The probe closes when all nodes have answered. It also closes a little after a quorum has
  * answered, so a hanging node delays nothing. `asks`: the indexes of the nodes that count. The others are not asked.
  */
-export async function probe(
+export function probe(
   nodes: readonly NodePort[],
   quorum: number,
   limitMs: number,
   clock: Clock,
   asks: (node: number) => boolean = () => true,
 ): Promise<ProbeResult> {
+  return askMembers(
+    { script: 'inspect', brief: true },
+    { nodes, membership: { quorum, asks }, nodeTimeoutMs: limitMs, clock },
+  );
+}
+
+export interface Members {
+  nodes: readonly NodePort[];
+  /** The quorum of the members, and which of the nodes are members. */
+  membership: { quorum: number; asks(node: number): boolean };
+  nodeTimeoutMs: number;
+  clock: Clock;
+}
+
+/** As `probe`, for any call. The last nodes have at least `graceMs` after a quorum has accepted. */
+export async function askMembers<C extends NodeCall>(
+  call: C,
+  { nodes, membership, nodeTimeoutMs, clock }: Members,
+  graceMs = 2,
+): Promise<ProbeResult<CallResult[C['script']]>> {
+  const { quorum } = membership;
   const startedAt = clock.now();
-  const replies: ProbeResult['replies'] = nodes.map(() => null);
+  const replies: ProbeResult<CallResult[C['script']]>['replies'] = nodes.map(() => null);
   const heardAt: ProbeResult['heardAt'] = nodes.map(() => null);
   await new Promise<void>((resolve) => {
-    const asked = nodes.flatMap((node, i) => (asks(i) ? [{ node, i }] : []));
+    const asked = nodes.flatMap((node, i) => (membership.asks(i) ? [{ node, i }] : []));
     let waiting = asked.length;
     let answered = 0;
     let cancel = () => {};
     if (waiting === 0) resolve();
     asked.forEach(({ node, i }) => {
-      void node.call({ script: 'inspect', brief: true }, limitMs).then((reply) => {
+      void node.call(call, nodeTimeoutMs).then((reply) => {
         replies[i] = reply;
         heardAt[i] = clock.now();
         if (reply.outcome === 'accepted') answered++;
@@ -45,7 +73,7 @@ export async function probe(
           cancel();
           resolve();
         } else if (answered === quorum) {
-          cancel = clock.after(2 + 2 * (clock.now() - startedAt), resolve);
+          cancel = clock.after(graceMs + 2 * (clock.now() - startedAt), resolve);
         }
       });
     });
@@ -128,18 +156,24 @@ export function blockedBy(
   id: string,
   { configuration, ttlMs, quorum }: { configuration: Configuration | null; ttlMs: number; quorum: number },
 ): string {
-  const announced = admittedViews(seen).flatMap((view) =>
-    view.sequencers.map(({ extra }) => Number(extra['ttlMs']) || 0),
-  );
-  const longest = Math.max(ttlMs, ...announced);
+  const longest = longestLeaseMs(seen, ttlMs);
   const replies = seen.replies.map((reply) => {
     if (reply?.outcome !== 'accepted' || reply.value.lock === null) return reply;
     const { pttlMs } = reply.value.lock;
-    const runs = pttlMs >= 0 && pttlMs <= longest + Math.max(50, longest / 100);
+    const runs = pttlMs >= 0 && pttlMs <= longest;
     return runs ? { ...reply, value: { ...reply.value, lock: null } } : reply;
   });
   const { votes, why } = votesOf({ ...seen, replies }, nodes, id, { configuration });
   return votes.length < quorum ? why : '';
+}
+
+/** The most that a running lease can have left: the longest ttl that is announced, with some slack. */
+export function longestLeaseMs(seen: ProbeResult, ownTtlMs: number): number {
+  const announced = admittedViews(seen).flatMap((view) =>
+    view.sequencers.map(({ extra }) => Number(extra['ttlMs']) || 0),
+  );
+  const longest = Math.max(ownTtlMs, ...announced);
+  return longest + Math.max(50, longest / 100);
 }
 
 /**
@@ -173,7 +207,7 @@ export function stateOf(seen: ProbeResult): string {
  * ms until q nodes will have a free lock, if nothing renews the locks. `unknownMs` is used for nodes that did not say.
  * A lock in its last millisecond still counts as held.
  */
-export function untilFreeMs(seen: ProbeResult, quorum: number, unknownMs: number): number {
+export function untilFreeMs(seen: ProbeResult<Pick<NodeView, 'lock'>>, quorum: number, unknownMs: number): number {
   const left = seen.replies.map((reply) => {
     if (reply?.outcome !== 'accepted') return unknownMs;
     const { lock } = reply.value;

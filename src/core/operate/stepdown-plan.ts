@@ -38,6 +38,8 @@ export interface StepdownPlan {
   height: Height;
   /** Of the leader, from its own record. Null when the record lacks it. */
   blockTimeMs: number | null;
+  /** The leader runs many lanes, and makes no block without work. */
+  rests: boolean;
   margin: number;
 }
 
@@ -68,6 +70,7 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
     candidates,
     height: view.committed?.height ?? 0,
     blockTimeMs: blockTimeOf(probes, leader.id),
+    rests: presencesOf(probes, leader.id).some(({ extra }) => extra['lanes'] !== undefined),
     margin: view.margin,
   };
 }

@@ -11,7 +11,7 @@ export interface Succession {
   hash: Hash;
   epoch: Epoch;
   gapMs: number;
-  gapBy: 'arrival' | 'timestamps';
+  gapBy: 'arrival' | 'timestamps' | 'request';
 }
 
 export interface ChainWatch {
@@ -19,6 +19,8 @@ export interface ChainWatch {
   started: Promise<void>;
   /** The first block that is committed above `height` under an epoch above `epochFrom`; null when stopped before. */
   succession: Promise<Succession | null>;
+  /** For a lane that may rest. Its last block may be days old, so the gap counts from the request. */
+  measureFromNow(): void;
   /** Newest committed height seen. */
   height(): Height;
   stop(): void;
@@ -31,6 +33,7 @@ export function watchChain(
   after: { height: Height; epochFrom: Epoch },
 ): ChainWatch {
   const stop = new AbortController();
+  let askedAt: number | undefined;
   let newest = after.height;
   let start = (): void => undefined;
   const started = new Promise<void>((resolve) => {
@@ -54,13 +57,15 @@ export function watchChain(
         if (block.height > after.height && block.epoch > after.epochFrom) {
           // The first block was there before the watch began, so its arrival time is not known.
           const live = seen >= 2;
-          const gapMs = live ? Math.round((now - lastAt) * 10) / 10 : Math.max(0, block.timestamp - lastTimestamp);
+          const since = live ? lastAt : askedAt;
+          const gapMs =
+            since !== undefined ? Math.round((now - since) * 10) / 10 : Math.max(0, block.timestamp - lastTimestamp);
           return {
             height: block.height,
             hash: block.hash,
             epoch: block.epoch,
             gapMs,
-            gapBy: live ? 'arrival' : 'timestamps',
+            gapBy: live ? 'arrival' : since === undefined ? 'timestamps' : 'request',
           };
         }
         seen += 1;
@@ -75,5 +80,11 @@ export function watchChain(
   };
   const succession = watch();
   succession.catch(() => undefined);
-  return { started, succession, height: () => newest, stop: () => stop.abort() };
+  return {
+    started,
+    succession,
+    measureFromNow: () => void (askedAt = clock.now()),
+    height: () => newest,
+    stop: () => stop.abort(),
+  };
 }

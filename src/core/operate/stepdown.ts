@@ -73,11 +73,14 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
 
   const watch = watchChain(nodes, limitMs, clock, { height: plan.height, epochFrom: plan.leader.epoch });
   try {
-    options.step(`waiting for a block of ${plan.leader.id} to measure the gap from`);
-    await Promise.race([
-      watch.started,
-      sleep(options, options.revoke ? WATCH_SLACK_MS : 2 * (plan.blockTimeMs ?? 1000) + WATCH_SLACK_MS),
-    ]);
+    if (plan.rests) watch.measureFromNow();
+    else {
+      options.step(`waiting for a block of ${plan.leader.id} to measure the gap from`);
+      await Promise.race([
+        watch.started,
+        sleep(options, options.revoke ? WATCH_SLACK_MS : 2 * (plan.blockTimeMs ?? 1000) + WATCH_SLACK_MS),
+      ]);
+    }
     const id = options.random.hex(8);
     options.step(options.revoke ? `taking the lock of ${plan.leader.id}` : `asking ${plan.leader.id} to step down`);
     options.changing();

@@ -141,6 +141,7 @@ export type NodeCall =
   | { script: 'release_lock'; owner: Owner; handover?: { to: string; ttlMs: number } }
   /** `brief`: leave `info` empty, for callers that only need the leader and the heads. */
   | { script: 'inspect'; brief?: boolean }
+  | { script: 'read_lease' }
   | { script: 'raise_epoch'; value: Epoch; ofOwner?: Owner; highestSeen: Epoch; mayDepose: boolean }
   | { script: 'bootstrap_prepare'; nonce: string }
   /** `config`: the first configuration of the cluster (configuration.ts), the same text on every node. */
@@ -252,6 +253,8 @@ export interface CallResult {
   extend_lock: { head: Height; request?: LeaderRequest };
   release_lock: Record<string, never>;
   inspect: NodeView;
+  /** `state`: see `leaseState`. */
+  read_lease: { lock: NodeView['lock']; head: Height; state: string };
   raise_epoch: { epoch: Epoch };
   bootstrap_prepare: Record<string, never>;
   bootstrap_commit: Record<string, never>;
@@ -469,6 +472,11 @@ export function serverOf(memory: string): string {
 /** The number as the scripts read it: 0 for a number that no cluster can have reached. */
 export function reached(value: number): number {
   return value <= MAX_NUMBER ? value : 0;
+}
+
+/** What a follower of a fleet watches besides lock and head, in the form in which `read_lease` answers. */
+export function leaseState({ epoch, cluster, pending, config, hold }: NodeView): string {
+  return [epoch, cluster, pending, config.split(' ', 1)[0], hold ? '1' : ''].join('|');
 }
 
 /** Everything about a node that a recovery relies on, in the form that `recover_node` compares. */

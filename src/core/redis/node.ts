@@ -133,6 +133,7 @@ export class RedisNode implements NodePort {
   private readonly context: ScriptContext;
   private readonly asking: ScriptContext;
   private lines: Lines;
+  private reachedBy!: Pick<RedisNodeOptions, 'url' | 'sentinel'>;
   private readonly listeners = new Map<(hint: Hint) => void, () => void>();
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
   /** Bytes that have come of the tail's answer that is under way. */
@@ -220,7 +221,13 @@ export class RedisNode implements NodePort {
     return new RedisNode({ ...options, url, ...(sentinel && parseSentinelUrl(url) !== null ? { sentinel } : {}) });
   }
 
+  inLane(lane: string): RedisNode {
+    const { sentinel: _first, ...options } = this.options;
+    return new RedisNode({ ...options, ...this.reachedBy, identity: { ...options.identity, lane } });
+  }
+
   private open(url: string, watched: SentinelSettings | undefined): Lines {
+    this.reachedBy = { url, ...(watched && { sentinel: watched }) };
     const named = parseSentinelUrl(url);
     const { pool } = this.options;
     const parsed = (text: string): NodeUrl => pool?.address(text) ?? parseNodeUrl(text);

@@ -311,6 +311,16 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     build: (call) => [call.brief === true ? '1' : ''],
     parse: parseView,
   },
+  read_lease: {
+    keys: ['lock', 'epoch', 'admission', 'hold'],
+    args: [],
+    build: () => [],
+    parse: ([owner, left, head, state]) => ({
+      lock: text(owner) === '' ? null : { owner: text(owner), pttlMs: pttl(left) },
+      head: whole(head),
+      state: text(state),
+    }),
+  },
   raise_epoch: {
     keys: BASE,
     args: ['value_text', 'of_owner', 'highest_seen_text', 'may_depose'],

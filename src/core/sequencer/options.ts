@@ -2,6 +2,7 @@
 import type { ClientTls } from '../http-call.js';
 import type { Limits, Timing } from '../config.js';
 import type { EmitEvent } from '../events.js';
+import type { FleetShare } from '../fleet-share.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../ports.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { Inbox } from './lead/inbox.js';
@@ -42,13 +43,8 @@ export interface SequencerOptions {
   readmit: boolean;
   /** 0 promotes first. Each higher number waits one turn more. */
   priority: number;
-  /** Of equal priorities the least of these goes first. Absent: the id itself. */
-  turnKey?: (id: string) => string;
-  /**
-   * For a process of many lanes: a promotion needs a slot. Returns how to give it back; null when there is none, and
-   * calls `free` once there may be one.
-   */
-  slot?: (free: () => void) => (() => void) | null;
+  /** In a process of many lanes: what it shares with the others. It needs `instance`. */
+  fleet?: FleetShare;
   version: string;
   url: string;
   pid: number;

@@ -2,6 +2,7 @@
 // order in which equally eligible followers try to promote.
 import { tellAll } from '../nodes/ask-all.js';
 import type { Timing } from '../config.js';
+import { BY_PROCESS, type FleetShare } from '../fleet-share.js';
 import type { Clock, NodePort } from '../ports.js';
 import type { Height, Presence } from '../protocol/types.js';
 import type { ProbeResult } from '../nodes/probe.js';
@@ -12,12 +13,17 @@ import { recordChange } from '../nodes/audit-record.js';
 
 /** A new role is announced this much later, so that the announcement does not delay the first block of a term. */
 const SOON_MS = 30;
+/** In a fleet, a record without news is written again after this long. It lives by the record of its process. */
+const REWRITE_MS = 90_000;
+const KEPT_MS = 600_000;
 
 export interface PresencesOptions {
   nodes(): readonly NodePort[];
   clock: Clock;
   timing: Timing;
   presence(): Omit<Presence, 'pttlMs'>;
+  /** In a process of many lanes. `news`: values that change when the record must be written again. */
+  fleet?: { share: FleetShare; news(): readonly unknown[] };
   /** Gets the memory figures of the nodes that took a record. */
   onMemory(facts: MemoryFact[], askedAt: Height): void;
   /** What their clocks showed. */
@@ -34,19 +40,43 @@ export interface OwnFailure {
 export class Presences {
   private cancel: () => void = () => {};
   private stopped = false;
+  private written = { news: [] as readonly unknown[], at: -Infinity };
+  /** Announcements in a row that some node did not take. */
+  private misses = 0;
 
   constructor(private readonly options: PresencesOptions) {}
 
   start(): void {
-    this.announceNow();
+    // In a fleet the first record waits for the first probe: others pass over a process that says it is not ready.
+    if (this.options.fleet) this.awaitNews(this.options.fleet);
+    else this.announceNow();
   }
 
   /** Announces at once and then every poll. It does not wait for answers: no rule depends on a presence record. */
   announceNow(): void {
     this.cancel();
     if (this.stopped) return;
-    void this.announce(this.ttlMs());
-    this.cancel = this.options.clock.after(this.options.timing.pollMs, () => this.announceNow());
+    const { fleet, clock, timing } = this.options;
+    void this.announce(fleet ? KEPT_MS : this.ttlMs());
+    if (fleet) {
+      this.written = { news: fleet.news(), at: clock.now() };
+      this.awaitNews(fleet);
+    } else this.cancel = clock.after(timing.pollMs, () => this.announceNow());
+  }
+
+  private awaitNews(fleet: NonNullable<PresencesOptions['fleet']>): void {
+    const { clock, timing } = this.options;
+    this.cancel = fleet.share.beat(() => {
+      const { news, at } = this.written;
+      const dueMs = this.misses === 0 ? REWRITE_MS : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
+      if (fleet.news().some((one, i) => one !== news[i])) return this.announceNow();
+      const again = clock.now() - at > dueMs;
+      this.awaitNews(fleet);
+      if (!again) return;
+      // Lanes that were started together are due together.
+      this.written.at = Infinity;
+      fleet.share.poll(() => this.announceNow(), false);
+    }, timing.pollMs);
   }
 
   /** Announces a moment later, after the work that is under way. */
@@ -71,30 +101,31 @@ export class Presences {
   }
 
   /**
-   * How many ready followers come before `id`: lower priority number first, then by key, which is the id unless it is
-   * said otherwise. Only those that are there count: a priority is an order among them, and no wait of its own.
+   * How many ready followers come before `id`: lower priority number first, then by id.
+   * Only those that are there count: a priority is an order among them, and no wait of its own.
    */
-  rank(seen: ProbeResult, id: string, priority: number, keyOf: (id: string) => string = (one) => one): number {
+  rank(seen: ProbeResult, id: string, priority: number): number {
     const ahead = new Set<string>();
-    const own = keyOf(id);
     for (const reply of seen.replies) {
       if (reply?.outcome !== 'accepted') continue;
       for (const other of reply.value.sequencers) {
         if (other.id === id || other.role === 'leader' || other.role === 'stopping' || other.extra.ready !== 'yes')
           continue;
         const theirs = Number(other.extra.priority ?? 0);
-        if (theirs < priority || (theirs === priority && keyOf(other.id) < own)) ahead.add(other.id);
+        if (theirs < priority || (theirs === priority && other.id < id)) ahead.add(other.id);
       }
     }
     return ahead.size;
   }
 
   private async announce(ttlMs: number, more: Record<string, string> = {}): Promise<void> {
-    const { timing, clock } = this.options;
+    const { timing, clock, fleet } = this.options;
     const nodes = this.options.nodes();
+    fleet?.share.announcesOn(nodes);
     const said = this.options.presence();
     // A reader learns from it how old the record is: what is left of this time says when it was written.
     const presence = { ...said, extra: { ...said.extra, ...more, recordTtlMs: String(this.ttlMs()) } };
+    if (fleet) presence.id += BY_PROCESS;
     const sentAt = clock.now();
     const times: HeardTime[] = [];
     const replies = await tellAll(nodes, async (node) => {
@@ -103,6 +134,7 @@ export class Presences {
         times.push({ node: node.id, timeMs: reply.value.timeMs, sentAt, heardAt: clock.now() });
       return reply;
     });
+    this.misses = times.length === nodes.length ? 0 : this.misses + 1;
     this.options.onTime(times);
     this.options.onMemory(
       replies.flatMap((reply, i) => (reply.outcome === 'accepted' ? [{ node: nodes[i]!.id, ...reply.value }] : [])),

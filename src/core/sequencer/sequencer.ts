@@ -6,6 +6,7 @@ import { genesisHash } from '../chain/block.js';
 import { itemCountOf } from '../chain/items.js';
 import type { SeqError } from '../errors.js';
 import type { StopCode } from '../events.js';
+import type { HandOver } from '../fleet-share.js';
 import { familyOf } from '../generation.js';
 import { pause } from '../nodes/pause.js';
 import type { CommittedBlock, Item, NodePort, SequencerApi, SequencerStatus, SubmitOutcome } from '../ports.js';
@@ -24,9 +25,12 @@ import { CommitPipeline } from './commit-pipeline.js';
 import { linkPace } from './follow/link-pace.js';
 import { Follower } from './follow/follower.js';
 import { fatalError, leavesLastWord } from './fatal-error.js';
+import { handOver } from './in-fleet/hand-over.js';
+import { LeaderSearch } from './in-fleet/leader-search.js';
 import { LeaderRequests } from './leader-requests.js';
 import { localChain } from './local-chain.js';
 import {
+  admittedViews,
   blockedBy,
   laneRemovedOn,
   probe,
@@ -53,8 +57,6 @@ import { Retention, type MemoryFact } from './lead/retention.js';
 
 /** Equally eligible candidates try one after the other, this far apart, so that they do not split the votes. */
 const STAGGER_MS = 15;
-/** A lane that waits for a slot to be promoted asks again after this long, and up to twice as long. */
-const SLOT_AGAIN_MS = 250;
 /** How long a leader that stops waits to see its successor, and how often it probes. */
 const SUCCESSOR_LIMIT_MS = 400;
 const SUCCESSOR_PROBE_MS = 5;
@@ -121,6 +123,11 @@ export class Sequencer implements SequencerApi {
   private toldUnconfigured = false;
   /** Another lane of this process may be promoted. */
   private releaseSlot: () => void = () => {};
+  /** It waits for a slot no more. */
+  private leaveQueue: () => void = () => {};
+  private readonly search: LeaderSearch | undefined;
+  /** The last probe showed a leader with its presence record, and no other process of this id. */
+  private settled = false;
 
   constructor(private readonly options: SequencerOptions) {
     const { nodes, clock, store, timing, limits, producer, emit } = options;
@@ -152,6 +159,7 @@ export class Sequencer implements SequencerApi {
     this.retention = this.makeRetention();
     this.presences = this.makePresences();
     this.leadership = this.makeLeadership();
+    this.search = options.fleet && new LeaderSearch(clock, timing.pollMs, () => void this.follower.probeNow());
     producer.onFailure((why) => {
       emit({ type: 'producer', state: 'failed', why });
       this.leadership.driver?.stepdown('PRODUCER_FAILED', why);
@@ -174,9 +182,15 @@ export class Sequencer implements SequencerApi {
   }
 
   private makeAddresses(): NodeAddresses {
-    const { nodes, clock, identity, timing, emit } = this.options;
+    const { nodes, clock, identity, timing, emit, fleet } = this.options;
     return new NodeAddresses({
       ...{ nodes, clock, emit },
+      ...(fleet && {
+        clock: { after: (ms: number, run: () => void) => fleet.beat(run, ms) },
+        inDoubt: () =>
+          !this.follower.followsAll &&
+          this.clusterState.nodes.some(({ state, why }) => state !== 'claimed' || why !== ''),
+      }),
       cluster: identity.cluster,
       everyMs: ADDRESS_POLLS * timing.pollMs,
       nodeTimeoutMs: timing.nodeTimeoutMs,
@@ -259,8 +273,10 @@ export class Sequencer implements SequencerApi {
   }
 
   private makeFollower(): Follower {
-    const { nodes, clock, store, timing, limits, random } = this.options;
+    const { nodes, clock, store, timing, limits, random, fleet: share } = this.options;
+    const urgent = (): boolean => this.successorWaiters.size > 0;
     return new Follower({
+      ...(share && { fleet: { share, beatMs: timing.blockTimeMs, mayRest: () => this.mayRest(), urgent } }),
       nodes,
       membership: this.membership,
       ttlMs: timing.ttlMs,
@@ -291,6 +307,7 @@ export class Sequencer implements SequencerApi {
       nodeTimeoutMs: timing.nodeTimeoutMs,
       eager,
       rests,
+      ...(this.options.fleet && { beat: this.options.fleet.beat }),
       maxBlockBytes: limits.maxBlockBytes,
       maxItemsBytes,
       timestamp: () => this.chainTime.next(store.head().timestamp, clock.now()),
@@ -316,8 +333,9 @@ export class Sequencer implements SequencerApi {
   }
 
   private makePresences(): Presences {
-    const { clock, timing } = this.options;
+    const { clock, timing, fleet: share } = this.options;
     return new Presences({
+      ...(share && { fleet: { share, news: () => this.news() } }),
       nodes: () => this.membership.nodes,
       clock,
       timing,
@@ -369,7 +387,7 @@ export class Sequencer implements SequencerApi {
     this.follower.start();
     if (this.options.seeksNodes !== false) this.addresses.start();
     void this.storeRepairs.scrub();
-    this.turn();
+    if (!this.options.fleet) this.turn();
   }
 
   private heedRequests(node: NodePort): void {
@@ -469,7 +487,7 @@ export class Sequencer implements SequencerApi {
       nodes: this.clusterState.nodes,
       inbox: inbox.status(),
       startedAtMs: this.startedAtMs,
-      loopAgeMs: clock.now() - this.turnedAt,
+      loopAgeMs: this.options.fleet?.loopAgeMs() ?? clock.now() - this.turnedAt,
     };
   }
 
@@ -479,7 +497,31 @@ export class Sequencer implements SequencerApi {
 
   onLeadership(listener: (status: SequencerStatus) => void): () => void {
     this.successorWaiters.add(listener);
+    this.searchLeader();
     return () => void this.successorWaiters.delete(listener);
+  }
+
+  /** It leads, or is being promoted. */
+  get holds(): boolean {
+    return this.role === 'leader' || this.role === 'promoting';
+  }
+
+  /** See in-fleet/hand-over.ts. */
+  handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver> {
+    const { nodes, clock, timing } = this.options;
+    const { leadership, membership, ended } = this;
+    return handOver(
+      { ...timing, nodes, clock, leadership, membership, ended: ended.signal },
+      candidates,
+      reason,
+      patient,
+    );
+  }
+
+  private searchLeader(): void {
+    this.search?.update(
+      this.role === 'follower' && this.clusterState.leader === null && this.successorWaiters.size > 0,
+    );
   }
 
   private tellLeadership(): void {
@@ -588,7 +630,10 @@ export class Sequencer implements SequencerApi {
   private probed(seen: ProbeResult, at: number): void {
     const { id, nodes } = this.options;
     if (this.role !== 'follower' || this.term || this.stopping) return;
+    this.leaveQueue();
+    this.settled = false;
     this.learn(seen);
+    this.searchLeader();
     const twin = this.twin.conflict(seen);
     if (twin !== null) return this.fail('DUPLICATE_ID', describeTwin(twin), twin);
     this.keepFloorKnown();
@@ -613,12 +658,31 @@ export class Sequencer implements SequencerApi {
     if (this.refuseOtherProducer(this.eligibility.ready)) return;
     this.tellUnconfigured(seen, why);
     const { quorum } = this.membership;
-    this.blocked = blockedBy(seen, nodes, id, { configuration, ttlMs: this.options.timing.ttlMs, quorum });
+    this.blocked = blockedBy(this.options.fleet ? withoutHandover(seen) : seen, nodes, id, {
+      configuration,
+      ttlMs: this.options.timing.ttlMs,
+      quorum,
+    });
     if (votes.length < this.membership.quorum) {
       this.freeSince = null;
+      this.settled = this.showsLeaderAlone(seen);
       return this.eligibility.notFree(why);
     }
     if (this.eligibility.ready) this.promoteInTurn(seen, votes);
+  }
+
+  private showsLeaderAlone(seen: ProbeResult): boolean {
+    const records = admittedViews(seen).flatMap((view) => view.sequencers);
+    return (
+      records.some(({ id }) => id === this.clusterState.leader?.id) && !records.some((one) => this.twin.isOther(one))
+    );
+  }
+
+  /** Whether a follower in a fleet may do without polls: another probe would change nothing that it says or does. */
+  private mayRest(): boolean {
+    const { producer, store } = this.options;
+    if (!this.settled || !this.eligibility.ready || this.anomalies > 0) return false;
+    return producer.ready().ready && store.keysInDoubt !== true && this.damage.known.every((one) => !one);
   }
 
   /** Once: nobody can lead a cluster that does not know its members. */
@@ -650,29 +714,35 @@ export class Sequencer implements SequencerApi {
 
   /** Equally eligible followers try one after the other, so that they do not split the votes. */
   private promoteInTurn(seen: ProbeResult, votes: { node: number; epoch: Epoch }[]): void {
-    const { id, clock, random, priority, turnKey } = this.options;
+    const { id, clock, random, priority, fleet } = this.options;
     const now = clock.now();
     this.freeSince ??= now;
-    const rank = this.presences.rank(seen, id, priority, turnKey);
-    const turn = Math.max(this.notBefore, this.freeSince + rank * STAGGER_MS);
+    const views = admittedViews(seen);
+    const named = fleet !== undefined && views.some(({ handover }) => handover?.to === id);
+    const waitMs = fleet?.turnMs(views) ?? this.presences.rank(seen, id, priority) * STAGGER_MS;
+    const turn = Math.max(this.notBefore, this.freeSince + (named ? 0 : waitMs));
     if (now < turn) return this.follower.probeAfter(turn - now + random.unit() * 2);
     // A head that the store lacks is proposed again to every node. Over a slow link that takes longer than to get it.
     if (now < turn + this.options.timing.ttlMs && this.follower.isReceiving(seen))
       return this.follower.probeAfter(STAGGER_MS);
-    // It asks again when there is a slot, and in any case soon: whoever was told of one may not need it any more.
-    const release = this.slotOr(() => this.follower.probeAfter(0));
-    if (release === null) return this.follower.probeAfter(SLOT_AGAIN_MS + random.unit() * SLOT_AGAIN_MS);
-    this.releaseSlot = release;
+    if (!fleet) return this.promote(votes);
+    // The votes may be older by then. A node that has changed since refuses the promotion.
+    this.leaveQueue = fleet.promotion(
+      (done) => {
+        if (this.stopping || !this.eligibility.ready) return done();
+        this.releaseSlot = done;
+        this.promote(votes);
+      },
+      named || this.successorWaiters.size > 0,
+    );
+  }
+
+  private promote(votes: { node: number; epoch: Epoch }[]): void {
     this.term = this.leadOnce(votes).finally(() => {
       this.releaseSlot();
       this.term = null;
       this.leadership.forget();
     });
-  }
-
-  private slotOr(free: () => void): (() => void) | null {
-    const { slot } = this.options;
-    return slot === undefined ? () => {} : slot(free);
   }
 
   private learn(seen: ProbeResult): void {
@@ -724,7 +794,9 @@ export class Sequencer implements SequencerApi {
     if (this.stopping) return;
     // A lost election retries soon. A failed producer waits one block time, and it gives the lease back before it
     // waits.
-    const pauseMs = everLed ? timing.blockTimeMs : timing.retryMs + random.unit() * timing.retryJitterMs;
+    // In a fleet, a lane that was handed over may be handed back at any time.
+    const waits = everLed && !(this.options.fleet && end.code === 'REQUESTED');
+    const pauseMs = waits ? timing.blockTimeMs : timing.retryMs + random.unit() * timing.retryJitterMs;
     this.notBefore = clock.now() + pauseMs;
     if (this.backoff.note(end, store.head().height > from, clock.now()))
       emit({ type: 'alarm', code: 'RETRY_BACKOFF', reason: this.backoff.why(clock.now()) });
@@ -771,6 +843,7 @@ export class Sequencer implements SequencerApi {
     const from = this.role;
     if (from === to) return;
     this.role = to;
+    this.searchLeader();
     if (to === 'leader') {
       this.own.led();
       this.retention.reset();
@@ -810,6 +883,21 @@ export class Sequencer implements SequencerApi {
     };
   }
 
+  /** A node whose state has changed may have lost the record. */
+  private news(): unknown[] {
+    const { role, pipeline, eligibility, clusterState, retention, options } = this;
+    const able = role === 'leader' ? this.blockBuilder.stalled : eligibility.why;
+    return [
+      role,
+      pipeline.height,
+      able,
+      eligibility.margin,
+      clusterState.changes,
+      retention.shortage?.blocks,
+      options.store.damaged?.size,
+    ];
+  }
+
   private turn(): void {
     this.turnedAt = this.options.clock.now();
     if (!this.stopping) this.options.clock.after(500, () => this.turn());
@@ -826,4 +914,14 @@ export class Sequencer implements SequencerApi {
     }
     this.settleFailure(error);
   }
+}
+
+/** Hand-overs are the routine of a fleet. One that is under way does not make the other processes unready. */
+function withoutHandover(seen: ProbeResult): ProbeResult {
+  const replies = seen.replies.map((reply) =>
+    reply?.outcome === 'accepted' && reply.value.handover
+      ? { ...reply, value: { ...reply.value, handover: null } }
+      : reply,
+  );
+  return { ...seen, replies };
 }

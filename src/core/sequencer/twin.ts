@@ -30,7 +30,8 @@ export class Twin {
     return null;
   }
 
-  private isOther({ id, role, extra }: Presence): boolean {
+  /** Whether another process of this id wrote the record. */
+  isOther({ id, role, extra }: Presence): boolean {
     return (
       id === this.own.id &&
       role !== 'stopping' &&

@@ -12,6 +12,8 @@ export interface HttpFailure {
   next: string[];
   retryable: boolean;
   retryAfterMs?: number;
+  /** Of a redirect. */
+  location?: string;
   /** More facts for programs, e.g. `line`, `head`, `floor`. */
   facts?: Record<string, number | string>;
 }

@@ -3,8 +3,9 @@
 // one.
 import type { ServerResponse } from 'node:http';
 import { once } from 'node:events';
-import type { CommittedBlock, SequencerApi } from '../ports.js';
+import type { CommittedBlock, SequencerApi, SequencerStatus } from '../ports.js';
 import { envelope, failureFrom } from './envelope.js';
+import { movedLine, onMoved } from './moved.js';
 
 export function blockLine(block: CommittedBlock): string {
   const { data } = block;
@@ -25,6 +26,8 @@ export interface FeedOptions {
   stallMs: number;
   /** Aborted when the server closes. */
   signal: AbortSignal;
+  /** Aborted when the process is drained. The feed ends when its lane has moved. */
+  draining?: AbortSignal | undefined;
 }
 
 /**
@@ -42,6 +45,14 @@ export async function writeFeed(api: SequencerApi, response: ServerResponse, opt
     response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' });
     response.flushHeaders();
   };
+  let from = options.from;
+  let moved: SequencerStatus | undefined;
+  const unwatch =
+    options.draining &&
+    onMoved(api, options.draining, (status) => {
+      moved = status;
+      stop();
+    });
   const blocks = api.follow(options.from, gone.signal)[Symbol.asyncIterator]();
   try {
     // The first block may be refused (below the store), and that must become a status. So wait for it, unless it does
@@ -55,15 +66,18 @@ export async function writeFeed(api: SequencerApi, response: ServerResponse, opt
       const { done, value } = await next;
       if (done || gone.signal.aborted) break;
       start();
+      from = value.height + 1;
       if (!response.write(`${blockLine(value)}\n`)) await drained(response, options.stallMs, gone.signal);
       if (options.to !== undefined && value.height >= options.to) break;
       next = blocks.next();
     }
     start();
+    if (moved && from <= (options.to ?? Infinity)) response.write(movedLine(moved, from));
   } catch (error) {
     if (!response.headersSent && !gone.signal.aborted) throw error;
     if (!gone.signal.aborted) response.write(`${JSON.stringify(envelope(failureFrom(error)))}\n`);
   } finally {
+    unwatch?.();
     options.signal.removeEventListener('abort', stop);
     stop();
     // Not awaited: a source that hangs while it cleans up must not keep the response open.

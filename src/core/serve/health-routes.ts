@@ -46,6 +46,8 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
 /** Every lane that should run here runs, and is led here or could be. */
 function lanesReady(reply: FastifyReply, lanes: LaneDirectory): FastifyReply {
   const { wanted, running, ready, why } = countLanes(lanes);
+  if (lanes.draining?.aborted)
+    return health(reply, false, { ready: false, why: 'it is being drained', lanes: { wanted, running, ready } });
   const could = running === wanted && ready === running;
   return health(reply, could, { ready: could, why: could ? '' : why, lanes: { wanted, running, ready } });
 }

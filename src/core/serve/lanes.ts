@@ -4,6 +4,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../ports.js';
 import { HttpError } from './envelope.js';
+import { refuseMoved } from './moved.js';
 
 /** The lanes of one process. */
 export interface LaneDirectory {
@@ -12,6 +13,10 @@ export interface LaneDirectory {
   list(): { name: string; api: SequencerApi }[];
   /** How many should run here. */
   wanted(): number;
+  /** Whether `seq lane rm` has closed or removed it. */
+  isClosed?(lane: string): boolean;
+  /** Aborted when the process begins to hand all its lanes over. */
+  draining?: AbortSignal;
 }
 
 export const LANE_PREFIX = '/v1/lanes/:lane';
@@ -27,7 +32,17 @@ export function laneOf(directory: LaneDirectory) {
   return (request: FastifyRequest): SequencerApi => {
     const { lane } = request.params as { lane: string };
     const api = directory.get(lane);
+    if (api !== undefined && directory.draining?.aborted) refuseMoved(request, api);
     if (api !== undefined) return api;
+    if (directory.isClosed?.(lane))
+      throw new HttpError({
+        status: 404,
+        code: 'LANE_REMOVED',
+        message: `lane ${lane} is closed or removed`,
+        why: 'seq lane rm has closed it, so no process runs it',
+        next: ['seq lane ls'],
+        retryable: false,
+      });
     throw new HttpError({
       status: 404,
       code: 'LANE_NOT_FOUND',

@@ -3,6 +3,7 @@
 // knows nothing about Redis or the protocol.
 import type { ClientTls } from '../http-call.js';
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { Server as TlsServer, type TLSSocket } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
@@ -103,6 +104,8 @@ export interface HttpServer {
   useCertificate(tls: ServerTls): void;
   /** Call it with every SeqEvent of the engine. It feeds the counters of /metrics. */
   observe(event: SeqEvent): void;
+  /** Who waits for this process now. */
+  callers(): { submissions: number; readers: number };
   /** Ends feeds, lets requests finish for closeMs, then cuts the remaining ones. */
   close(): Promise<void>;
 }
@@ -118,9 +121,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const closing = new AbortController();
   const app = createApp(options, bounds, bounds.connections, true);
   const feeds = { open: 0 };
+  const submissions = { open: 0 };
   const bodies = new BodyReader(limits);
   const recent = new RecentSubmissions();
   const directory = options.lanes ?? onlyLane(options.api);
+  // Every feed listens to these.
+  setMaxListeners(0, closing.signal, directory.draining ?? closing.signal);
   const apiOf = options.lanes === undefined ? () => options.api : laneNeeded;
   for (const one of [
     { prefix: '/v1', apiOf },
@@ -133,11 +139,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       headMs: bounds.headMs,
       stallMs: bounds.stallMs,
       closing: closing.signal,
+      draining: directory.draining,
     });
     traceRoute(app, { ...one, recent });
     submitRoute(app, {
       ...shared,
       bodies,
+      submissions,
       recent,
       submitMs: bounds.submitMs,
       connectMs: bounds.connectMs,
@@ -169,6 +177,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
           if (one.server instanceof TlsServer) one.server.setSecureContext(secureContext(tls, one === app));
       },
       observe: (event) => metrics.observe(event),
+      callers: () => ({ submissions: submissions.open, readers: feeds.open }),
       // Health is answered until the end.
       close: () =>
         (closed ??= closeApp(app, closing, bounds.closeMs).finally(() => admin && closeApp(admin, closing, 0))),
@@ -338,6 +347,7 @@ function sendFailure(reply: FastifyReply, error: unknown): void {
   const failure = failureFrom(error);
   const wait = retryAfter(failure);
   if (wait !== undefined) reply.header('retry-after', wait);
+  if (failure.location !== undefined) reply.header('location', failure.location);
   if (failure.status === 401) reply.header('www-authenticate', 'Bearer');
   void reply
     .code(failure.status)

@@ -27,6 +27,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   metrics: ProcessMetrics;
   /** Told of every submission. */
   recent: RecentSubmissions;
+  /** How many wait for their answer now. */
+  submissions: { open: number };
 }
 
 const NDJSON = 'application/x-ndjson';
@@ -64,6 +66,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       };
       reply.raw.once('close', gone);
       const record = recent.begin(api.status().lane, items, hopped);
+      options.submissions.open += 1;
       try {
         const routed = await routeSubmission(
           {
@@ -85,6 +88,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         recent.failed(record, error);
         throw error;
       } finally {
+        options.submissions.open -= 1;
         reply.raw.off('close', gone);
       }
     });

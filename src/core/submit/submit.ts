@@ -555,7 +555,7 @@ class Submission {
         changed,
         next: [proof.flags],
       });
-    if (status >= 400 && status < 500 && status !== 408 && status !== 429) {
+    if (status >= 400 && status < 500 && ![408, 421, 429].includes(status)) {
       throw new SeqError({
         code: isErrorCode(code) ? code : 'REFUSED',
         exit: EXIT.data,

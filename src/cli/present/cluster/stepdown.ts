@@ -58,7 +58,10 @@ export function stepdownResult({ plan, done, warnings }: StepdownDone, command: 
         'gap',
         `${done.gapMs} ms` +
           (done.gapBy === 'timestamps' ? " by the blocks' timestamps" : '') +
-          (plan.blockTimeMs === null ? '' : ` between two blocks (block time ${plan.blockTimeMs} ms)`) +
+          (done.gapBy === 'request' ? ' from the request to the first block' : '') +
+          (plan.blockTimeMs === null || done.gapBy === 'request'
+            ? ''
+            : ` between two blocks (block time ${plan.blockTimeMs} ms)`) +
           (done.gapBlocks === null ? '' : `, ${done.gapBlocks} ${done.gapBlocks === 1 ? 'block' : 'blocks'} missed`),
       ],
     ],

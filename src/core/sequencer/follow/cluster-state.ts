@@ -12,6 +12,8 @@ export class ClusterState {
   private seenLeader: SequencerStatus['leader'] = null;
   private seenNodes: SequencerStatus['nodes'];
   private seenHeight: Height = 0;
+  /** Grows whenever the state of a node changes. */
+  changes = 0;
   private readonly said = new Map<string, string>();
 
   constructor(
@@ -73,6 +75,7 @@ export class ClusterState {
     const text = `${state} ${why}`;
     if (this.said.get(node) === text) return;
     this.said.set(node, text);
+    this.changes += 1;
     this.emit({ type: 'node', node, state, why });
   }
 }

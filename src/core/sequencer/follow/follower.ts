@@ -3,18 +3,22 @@
 // counts only after it has shown that it is admitted. Its calls and its tail may reach two servers. So every answer of
 // the tail must come from the memory that the probe has shown (I7).
 import { usableLeaseMs } from '../../config.js';
+import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
 import type { Clock, NodePort, Random } from '../../ports.js';
 import { committedPrefix, type LedgerAnomaly } from '../../protocol/ledger.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
-import type { Block, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
+import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
 import { pause } from '../../nodes/pause.js';
-import { admittedViews, leaderOf, probe, untilFreeMs, type ProbeResult } from '../../nodes/probe.js';
+import { admittedViews, askMembers, leaderOf, untilFreeMs, type ProbeResult } from '../../nodes/probe.js';
+import { LeaseWatch } from './lease-watch.js';
 import { PayloadSource } from './payload-source.js';
 
 /** When one node reports that the lock is gone, the other nodes have this long to report it, too. */
 const TOLD_MS = 2;
 /** The nodes are probed once more at most this long before a lease ends, never before its holder's own deadline. */
 const EVE_MS = 5;
+/** While the lease is watched, one read of a tail waits this long for a block. */
+const RESTING_TAIL_MS = 600_000;
 
 export interface FollowerOptions {
   nodes: readonly NodePort[];
@@ -28,6 +32,8 @@ export interface FollowerOptions {
   readLimit: number;
   clock: Clock;
   random: Random;
+  /** In a process of many lanes. `mayRest`: nothing here calls for probes. `urgent`: work waits. */
+  fleet?: { share: FleetShare; beatMs: number; mayRest(): boolean; urgent(): boolean };
   /** Whether this memory of the node is the one that the configuration names (I13). */
   counts(node: number, incarnation: string): boolean;
   /** The local store's head. */
@@ -68,6 +74,10 @@ interface View {
   asking: boolean;
   /** It was told that reads are cut off. */
   cut: boolean;
+  /** Counts the tail loops. Only the newest one goes on. */
+  reader: number;
+  /** The tail waits for RESTING_TAIL_MS. */
+  rests: boolean;
   /** Wakes the tail loop when the view changed. */
   changed: () => void;
 }
@@ -88,9 +98,16 @@ export class Follower {
   private readonly released = new Set<number>();
   private cancelTold: () => void = () => {};
   private readonly source: PayloadSource;
+  private readonly watch: LeaseWatch | undefined;
 
   constructor(private readonly options: FollowerOptions) {
     this.source = new PayloadSource(() => options.head().height);
+    const { fleet } = options;
+    const wake = (freeAt: number, changed: boolean): void => {
+      this.armLease(freeAt + 1);
+      if (changed) this.poll();
+    };
+    this.watch = fleet && new LeaseWatch({ ...options, ...fleet, beat: fleet.share.beat, wake });
   }
 
   start(): void {
@@ -109,6 +126,8 @@ export class Follower {
       shownEpoch: 0,
       asking: false,
       cut: false,
+      reader: 0,
+      rests: false,
       changed: () => {},
     }));
     this.lastProbe = null;
@@ -124,11 +143,17 @@ export class Follower {
 
   stop(): void {
     this.active = false;
+    this.watch?.stop();
     this.cancelPoll();
     this.cancelLease();
     this.forgetTold();
     for (const stop of this.stopHints) stop();
     for (const view of this.views) view.changed();
+  }
+
+  /** It follows, and every member has shown the memory that counts. */
+  get followsAll(): boolean {
+    return this.active && this.views.every((view, i) => view.admitted || !this.options.membership.asks(i));
   }
 
   /** Another set of nodes counts. */
@@ -181,28 +206,60 @@ export class Follower {
     return idle < Math.min(read.length, membership.quorum) && seenHeads(seen, 0).head > head().height;
   }
 
+  /** A probe that nobody is in a hurry for. In a fleet it waits for its turn. */
+  private poll(): void {
+    const { fleet } = this.options;
+    if (!fleet) return void this.probeNow();
+    this.cancelPoll();
+    this.cancelPoll = fleet.share.poll(() => void this.probeNow(), fleet.urgent());
+  }
+
   private async probeOnce(): Promise<void> {
     if (!this.active) return;
-    const { nodes, membership, nodeTimeoutMs, pollMs, pollJitterMs, clock, random, ttlMs } = this.options;
+    const { nodes, membership, fleet, pollMs, pollJitterMs, clock, random, ttlMs } = this.options;
+    this.watch?.stop();
     this.cancelPoll();
     // The connection generation is read before the probe. An answer over a newer connection counts only at the next
     // probe.
     const generations = nodes.map((node) => node.connectionGeneration);
     const epochs = this.views.map((view) => view.highestEpoch);
     const { life } = this;
-    const seen = await probe(nodes, membership.quorum, nodeTimeoutMs, clock, membership.asks);
+    const seen = await askMembers({ script: 'inspect', brief: true }, this.options, fleet && FLEET_GRACE_MS);
     if (!this.active || this.life !== life) return;
-    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => void this.probeNow());
+    this.cancelPoll();
+    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => this.poll());
     seen.replies.forEach((reply, i) => {
       if (reply)
         this.noteAdmission(i, reply.outcome === 'accepted' ? reply.value : null, generations[i]!, epochs[i] ?? 0);
     });
     const freeMs = untilFreeMs(seen, membership.quorum, ttlMs);
     if (freeMs > 0) this.armLease(clock.now() + freeMs + 1, freeMs <= this.eveMs ? seen : undefined);
+    // A successor that has just died keeps the lane from everybody until its hand-over ends.
+    const keptMs =
+      fleet && freeMs === 0 ? Math.max(...admittedViews(seen).map((one) => one.handover?.pttlMs ?? -1)) : -1;
+    if (keptMs >= 0) this.probeAfter(keptMs + 1);
     this.advance();
     this.lastProbe = seen;
     this.chooseSource(seen);
     this.options.onProbe(seen, seen.at);
+    if (this.watch && this.active && this.life === life) this.rest(this.watch, seen);
+  }
+
+  /** The watch of the lease takes the place of polls, once every node that counts is followed. */
+  private rest(watch: LeaseWatch, seen: ProbeResult): void {
+    const { nodes, counts } = this.options;
+    this.views.forEach((view, i) => {
+      if (view.admitted && view.highestEpoch > view.shownEpoch) void this.showConfiguration(i, view);
+    });
+    const followed = this.views.every((view, i) => {
+      const reply = seen.replies[i];
+      if (reply?.outcome !== 'accepted') return true;
+      if (view.generation !== nodes[i]!.connectionGeneration) return false;
+      return view.admitted === (reply.value.admission === 'admitted' && counts(i, reply.incarnation));
+    });
+    if (!followed || !watch.start(seen)) return;
+    this.cancelPoll();
+    this.cancelLease();
   }
 
   /** Far behind, the payloads come from one node: all of them over one link would take several times as long. */
@@ -224,8 +281,7 @@ export class Follower {
       this.options.nodes[i]!.connectionGeneration === generation &&
       this.options.counts(i, view.incarnation);
     if (view && (view.incarnation !== known.incarnation || generation !== known.generation)) {
-      known.entries.clear(); // Another memory or connection: earlier entries prove nothing about it.
-      known.lastId = '';
+      this.readAnew(i, known); // Another memory or connection: earlier entries prove nothing about it.
     } else if (view && view.head > Math.max(view.floor, this.options.head().height) && known.lastId !== '') {
       // A backfilled id may be lower than one that was superseded. So a head that should have been read, and was not,
       // is read again.
@@ -234,8 +290,7 @@ export class Follower {
         !read.some((entry) => entry.height === view.head && entry.hash === view.headHash) &&
         read.some((entry) => entry.height >= view.head)
       ) {
-        known.entries.clear();
-        known.lastId = '';
+        this.readAnew(i, known);
       }
     }
     if (view) {
@@ -248,6 +303,13 @@ export class Follower {
       known.admitted = admitted;
       known.changed();
     }
+  }
+
+  private readAnew(i: number, view: View): void {
+    view.entries.clear();
+    view.lastId = '';
+    // Its question is for another place, and may stay open for minutes.
+    if (view.rests) void this.tail(i, this.life);
   }
 
   /**
@@ -272,18 +334,23 @@ export class Follower {
     const { nodes, readLimit, pollMs, ttlMs, clock } = this.options;
     const node = nodes[i]!;
     const view = this.views[i]!;
-    const here = () => this.active && this.life === life;
+    const reader = ++view.reader;
+    view.rests = false;
+    const here = () => this.active && this.life === life && view.reader === reader;
     while (here()) {
       if (!view.admitted || view.entries.size >= readLimit || !this.source.reads(i)) {
-        await this.viewChange(view, pollMs);
+        await this.viewChange(view, this.watch && !view.admitted ? RESTING_TAIL_MS : pollMs);
         this.forget(view);
         continue;
       }
       // What the store has got meanwhile, from other nodes or a peer, is not read again.
       if (view.lastId !== '' && Number(view.lastId.split('-', 1)[0]) < this.options.head().height) view.lastId = '';
       const after = view.lastId;
-      const reply = await node.tail(after || `${this.options.head().height + 1}-0`, Math.min(pollMs, ttlMs), readLimit);
+      view.rests = this.watch?.active === true;
+      const waitMs = view.rests ? RESTING_TAIL_MS : Math.min(pollMs, ttlMs);
+      const reply = await node.tail(after || `${this.options.head().height + 1}-0`, waitMs, readLimit);
       if (!here()) return;
+      view.rests = false;
       if (reply.outcome !== 'accepted') {
         this.source.failed(i);
         this.tellCut(i, view);
@@ -294,7 +361,7 @@ export class Follower {
       } else if (reply.value.lastId === '') this.source.failed(i);
       if (node.connectionGeneration !== view.generation) {
         view.admitted = false; // The connection was lost meanwhile. Only a new probe can tell which memory this is.
-        void this.probeNow();
+        this.poll();
         continue;
       }
       if (reply.outcome !== 'accepted') {
@@ -304,27 +371,36 @@ export class Follower {
       if (reply.incarnation !== view.incarnation) {
         // Re-admitted, restarted, or another server. Nothing of it counts before a probe shows the same memory again.
         view.admitted = false;
+        if (this.watch?.active && view.strange > 0) this.probeAfter(pollMs);
         view.entries.clear();
         view.lastId = '';
         // When the answers disagree time after time, the next poll is early enough.
-        if (view.strange++ === 0) void this.probeNow();
+        if (view.strange++ === 0) this.poll();
         else await this.viewChange(view, pollMs);
         continue;
       }
       view.strange = 0;
       if (reply.value.lastId === '') continue;
       if (view.lastId === after) view.lastId = reply.value.lastId; // otherwise it was sent back to the start meanwhile
-      const bad = reply.value.damaged[0];
-      if (bad) this.options.onDamaged(i, reply.incarnation, `${bad.id}: ${bad.why}`);
-      for (const entry of reply.value.entries) {
-        view.entries.set(`${entry.height}-${entry.epoch}`, entry);
-        view.highestEpoch = Math.max(view.highestEpoch, entry.epoch);
-      }
-      // Only an accepted write renews the lease (I8).
-      if (reply.value.entries.length > 0) this.armLease(clock.now() + ttlMs + 1);
-      if (view.highestEpoch > view.shownEpoch) void this.showConfiguration(i, view);
-      this.advance();
+      this.takeEntries(i, view, reply.value);
     }
+  }
+
+  private takeEntries(i: number, view: View, { entries, damaged: [bad] }: EntriesRead): void {
+    const { clock, ttlMs, fleet } = this.options;
+    if (bad) this.options.onDamaged(i, view.incarnation, `${bad.id}: ${bad.why}`);
+    for (const entry of entries) {
+      view.entries.set(`${entry.height}-${entry.epoch}`, entry);
+      view.highestEpoch = Math.max(view.highestEpoch, entry.epoch);
+    }
+    // Only an accepted write renews the lease (I8). A shared tail comes too late to say when.
+    if (entries.length > 0 && !fleet) this.armLease(clock.now() + ttlMs + 1);
+    if (view.highestEpoch > view.shownEpoch) {
+      // In a fleet one probe shows the configuration of every node, and who leads now.
+      if (!fleet) void this.showConfiguration(i, view);
+      else if (!this.probing) void this.probeNow();
+    }
+    this.advance();
   }
 
   private tellCut(i: number, view: View): void {

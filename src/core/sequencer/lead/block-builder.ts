@@ -28,6 +28,8 @@ export interface BlockBuilderOptions {
   eager: boolean;
   /** The lane may rest: without work, its lease is extended without a block. */
   rests: boolean;
+  /** In a fleet: runs within a block time, together with other lanes. Returns a function that cancels it. */
+  beat?: (run: () => void) => () => void;
   maxBlockBytes: number;
   /** Bytes of items that fit into one block. */
   maxItemsBytes: number;
@@ -61,6 +63,7 @@ export class BlockBuilder {
   private lastAt = -Infinity;
   /** The term that has made a block. Each term makes one before it rests, so that everybody sees that it commits. */
   private begun: TermDriver | null = null;
+  private resting = false;
   private cancelTimer: () => void = () => {};
 
   constructor(private readonly options: BlockBuilderOptions) {
@@ -107,7 +110,13 @@ export class BlockBuilder {
       return;
     }
     if (dueInMs <= 0 || (hurries && !unsynced)) void this.make();
-    else this.cancelTimer = clock.after(dueInMs, () => void this.make());
+    else this.makeWithin(dueInMs);
+  }
+
+  private makeWithin(ms: number): void {
+    const { beat, clock } = this.options;
+    const make = (): void => void this.make();
+    this.cancelTimer = beat && this.resting ? beat(make) : clock.after(ms, make);
   }
 
   /**
@@ -155,6 +164,7 @@ export class BlockBuilder {
     const { clock, producer, inbox, nodeTimeoutMs } = this.options;
     const wanted = this.wanted;
     if (!wanted || this.making || this.rest(wanted.driver)) return;
+    this.resting = false;
     this.making = true;
     try {
       const waiting = this.options.caughtUp();
@@ -191,7 +201,8 @@ export class BlockBuilder {
     this.lastAt = clock.now();
     this.cancelTimer();
     // The extension may fail: then this asks again, until the lease ends.
-    this.cancelTimer = clock.after(blockTimeMs, () => void this.make());
+    this.resting = true;
+    this.makeWithin(blockTimeMs);
     if (driver.extend()) return true;
     this.lastAt = lastAt;
     this.cancelTimer();

@@ -3,6 +3,7 @@
 // lock is released first, before any follow-up work.
 import { usableLeaseMs, type Timing } from '../../config.js';
 import type { EmitEvent } from '../../events.js';
+import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
 import type { ChainStore, Clock, NodePort, Producer, Random } from '../../ports.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Standing } from '../../protocol/node-progress.js';
@@ -35,6 +36,7 @@ export interface LeadershipOptions {
   timing: Timing;
   /** Re-admit nodes that lost their memory. */
   readmit: boolean;
+  fleet?: FleetShare;
   emit: EmitEvent;
 }
 
@@ -69,7 +71,7 @@ interface Course {
 
 export class Leadership {
   private current: TermDriver | null = null;
-  private handover: string | undefined;
+  private handover: { to: string; ttlMs: number } | undefined;
   private readonly rates: LinkRates;
 
   constructor(
@@ -84,9 +86,9 @@ export class Leadership {
     return this.current;
   }
 
-  /** Steps down in favour of one sequencer, or of any sequencer. */
-  handOver(driver: TermDriver, to: string, reason: string): void {
-    this.handover = to || undefined;
+  /** Steps down in favour of one sequencer, or of any sequencer. That one alone may promote for `ttlMs`. */
+  handOver(driver: TermDriver, to: string, reason: string, ttlMs = this.options.timing.ttlMs): void {
+    this.handover = to === '' ? undefined : { to, ttlMs };
     driver.stepdown('REQUESTED', reason);
   }
 
@@ -120,7 +122,7 @@ export class Leadership {
   }
 
   private newTerm(course: Course): TermDriver {
-    const { id, nodes, clock, store, random, emit } = this.options;
+    const { id, nodes, clock, store, random, emit, fleet, inbox } = this.options;
     const { parts } = this;
     const owner = `${id}/${random.hex(8)}`;
     const driver: TermDriver = new TermDriver({
@@ -128,6 +130,7 @@ export class Leadership {
       clock,
       store,
       rates: this.rates,
+      ...(fleet && { paceProbe: (send: () => void) => fleet.regain(send, inbox.status().items > 0) }),
       chain: parts.chain(),
       settings: this.settings(owner, course.renewed?.owner),
       hooks: this.hooks(
@@ -219,8 +222,7 @@ export class Leadership {
   }
 
   private release(driver: TermDriver): Promise<void> {
-    const { handover } = this;
-    return driver.release(handover === undefined ? undefined : { to: handover, ttlMs: this.options.timing.ttlMs });
+    return driver.release(this.handover);
   }
 
   private hooks(onLeading: () => void, onEnded: (end: TermEnd) => void): TermHooks {
@@ -260,7 +262,7 @@ export class Leadership {
       ttlMs: timing.ttlMs,
       usableLeaseMs: usableLeaseMs(timing.ttlMs),
       nodeTimeoutMs: timing.nodeTimeoutMs,
-      graceMs: 3,
+      graceMs: this.options.fleet ? FLEET_GRACE_MS : 3,
       retryMs: 5,
       regainMs: Math.min(timing.pollMs, timing.ttlMs / 3),
       maxAdopt: MAX_ADOPT,

@@ -10,7 +10,9 @@ import type { NodeReply, NodeView } from '../../protocol/types.js';
 export interface NodeAddressesOptions {
   /** Grows when a member is opened. */
   nodes: readonly NodePort[];
-  clock: Clock;
+  clock: Pick<Clock, 'after'>;
+  /** False: every node is known to be where it is asked, so this turn is left out. */
+  inDoubt?: () => boolean;
   cluster: string;
   everyMs: number;
   nodeTimeoutMs: number;
@@ -40,7 +42,7 @@ export class NodeAddresses {
 
   private async turn(): Promise<void> {
     const { nodes } = this.options;
-    await Promise.all(nodes.map((port) => this.check(port)));
+    if (this.options.inDoubt?.() !== false) await Promise.all(nodes.map((port) => this.check(port)));
     if (!this.stopped) this.start();
   }
 

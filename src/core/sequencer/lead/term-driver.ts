@@ -54,6 +54,8 @@ export interface TermDriverOptions {
   hooks: TermHooks;
   /** What is known of the links to the nodes. */
   rates?: LinkRates;
+  /** Says when the probe of a lost node is sent. Absent: at once. */
+  paceProbe?: (send: () => void) => void;
 }
 
 export class TermDriver {
@@ -72,8 +74,10 @@ export class TermDriver {
   private readonly chain: LocalChain;
   private readonly hooks: TermHooks;
   private readonly rates: LinkRates;
+  private readonly paceProbe: TermDriverOptions['paceProbe'];
 
-  constructor({ nodes, clock, store, chain, settings, hooks, rates }: TermDriverOptions) {
+  constructor({ nodes, clock, store, chain, settings, hooks, rates, paceProbe }: TermDriverOptions) {
+    this.paceProbe = paceProbe;
     this.nodes = nodes;
     this.clock = clock;
     this.store = store;
@@ -217,19 +221,11 @@ export class TermDriver {
 
   private carryOut(effect: Effect): void {
     switch (effect.type) {
-      case 'call': {
-        const node = this.nodes[effect.node]!;
-        const limitMs = this.state.settings.nodeTimeoutMs + this.rates.extraMs(node, effect.bytes);
-        // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
-        if (effect.call.script === 'begin_admission') void node.prepare?.(limitMs);
-        const sentAt = this.clock.now();
-        void node.call(effect.call, limitMs).then((reply) => {
-          const now = this.clock.now();
-          this.rates.learn(node, effect.bytes, reply, now - sentAt);
-          this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
+      case 'call':
+        if (effect.call.script !== 'inspect' || !this.paceProbe) return this.call(effect);
+        return this.paceProbe(() => {
+          if (this.state.phase !== 'ended') this.call(effect);
         });
-        return;
-      }
       case 'backfill':
         // A store that reads its blocks from elsewhere fetches them first. A store that has them causes no wait.
         if (this.store.prefetch)
@@ -285,6 +281,19 @@ export class TermDriver {
         this.hooks.ended?.(effect.end);
         return this.settle(effect.end);
     }
+  }
+
+  private call(effect: Extract<Effect, { type: 'call' }>): void {
+    const node = this.nodes[effect.node]!;
+    const limitMs = this.state.settings.nodeTimeoutMs + this.rates.extraMs(node, effect.bytes);
+    // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
+    if (effect.call.script === 'begin_admission') void node.prepare?.(limitMs);
+    const sentAt = this.clock.now();
+    void node.call(effect.call, limitMs).then((reply) => {
+      const now = this.clock.now();
+      this.rates.learn(node, effect.bytes, reply, now - sentAt);
+      this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
+    });
   }
 
   private backfill(effect: Extract<Effect, { type: 'backfill' }>): void {

@@ -1,0 +1,21 @@
+// What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
+import { fleetOf, refuseLaneFlag } from '../compose/lanes.js';
+import { asDuration } from '../config/settings.js';
+import { ACT_FLAGS } from '../support/flags.js';
+import { ChangeCommand } from './change-command.js';
+
+export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };
+
+export abstract class SteerCommand extends ChangeCommand {
+  // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
+  static override baseFlags = ChangeCommand.baseFlags;
+  static override ownsTimeout = true;
+
+  protected async steering(flags: { lane?: string | undefined; reason?: string | undefined; 'dry-run'?: boolean }) {
+    refuseLaneFlag(flags);
+    const timeoutMs = (await this.setting('timeout', asDuration, 60_000)).value;
+    await this.surroundings();
+    const cluster = await this.cluster({ lane: '' });
+    return { ...this.changeOptions(flags, cluster), ...(await fleetOf(cluster)), timeoutMs, command: this.asGiven };
+  }
+}

@@ -1,0 +1,81 @@
+// What `seq lane move`, `pin`, `unpin`, `balance` and `drain` answer.
+import { remainingText } from '../../../core/fleet/processes.js';
+import type { Drained } from '../../../core/fleet/steer/drain-process.js';
+import type { Placed, PlacedLane } from '../../../core/fleet/steer/place-lanes.js';
+import type { Result, Table } from '../result.js';
+
+interface Around {
+  command: string;
+  target: string;
+}
+
+const moves = ({ from, to }: PlacedLane): boolean => to !== null && to !== from;
+const listLanes = ({ target }: Around): string => `seq lane ls ${target}`.trim();
+
+export function placedResult({ lanes, changed, dryRun, warnings }: Placed, around: Around): Result {
+  const moved = lanes.filter(moves).length;
+  return {
+    data: { lanes, moved, changed, dryRun },
+    warnings,
+    facts: [[dryRun ? 'would move' : 'moved', `${moved} of ${lanes.length} lanes`]],
+    tables: [laneTable(lanes)],
+    next: [dryRun && moved + changed > 0 ? around.command : listLanes(around)],
+  };
+}
+
+/** The share of each process, and only the lanes that move. */
+export function balancedResult(placed: Placed, around: Around): Result {
+  const { lanes, changed, dryRun } = placed;
+  const moving = lanes.filter(moves);
+  const processes = placed.processes.map(({ id, capacity }) => ({
+    ...{ id, capacity },
+    before: lanes.filter(({ from }) => from === id).length,
+    after: lanes.filter(({ from, to }) => (to ?? from) === id).length,
+  }));
+  const counts = ['capacity', 'before', 'after'].map((key) => ({ key, align: 'right' as const }));
+  return {
+    ...placedResult(placed, around),
+    data: { lanes: moving, moved: moving.length, changed, dryRun, processes },
+    tables: [
+      { columns: [{ key: 'id', label: 'PROCESS' }, ...counts], rows: processes },
+      ...(moving.length > 0 ? [laneTable(moving)] : []),
+    ],
+  };
+}
+
+function laneTable(lanes: readonly PlacedLane[]): Table {
+  return {
+    columns: [{ key: 'lane' }, { key: 'from' }, { key: 'to' }, { key: 'pinned' }],
+    rows: lanes.map(({ name, from, to, pinned }) => ({
+      lane: name,
+      from: from ?? '-',
+      to: to ?? '-',
+      pinned: pinned ? 'yes' : 'no',
+    })),
+  };
+}
+
+export function drainEffect({ id, led, successors }: Drained): string[] {
+  return [
+    `${id} hands its ${led} lanes to ${successors.join(', ') || 'nobody'}, tells its callers where they are, and ends.`,
+  ];
+}
+
+export function drainedResult({ warnings, ...drained }: Drained, around: Around): Result {
+  const { id, state, remaining, successors } = drained;
+  const next = {
+    running: around.command,
+    draining: `seq lane drain ${id} --wait ${around.target}`.trim(),
+    ended: listLanes(around),
+  };
+  return {
+    data: drained,
+    warnings,
+    facts: [
+      [{ running: 'would drain', draining: 'draining', ended: 'ended' }[state], id],
+      ['successors', successors.join(', ') || 'none'],
+      ['remaining', remainingText(remaining)],
+    ],
+    next: [next[state]],
+  };
+}

@@ -1,0 +1,34 @@
+import { Flags } from '@oclif/core';
+import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import type { Result } from '../../cli/present/result.js';
+import { laneNames } from '../../cli/compose/lanes.js';
+import { placedResult } from '../../cli/present/fleet/steer.js';
+import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+
+export default class LaneMove extends SteerCommand {
+  static override summary = 'Move lanes to another process of the fleet';
+  static override description = [
+    'Notes on the nodes that the lanes belong to that process, and their leaders hand them over. They stay there ' +
+      'until seq lane balance or seq lane unpin. A pinned lane is refused.',
+    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, and' +
+      ' the fleet goes on.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> lane move tile-7 --to seq-b',
+    '<%= config.bin %> lane move tile-7 tile-8 --to seq-b --dry-run',
+  ];
+  static override usage = 'lane move LANE... --to ID';
+  static override strict = false;
+  static override flags = {
+    ...STEER_FLAGS,
+    to: Flags.string({ required: true, helpValue: 'ID', description: 'the process that shall lead them' }),
+  };
+  protected readonly kind = 'lane.move';
+
+  protected async perform(): Promise<Result> {
+    const { flags, argv } = await this.parse(LaneMove);
+    const names = laneNames(argv as string[], undefined, ['seq lane ls']);
+    const options = await this.steering(flags);
+    return placedResult(await placeLanes({ verb: 'move', names, to: flags.to }, options), options);
+  }
+}

@@ -1,0 +1,31 @@
+import { Flags } from '@oclif/core';
+import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import type { Result } from '../../cli/present/result.js';
+import { laneNames } from '../../cli/compose/lanes.js';
+import { placedResult } from '../../cli/present/fleet/steer.js';
+import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+
+export default class LanePin extends SteerCommand {
+  static override summary = 'Keep lanes on one process of the fleet whenever it runs';
+  static override description = [
+    'As seq lane move, but seq lane balance leaves the lanes there. While that process is down or drained, ' +
+      'another one leads them, and they go back when it returns.',
+    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, and' +
+      ' the fleet goes on.',
+  ].join('\n');
+  static override examples = ['<%= config.bin %> lane pin tile-7 --to seq-b --reason "close to its players"'];
+  static override usage = 'lane pin LANE... --to ID';
+  static override strict = false;
+  static override flags = {
+    ...STEER_FLAGS,
+    to: Flags.string({ required: true, helpValue: 'ID', description: 'the process that shall lead them' }),
+  };
+  protected readonly kind = 'lane.pin';
+
+  protected async perform(): Promise<Result> {
+    const { flags, argv } = await this.parse(LanePin);
+    const names = laneNames(argv as string[], undefined, ['seq lane ls']);
+    const options = await this.steering(flags);
+    return placedResult(await placeLanes({ verb: 'pin', names, to: flags.to }, options), options);
+  }
+}

@@ -1,0 +1,26 @@
+import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import type { Result } from '../../cli/present/result.js';
+import { laneNames } from '../../cli/compose/lanes.js';
+import { placedResult } from '../../cli/present/fleet/steer.js';
+import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+
+export default class LaneUnpin extends SteerCommand {
+  static override summary = 'Let the fleet place lanes again that were pinned or moved';
+  static override description = [
+    'The lanes go to the process that comes first for them.',
+    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, and' +
+      ' the fleet goes on.',
+  ].join('\n');
+  static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
+  static override usage = 'lane unpin LANE...';
+  static override strict = false;
+  static override flags = STEER_FLAGS;
+  protected readonly kind = 'lane.unpin';
+
+  protected async perform(): Promise<Result> {
+    const { flags, argv } = await this.parse(LaneUnpin);
+    const names = laneNames(argv as string[], undefined, ['seq lane ls']);
+    const options = await this.steering(flags);
+    return placedResult(await placeLanes({ verb: 'unpin', names }, options), options);
+  }
+}

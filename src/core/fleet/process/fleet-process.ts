@@ -1,0 +1,234 @@
+// One process of a fleet (docs/decisions/0015): what its lanes share, and what it does for all of them. Once a poll it
+// reads who else lives, renews its own presence record, and hands over the lanes that belong elsewhere.
+import type { Timing } from '../../config.js';
+import type { FleetShare } from '../../fleet-share.js';
+import { RECORD_TTL_MS } from '../../nodes/announced.js';
+import { pause } from '../../nodes/pause.js';
+import type { NodeView, Presence } from '../../protocol/types.js';
+import type { Lanes } from '../entries.js';
+import {
+  drainOrder,
+  liveProcesses,
+  memberOf,
+  orderIn,
+  REREAD,
+  type FleetMember,
+  type Remaining,
+} from '../processes.js';
+import { Beats } from './beats.js';
+import { Mover, type MoverOptions } from './mover.js';
+import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
+import { Roster } from './roster.js';
+import { Slots } from './slots.js';
+
+export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
+  timing: Timing;
+  /** The sequencers of its lanes are given the same one. */
+  instance: string;
+  /** Of `--lanes`. */
+  pattern: string;
+  capacity: number;
+  priority: number;
+  pid: number;
+  host: string;
+  /** Who waits for this process over HTTP. */
+  callers(): Omit<Remaining, 'lanes'>;
+  /** An operator has changed the registry: it is worth reading now. */
+  reread(): void;
+  /** An operator asks for a drain. Called until it has begun. */
+  drainAsked(by: string): void;
+  /** Another process has this id, and this one must end. */
+  duplicate(other: Presence): void;
+}
+
+const PROMOTIONS_AT_ONCE = 32;
+/** 400 routine probes a second, and 100 lanes a second that ask for a lost node. */
+const POLLS = { atOnce: 16, everyMs: 40 };
+const REGAINS = { atOnce: 8, everyMs: 80 };
+/** A turn is long enough for the first in rank to take a whole batch of lanes: this much of a lease. */
+const TURNS_A_LEASE = 12;
+const DRAIN_POLL_MS = 50;
+/** The last record stays long enough for `seq lane drain --wait` to read it. */
+const LAST_RECORD_MS = 30_000;
+
+export class FleetProcess {
+  private readonly roster: Roster;
+  private readonly mover: Mover;
+  private readonly nodes: ProcessNodes;
+  private readonly beats: Beats;
+  private readonly shared: Omit<FleetShare, 'beat' | 'turnMs'>;
+  private readonly leaving = new AbortController();
+  private readonly ended = new AbortController();
+  private readonly startedAtMs: number;
+  private turnedAt: number;
+  private joined = false;
+  private rereadToken = '';
+  /** Another process of this id, as it was first seen. */
+  private twin: FleetMember | undefined;
+
+  constructor(private readonly options: FleetProcessOptions) {
+    const { id, clock, timing } = options;
+    this.startedAtMs = clock.wall();
+    this.turnedAt = clock.now();
+    this.roster = new Roster(id);
+    this.mover = new Mover(options, this.roster);
+    this.nodes = new ProcessNodes(options);
+    this.beats = new Beats(clock, timing.blockTimeMs);
+    const promotions = new Slots(PROMOTIONS_AT_ONCE);
+    this.shared = {
+      poll: this.paced(POLLS),
+      regain: this.paced(REGAINS),
+      promotion: (run, urgent) => promotions.take(run, urgent),
+      announcesOn: (nodes) => this.nodes.use(nodes),
+      loopAgeMs: () => clock.now() - this.turnedAt,
+    };
+  }
+
+  /** Aborted when a drain begins. */
+  get draining(): AbortSignal {
+    return this.leaving.signal;
+  }
+
+  /** For the sequencer of this lane. */
+  share(lane: string): FleetShare {
+    const turnMs = this.options.timing.ttlMs / TURNS_A_LEASE;
+    return { ...this.shared, beat: this.beats.next(), turnMs: (views) => this.roster.turns(lane, views) * turnMs };
+  }
+
+  /** What the registry says now. */
+  takeLanes(lanes: Lanes): void {
+    this.roster.takeLanes(lanes);
+  }
+
+  /**
+   * Resolves when lanes may be started: no other process has this id. The record of one that was killed a moment ago
+   * is waited out. False: it was stopped before.
+   */
+  async join(over?: AbortSignal): Promise<boolean> {
+    const { clock, timing } = this.options;
+    const stopped = (): boolean => this.ended.signal.aborted || over?.aborted === true;
+    while (!stopped() && !(await this.read())) await pause(clock, timing.pollMs / 2, over);
+    if (stopped()) return false;
+    this.joined = true;
+    await this.announce();
+    void this.keepTurning();
+    return true;
+  }
+
+  remaining(): Remaining {
+    return { lanes: this.mover.held().length, ...this.options.callers() };
+  }
+
+  /**
+   * Hands every lane over and waits for its callers, until nothing remains or `over` is aborted. Lanes that no other
+   * process runs are led on while `waits()` holds.
+   */
+  async drain(over: AbortSignal, waits: () => boolean): Promise<void> {
+    const { clock, timing } = this.options;
+    this.leaving.abort();
+    if (!this.joined) return;
+    await this.announce();
+    await this.read();
+    let ledAt = clock.now();
+    while (!over.aborted) {
+      const movable = await this.mover.drain(over);
+      const { lanes, submissions, readers } = this.remaining();
+      if (movable || lanes > 0) ledAt = clock.now();
+      if (lanes + submissions + readers === 0 || (lanes > 0 && !movable && !waits())) break;
+      // A caller of a lane that nobody leads cannot be sent anywhere. The ordinary stop answers it.
+      if (clock.now() - ledAt > timing.ttlMs) break;
+      await pause(clock, DRAIN_POLL_MS, over);
+    }
+  }
+
+  /** Writes its last record. The lanes are stopped before. */
+  async stop(): Promise<void> {
+    this.leaving.abort();
+    this.ended.abort();
+    await this.announce();
+    await this.nodes.close();
+  }
+
+  private async keepTurning(): Promise<void> {
+    const { clock, timing } = this.options;
+    const { signal } = this.ended;
+    for (;;) {
+      await pause(clock, timing.pollMs, signal);
+      if (signal.aborted) return;
+      this.turnedAt = clock.now();
+      // It reads first, because its own record replaces that of another process with this id.
+      const current = await this.read();
+      if (signal.aborted) return;
+      void this.announce();
+      if (current) void this.mover.balance(this.draining);
+    }
+  }
+
+  /** True when a quorum has answered, and shows no other process with this id. */
+  private async read(): Promise<boolean> {
+    const { id, instance, clock } = this.options;
+    const views = await this.nodes.ask({ script: 'inspect', brief: true });
+    const live = liveProcesses(views);
+    const own = memberOf({ ...this.record(), pttlMs: 0 })!;
+    this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
+    this.heedOrders(views);
+    const twin = live.find((one) => one.id === id && one.instance !== instance);
+    if (twin !== undefined) this.heedTwin(twin);
+    return twin === undefined && views.length >= this.nodes.quorum;
+  }
+
+  private heedOrders(views: readonly NodeView[]): void {
+    const { id, instance, reread, drainAsked } = this.options;
+    const { token = this.rereadToken } = orderIn(views, REREAD, this.nodes.quorum) ?? {};
+    if (token !== this.rereadToken) reread();
+    this.rereadToken = token;
+    const drain = orderIn(views, drainOrder(id), this.nodes.quorum);
+    if (drain?.token === instance && !this.draining.aborted) drainAsked(drain.by);
+  }
+
+  /** A record that was left behind never gets newer. Of two that have both joined, the one that began first stays. */
+  private heedTwin(twin: FleetMember): void {
+    const { instance, timing, duplicate } = this.options;
+    const timeOf = ({ record }: FleetMember, name: string): number => Number(record.extra[name]);
+    if (this.twin?.instance !== twin.instance) this.twin = twin;
+    // Its last record may have reached some nodes only, so one poll of difference is no sign of life.
+    if (!(timeOf(twin, 'seenAtMs') - timeOf(this.twin, 'seenAtMs') > 1.5 * timing.pollMs)) return;
+    const olderMs = this.startedAtMs - timeOf(twin, 'startedAtMs');
+    if (this.joined && (olderMs < 0 || (olderMs === 0 && instance < twin.instance))) return;
+    this.joined = false;
+    this.ended.abort();
+    duplicate(twin.record);
+  }
+
+  private async announce(): Promise<void> {
+    if (this.joined) await this.nodes.ask({ script: 'announce', presence: this.record(), ttlMs: this.recordTtlMs });
+  }
+
+  private get recordTtlMs(): number {
+    return this.ended.signal.aborted ? LAST_RECORD_MS : RECORD_TTL_MS;
+  }
+
+  private record(): Omit<Presence, 'pttlMs'> {
+    const { id, instance, pattern, capacity, priority, pid, host, clock } = this.options;
+    const { lanes: led, ...callers } = this.remaining();
+    const facts = {
+      ...{ instance, pattern, capacity, priority, host, led, ...callers },
+      ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
+      draining: this.draining.aborted ? 'yes' : 'no',
+      ranksBy: this.roster.ranksBy,
+    };
+    const extra = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, String(value)]));
+    const role = this.ended.signal.aborted ? 'stopping' : 'follower';
+    return { id, role, pid, extra, height: 0, version: '', url: '', configDigest: '' };
+  }
+
+  /** A slot is held for a fixed time. A process that is busy has late timers, and so slows down by itself. */
+  private paced({ atOnce, everyMs }: typeof POLLS): FleetShare['poll'] {
+    const slots = new Slots(atOnce);
+    return (run, urgent) =>
+      slots.take((done) => {
+        this.options.clock.after(everyMs, done);
+        run();
+      }, urgent);
+  }
+}

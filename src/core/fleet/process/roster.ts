@@ -1,0 +1,84 @@
+// What one process knows of the fleet: who lives, where operators have placed lanes, and the order that follows for
+// each lane. Pure: the caller gives the time.
+import { createHash } from 'node:crypto';
+import type { NodeView } from '../../protocol/types.js';
+import type { Lanes } from '../entries.js';
+import { placementOrder } from '../placement.js';
+import type { FleetMember } from '../processes.js';
+
+/** A lane that nobody has led yet waits so many turns for a process that has not read of it. */
+const NEW_LANE_TURNS = 8;
+
+export class Roster {
+  private members: readonly FleetMember[] = [];
+  private lanes: Lanes = new Map();
+  private readonly digests = { members: '', places: '' };
+  private readonly orders = new Map<string, string[]>();
+  /** When a process last came, went, or began to drain. */
+  changedAt = 0;
+
+  constructor(private readonly id: string) {}
+
+  /** Two processes with the same text give every lane the same order. */
+  get ranksBy(): string {
+    return `${this.digests.members}.${this.digests.places}`;
+  }
+
+  member(id: string): FleetMember | undefined {
+    return this.members.find((one) => one.id === id);
+  }
+
+  /** Grows when an operator changes the lane's entry. */
+  versionOf(lane: string): number {
+    return this.lanes.get(lane)?.version ?? 0;
+  }
+
+  /** `members` includes this process. Capacity, priority and pattern of an instance never change. */
+  takeMembers(members: readonly FleetMember[], now: number): void {
+    this.members = members;
+    const staying = members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
+    if (this.note('members', staying)) this.changedAt = now;
+  }
+
+  takeLanes(lanes: Lanes): void {
+    this.lanes = lanes;
+    this.note(
+      'places',
+      [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : [])),
+    );
+  }
+
+  /** Ids, the first one first. */
+  order(lane: string): readonly string[] {
+    let order = this.orders.get(lane);
+    if (order === undefined) {
+      order = placementOrder(lane, this.members, this.lanes.get(lane)?.place?.on).map(({ id }) => id);
+      this.orders.set(lane, order);
+    }
+    return order;
+  }
+
+  /** How many turns this process waits when the lane is free. `views`: what the lane's own nodes show. */
+  turns(lane: string, views: readonly NodeView[]): number {
+    const records = views.flatMap((view) => view.sequencers);
+    let turns = 0;
+    for (const id of this.order(lane)) {
+      if (id === this.id) break;
+      const own = records.filter((one) => one.id === id);
+      if (own.length === 0) turns += views.every((view) => view.epoch === 0) ? NEW_LANE_TURNS : 1;
+      // Who says that it leads a free lane has just lost it.
+      else if (own.some(({ role, extra }) => role !== 'leader' && role !== 'stopping' && extra['ready'] === 'yes'))
+        turns += 1;
+    }
+    return turns;
+  }
+
+  /** True when it has changed. */
+  private note(part: keyof Roster['digests'], lines: string[]): boolean {
+    const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);
+    if (digest === this.digests[part]) return false;
+    this.digests[part] = digest;
+    this.orders.clear();
+    return true;
+  }
+}

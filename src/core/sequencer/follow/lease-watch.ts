@@ -1,0 +1,101 @@
+// How a follower in a fleet watches a lane whose leader is well (docs/PROTOCOL.md section 7). A probe each poll would be
+// all that a thousand lanes do. So it reads the lease alone, at the last beat before the lease could end, and probes
+// only when that shows something new. Nobody promotes on what is read here.
+import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
+import { askMembers, longestLeaseMs, untilFreeMs, type Members, type ProbeResult } from '../../nodes/probe.js';
+import type { Random } from '../../ports.js';
+import { leaseState, type CallResult, type Height } from '../../protocol/types.js';
+
+type Lease = CallResult['read_lease'];
+
+export interface LeaseWatchOptions extends Members {
+  beat: FleetShare['beat'];
+  beatMs: number;
+  ttlMs: number;
+  random: Random;
+  head(): { height: Height };
+  /** False when something in this process calls for probes. */
+  mayRest(): boolean;
+  /** The watch is over. Unless it is renewed, the lease ends at `freeAt`. `changed`: a probe is useful before that. */
+  wake(freeAt: number, changed: boolean): void;
+}
+
+/** What `read_lease` does not show (presence records, damage) is seen after one to two times this long. */
+const PROBE_EVERY_MS = 60_000;
+const SLACK_MS = 50;
+
+interface Watch {
+  /** Per node, what the probe showed. '' without an answer. */
+  lines: string[];
+  longestMs: number;
+  until: number;
+  freeAt: number;
+  /** The store must have reached this height by the next reading. */
+  head: Height;
+}
+
+export class LeaseWatch {
+  private watch: Watch | null = null;
+  private cancel: () => void = () => {};
+
+  constructor(private readonly options: LeaseWatchOptions) {}
+
+  get active(): boolean {
+    return this.watch !== null;
+  }
+
+  /** False: the lane needs probes. */
+  start(seen: ProbeResult): boolean {
+    const { mayRest, ttlMs, random } = this.options;
+    this.stop();
+    if (!mayRest()) return false;
+    const lines = seen.replies.map((reply) =>
+      reply?.outcome === 'accepted'
+        ? lineOf(reply.incarnation, { lock: reply.value.lock, state: leaseState(reply.value) })
+        : '',
+    );
+    const until = seen.at + PROBE_EVERY_MS * (1 + random.unit());
+    return this.goOn({ lines, until, longestMs: longestLeaseMs(seen, ttlMs), freeAt: 0, head: 0 }, seen);
+  }
+
+  stop(): void {
+    this.watch = null;
+    this.cancel();
+  }
+
+  /** False: the lease may end before the next beat. */
+  private goOn(watch: Watch, seen: ProbeResult<Pick<Lease, 'lock' | 'head'>>): boolean {
+    const { membership, ttlMs, beat, beatMs } = this.options;
+    const freeMs = Math.min(ttlMs, untilFreeMs(seen, membership.quorum, ttlMs));
+    const heads = seen.replies.map((reply) => (reply?.outcome === 'accepted' ? reply.value.head : 0));
+    watch.head = heads.sort((a, b) => b - a)[membership.quorum - 1] ?? 0;
+    watch.freeAt = seen.at + freeMs;
+    if (freeMs <= beatMs + SLACK_MS) return false;
+    this.watch = watch;
+    this.cancel = beat(() => void this.read(watch), freeMs - beatMs - SLACK_MS);
+    return true;
+  }
+
+  private async read(watch: Watch): Promise<void> {
+    const { mayRest, head, wake } = this.options;
+    const seen = await askMembers({ script: 'read_lease' }, this.options, FLEET_GRACE_MS);
+    if (this.watch !== watch) return;
+    const changed = !mayRest() || seen.at > watch.until || head().height < watch.head || differs(watch, seen);
+    if (this.goOn(watch, seen) && !changed) return;
+    this.stop();
+    wake(watch.freeAt, changed);
+  }
+}
+
+function differs({ lines, longestMs }: Watch, { replies }: ProbeResult<Lease>): boolean {
+  return replies.some((reply, node) => {
+    if (reply === null) return false;
+    if (reply.outcome !== 'accepted') return lines[node] !== '';
+    const pttlMs = reply.value.lock?.pttlMs ?? 0;
+    return lines[node] !== lineOf(reply.incarnation, reply.value) || pttlMs < 0 || pttlMs > longestMs;
+  });
+}
+
+function lineOf(incarnation: string, { lock, state }: Omit<Lease, 'head'>): string {
+  return `${incarnation} ${lock?.owner ?? ''} ${state}`;
+}

@@ -1,0 +1,69 @@
+// One hand-over that a process makes by itself (docs/LANES.md): checks that the successor could lead, steps down in its
+// favour, and watches until a quorum shows its lock and its first block.
+import { FLEET_GRACE_MS, type HandOver } from '../../fleet-share.js';
+import { pause } from '../../nodes/pause.js';
+import { admittedViews, askMembers, type Members } from '../../nodes/probe.js';
+import type { TermState } from '../../protocol/term-state.js';
+import { sequencerOf, type NodeView } from '../../protocol/types.js';
+import type { Leadership } from '../lead/leadership.js';
+
+export interface HandOverOptions extends Members {
+  leadership: Leadership;
+  ttlMs: number;
+  /** Aborted when the sequencer stops. */
+  ended: AbortSignal;
+}
+
+/** The lane is kept for the successor for this much of a lease. If it has just died, the others wait that long. */
+const KEPT_SHARE = 1 / 3;
+const FIRST_READ_MS = 6;
+
+/** To the first of `candidates` that could lead. `patient`: not while a node is being admitted or the members change. */
+export async function handOver(
+  options: HandOverOptions,
+  candidates: readonly string[],
+  reason: string,
+  patient: boolean,
+): Promise<HandOver> {
+  const { leadership, membership, ttlMs } = options;
+  const views = admittedViews(await askMembers({ script: 'inspect', brief: true }, options, FLEET_GRACE_MS));
+  const { driver } = leadership;
+  if (driver?.state.phase !== 'leading' || driver.state.stopping) return kept('it is not led here at this moment');
+  if (patient && (driver.state.change || driver.state.nodes.some(({ admission }) => admission)))
+    return kept('its nodes are being changed');
+  if (views.some(({ hold }) => hold)) return kept('it is on hold, so nobody could take over');
+  const to = candidates.find((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} could not lead it now`);
+  leadership.handOver(driver, to, `handed to ${to}: ${reason}`, Math.ceil(ttlMs * KEPT_SHARE));
+  return { outcome: (await commits(options, to, driver.state)) ? 'moved' : 'unconfirmed', to };
+}
+
+function kept(why: string): HandOver {
+  return { outcome: 'kept', why };
+}
+
+function showsReady({ sequencers }: NodeView, id: string): boolean {
+  return sequencers.some(
+    (one) =>
+      one.id === id && one.role === 'follower' && one.extra['ready'] === 'yes' && one.extra['draining'] !== 'yes',
+  );
+}
+
+/** Whether `to` is seen to commit above the old term's head within a lease. Every term begins with a block. */
+async function commits(options: HandOverOptions, to: string, old: TermState): Promise<boolean> {
+  const { clock, membership, ttlMs, ended } = options;
+  const startedAt = clock.now();
+  while (clock.now() - startedAt < ttlMs) {
+    await pause(clock, Math.max(FIRST_READ_MS, (clock.now() - startedAt) / 4));
+    if (ended.aborted) break;
+    const { replies } = await askMembers({ script: 'read_lease' }, options);
+    const writers = replies.flatMap((reply) =>
+      reply?.outcome === 'accepted' && reply.value.lock && reply.value.head > old.committed.height
+        ? [reply.value.lock.owner]
+        : [],
+    );
+    const next = writers.find((owner) => writers.filter((one) => one === owner).length >= membership.quorum);
+    if (next !== undefined && next !== old.settings.owner) return sequencerOf(next) === to;
+  }
+  return false;
+}

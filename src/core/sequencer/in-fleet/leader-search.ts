@@ -1,0 +1,32 @@
+// Submissions wait here while a lane of a fleet changes its leader. The new leader's first block comes late over a
+// shared tail. So the follower probes for it: soon at first, then ever more rarely, until the polls are as good.
+import type { Clock } from '../../ports.js';
+
+const FIRST_MS = 5;
+
+export class LeaderSearch {
+  private since: number | null = null;
+  private cancel: (() => void) | null = null;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly pollMs: number,
+    private readonly probe: () => void,
+  ) {}
+
+  /** `wanted`: somebody waits, and no leader is known. Called after each probe, and when somebody begins to wait. */
+  update(wanted: boolean): void {
+    if (!wanted) {
+      this.cancel?.();
+      this.cancel = this.since = null;
+      return;
+    }
+    const now = this.clock.now();
+    this.since ??= now;
+    if (this.cancel !== null || now - this.since > this.pollMs) return;
+    this.cancel = this.clock.after(Math.max(FIRST_MS, (now - this.since) / 2), () => {
+      this.cancel = null;
+      this.probe();
+    });
+  }
+}

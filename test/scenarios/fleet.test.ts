@@ -1,0 +1,194 @@
+// Does a fleet place its lanes by the rules of docs/LANES.md, and leave them alone otherwise? The real engine with the
+// default timing, in virtual time.
+import { expect, it } from 'vitest';
+import { placementOrder } from '../../src/core/fleet/placement.js';
+import { MemoryNode } from '../support/memory-node.js';
+import { IDENTITY } from '../support/virtual-cluster.js';
+import { VirtualFleet, type VirtualProcess } from '../support/virtual-fleet.js';
+
+const LANES = Array.from({ length: 12 }, (_, i) => `tile-${i}`);
+const LEASE_MS = 3000;
+
+const firstOf = (lane: string, ...ids: string[]) =>
+  placementOrder(
+    lane,
+    ids.map((id) => ({ id, capacity: 1, priority: 0, draining: false, runs: () => true })),
+  )[0]!.id;
+const shareOf = (id: string, ...ids: string[]) => LANES.filter((lane) => firstOf(lane, ...ids) === id).sort();
+const movedSince = (fleet: VirtualFleet, at: number) =>
+  fleet
+    .takeovers(at)
+    .map(({ lane }) => lane)
+    .sort();
+const portsOf = (fleet: VirtualFleet, lane: string) =>
+  fleet.servers.get(lane)!.map((server) => new MemoryNode(server, { ...IDENTITY, lane }, fleet.clock));
+
+function expectPlaced(fleet: VirtualFleet, ...ids: string[]): void {
+  expect(LANES.map((lane) => fleet.leaderOf(lane))).toEqual(LANES.map((lane) => firstOf(lane, ...ids)));
+}
+
+async function settled(...ids: string[]) {
+  const fleet = new VirtualFleet(LANES);
+  const [a, b] = ids.map((id) => fleet.start(id));
+  await fleet.clock.advance(5 * LEASE_MS);
+  expectPlaced(fleet, ...ids);
+  return { fleet, a: a!, b: b!, since: fleet.clock.now() };
+}
+
+function drain({ fleet }: VirtualProcess, waits: boolean): { over: boolean } {
+  const state = { over: false };
+  void fleet.drain(new AbortController().signal, () => waits).then(() => (state.over = true));
+  return state;
+}
+
+async function viewOf(fleet: VirtualFleet, lane: string, node = 0) {
+  const reply = await portsOf(fleet, lane)[node]!.call({ script: 'inspect' }, 100);
+  if (reply.outcome !== 'accepted') throw new Error(reply.outcome);
+  return reply.value;
+}
+
+it('quiet lanes → renewals and readings of the lease at shared moments, and nothing else', async () => {
+  const { fleet, since } = await settled('a', 'b', 'c');
+  await fleet.clock.advance(10_000);
+  const calls = fleet.calls.filter(({ at }) => at > since);
+  const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
+  expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
+  expect(count('extend_lock')).toBe(10);
+  expect(count('read_lease')).toBeLessThanOrEqual(2 * 10);
+  expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
+  expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
+});
+
+it('a process dies → each of its lanes goes to the next in rank when its lease ends, and no other lane moves', async () => {
+  const { fleet, a, since } = await settled('a', 'b', 'c');
+  a.dead = true;
+  await fleet.clock.advance(LEASE_MS + 10);
+  expectPlaced(fleet, 'b', 'c');
+  await fleet.clock.advance(5 * LEASE_MS);
+  expect(movedSince(fleet, since)).toEqual(shareOf('a', 'a', 'b', 'c'));
+  expect(await viewOf(fleet, 'tile-0')).toMatchObject({
+    sequencers: [{ id: 'b' }, { id: 'c' }],
+    absent: [{ id: 'a' }],
+  });
+});
+
+it('a third process joins → it gets its share, each lane once and verified', async () => {
+  const { fleet, a, b, since } = await settled('a', 'b');
+  fleet.start('c');
+  await fleet.clock.advance(LEASE_MS - 10);
+  expect(movedSince(fleet, since), 'the fleet has not been steady for a lease').toEqual([]);
+  await fleet.clock.advance(6 * LEASE_MS);
+  expectPlaced(fleet, 'a', 'b', 'c');
+  expect(movedSince(fleet, since)).toEqual(shareOf('c', 'a', 'b', 'c'));
+  expect(new Set([...a.handed, ...b.handed].map(({ outcome }) => outcome))).toEqual(new Set(['moved']));
+});
+
+it('only the leader has read a pin → the lane stays until its successor ranks alike', async () => {
+  const { fleet, a, since } = await settled('a', 'b');
+  const lane = shareOf('a', 'a', 'b')[0]!;
+  fleet.pin(lane, 'b', [a]);
+  await fleet.clock.advance(5 * LEASE_MS);
+  expect(movedSince(fleet, since)).toEqual([]);
+  fleet.pin(lane, 'b');
+  await fleet.clock.advance(1500);
+  expect(fleet.takeovers(since)).toMatchObject([{ lane, id: 'b' }]);
+});
+
+it('the process of a pin dies and returns → another one leads meanwhile, and gives the lane back', async () => {
+  const { fleet, b } = await settled('a', 'b');
+  const lane = shareOf('a', 'a', 'b')[0]!;
+  fleet.pin(lane, 'b');
+  await fleet.clock.advance(LEASE_MS);
+  b.dead = true;
+  await fleet.clock.advance(LEASE_MS + 10);
+  expect(fleet.leaderOf(lane)).toBe('a');
+  fleet.start('b');
+  await fleet.clock.advance(5 * LEASE_MS);
+  expect(fleet.leaderOf(lane)).toBe('b');
+});
+
+it('a newcomer fails whenever it leads → the lane is handed to it ever more rarely', async () => {
+  const lane = shareOf('b', 'a', 'b')[0]!;
+  const fleet = new VirtualFleet([lane]);
+  const a = fleet.start('a');
+  await fleet.clock.advance(LEASE_MS);
+  fleet.start('b', { producer: { produce: () => Promise.reject(new Error('broken')) } });
+  await fleet.clock.advance(40 * LEASE_MS);
+  // After 3, 6 and 12 leases. The next one rests for 24.
+  expect(a.handed.map(({ outcome }) => outcome)).toEqual(['unconfirmed', 'unconfirmed', 'unconfirmed']);
+  expect(fleet.leaderOf(lane)).toBe('a');
+});
+
+it('a drain → every lane goes to the next in rank at once, and none comes back', async () => {
+  const { fleet, a, since } = await settled('a', 'b', 'c');
+  const state = drain(a, true);
+  await fleet.clock.advance(100);
+  expect([state.over, a.fleet.remaining().lanes]).toEqual([true, 0]);
+  await fleet.clock.advance(5 * LEASE_MS);
+  expectPlaced(fleet, 'b', 'c');
+  expect(movedSince(fleet, since)).toEqual(shareOf('a', 'a', 'b', 'c'));
+});
+
+it('all processes get a signal together → nothing is handed to and fro, and every drain ends', async () => {
+  const { fleet, a, b, since } = await settled('a', 'b');
+  const states = [drain(a, false), drain(b, false)];
+  await fleet.clock.advance(1000);
+  expect(states).toEqual([{ over: true }, { over: true }]);
+  expect(movedSince(fleet, since)).toEqual([]);
+});
+
+it('a drain with a lane on hold → that lane is led on until the hold ends', async () => {
+  const { fleet, a } = await settled('a', 'b');
+  const lane = shareOf('a', 'a', 'b')[0]!;
+  for (const port of portsOf(fleet, lane))
+    await port.call({ script: 'set_hold', by: 'op', reason: 'test', ttlMs: 3 * LEASE_MS }, 100);
+  const state = drain(a, true);
+  await fleet.clock.advance(2 * LEASE_MS);
+  expect([state.over, a.fleet.remaining().lanes, fleet.leaderOf(lane)]).toEqual([false, 1, 'a']);
+  await fleet.clock.advance(2 * LEASE_MS);
+  expect([state.over, fleet.leaderOf(lane)]).toEqual([true, 'b']);
+});
+
+it('the successor dies as a drain begins → no lane is without a leader for half a lease, and the third gets all', async () => {
+  const { fleet, a, b } = await settled('a', 'b', 'c');
+  b.dead = true;
+  const state = drain(a, true);
+  await fleet.clock.advance(LEASE_MS / 2);
+  expect(shareOf('a', 'a', 'b', 'c').filter((lane) => fleet.leaderOf(lane) === undefined)).toEqual([]);
+  await fleet.clock.advance(3 * LEASE_MS);
+  expect(state.over).toBe(true);
+  expectPlaced(fleet, 'c');
+});
+
+it('a second process with one id → it starts no lane; after a kill the id is free again', async () => {
+  const { fleet, a, since } = await settled('a');
+  const twin = fleet.start('a');
+  await fleet.clock.advance(LEASE_MS);
+  expect([twin.duplicate, twin.lanes.size, a.duplicate, movedSince(fleet, since)]).toEqual([true, 0, false, []]);
+  a.dead = true;
+  const next = fleet.start('a');
+  await fleet.clock.advance(LEASE_MS + 10);
+  expect(next.duplicate).toBe(false);
+  expectPlaced(fleet, 'a');
+});
+
+it('two processes with one id start at one moment → exactly one stays', async () => {
+  const fleet = new VirtualFleet(LANES);
+  const both = [fleet.start('a'), fleet.start('a')];
+  await fleet.clock.advance(3 * LEASE_MS);
+  expect(both.filter(({ duplicate }) => duplicate)).toHaveLength(1);
+});
+
+it('a server restarts empty → every lane is admitted there with its presence records, and followers go on', async () => {
+  const { fleet, a, b, since } = await settled('a', 'b');
+  for (const servers of fleet.servers.values()) servers[2]!.restart('none');
+  await fleet.clock.advance(3 * LEASE_MS);
+  for (const lane of LANES) {
+    expect(await viewOf(fleet, lane, 2)).toMatchObject({
+      admission: 'admitted',
+      sequencers: [{ id: 'a' }, { id: 'b' }],
+    });
+    expect(a.lanes.get(lane)!.status().hash).toBe(b.lanes.get(lane)!.status().hash);
+  }
+  expect(movedSince(fleet, since)).toEqual([]);
+});

@@ -1,0 +1,155 @@
+// A fleet in virtual time: three in-memory servers with many lanes, and processes with the real engine.
+import { genesisHash } from '../../src/core/chain/block.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING as timing } from '../../src/core/config.js';
+import type { SeqEvent } from '../../src/core/events.js';
+import { PROCESS_LANE, type HandOver } from '../../src/core/fleet-share.js';
+import type { LaneEntry } from '../../src/core/fleet/entries.js';
+import { lanePattern } from '../../src/core/fleet/pattern.js';
+import { FleetProcess } from '../../src/core/fleet/process/fleet-process.js';
+import type { Clock, NodePort, Producer } from '../../src/core/ports.js';
+import { batchProducer, largestItem } from '../../src/core/produce/batch.js';
+import { Inbox } from '../../src/core/sequencer/lead/inbox.js';
+import { Sequencer } from '../../src/core/sequencer/sequencer.js';
+import { ManualClock } from './manual-clock.js';
+import { firstConfig, MemoryNode, MemoryServer, newNodeState } from './memory-node.js';
+import { MemoryStore } from './memory-store.js';
+import { CLUSTER, IDENTITY, seededRandom } from './virtual-cluster.js';
+
+const NODES = ['r1', 'r2', 'r3'];
+
+export interface VirtualProcess {
+  id: string;
+  fleet: FleetProcess;
+  lanes: Map<string, Sequencer>;
+  handed: HandOver[];
+  /** Set it to kill the process: none of its timers and calls comes back. */
+  dead: boolean;
+  duplicate: boolean;
+}
+
+interface ProcessOptions {
+  capacity?: number;
+  pattern?: string;
+  producer?: Partial<Producer>;
+}
+
+export class VirtualFleet {
+  readonly clock = new ManualClock();
+  readonly processes: VirtualProcess[] = [];
+  readonly entries = new Map<string, LaneEntry>();
+  /** By lane, PROCESS_LANE included. */
+  readonly servers = new Map<string, MemoryServer[]>();
+  readonly events: { id: string; lane: string; at: number; event: SeqEvent }[] = [];
+  /** The scripts that were called in real lanes. */
+  readonly calls: { script: string; at: number }[] = [];
+  private readonly random = seededRandom(7);
+
+  constructor(readonly lanes: readonly string[]) {
+    const wall = () => this.clock.wall();
+    const config = firstConfig(NODES.map((id) => ({ id, url: `memory://${id}` })));
+    const shared = NODES.map((id) => new MemoryServer(id, wall));
+    this.servers.set(PROCESS_LANE, shared);
+    for (const name of lanes) {
+      const stateOf = (id: string) =>
+        newNodeState(id, IDENTITY.cluster, genesisHash(CLUSTER, name), `run-${id}`, 'boot', config);
+      this.servers.set(
+        name,
+        shared.map(({ id, state }) => new MemoryServer(id, wall, { ...stateOf(id), processes: state })),
+      );
+      this.entries.set(name, { name, version: 1, state: 'open', writer: '0', by: 'test', atMs: 0 });
+    }
+  }
+
+  start(id: string, { capacity = 1, pattern = '*', producer = {} }: ProcessOptions = {}): VirtualProcess {
+    const one = { id, lanes: new Map(), handed: [] as HandOver[], dead: false, duplicate: false } as VirtualProcess;
+    const instance = this.random.hex(8);
+    const home = this.ports(one, PROCESS_LANE);
+    one.fleet = new FleetProcess({
+      ...{ id, instance, pattern, capacity, timing, priority: 0, pid: 1, host: 'test', clock: this.clockOf(one) },
+      home: () => home,
+      processPort: (node) => home.find((port) => port.id === node.id)!,
+      lanes: () => [...one.lanes].map(([name, sequencer]) => ({ name, sequencer })),
+      callers: () => ({ submissions: 0, readers: 0 }),
+      handed: (_, result) => one.handed.push(result),
+      reread: () => undefined,
+      drainAsked: () => undefined,
+      duplicate: () => (one.duplicate = true),
+    });
+    one.fleet.takeLanes(new Map(this.entries));
+    void one.fleet.join().then((joined) => {
+      if (joined)
+        for (const lane of this.lanes.filter(lanePattern(pattern))) this.startLane(one, instance, lane, producer);
+    });
+    this.processes.push(one);
+    return one;
+  }
+
+  /** `readBy`: the processes that have read the new entry. */
+  pin(lane: string, on: string, readBy = this.processes): void {
+    const entry = this.entries.get(lane)!;
+    this.entries.set(lane, { ...entry, version: entry.version + 1, place: { on, pinned: true } });
+    for (const one of readBy) one.fleet.takeLanes(new Map(this.entries));
+  }
+
+  leaderOf(lane: string): string | undefined {
+    return this.processes.find((one) => !one.dead && one.lanes.get(lane)?.status().role === 'leader')?.id;
+  }
+
+  /** The leaderships that have begun since then. */
+  takeovers(since: number): { id: string; lane: string; at: number }[] {
+    return this.events.filter(({ at, event }) => at >= since && event.type === 'role' && event.to === 'leader');
+  }
+
+  private startLane(one: VirtualProcess, instance: string, lane: string, producer: Partial<Producer>): void {
+    const { id } = one;
+    const clock = this.clockOf(one);
+    const store = new MemoryStore({ cluster: CLUSTER, lane, clock });
+    const maxItemBytes = largestItem(DEFAULT_LIMITS.maxBlockBytes);
+    const bounds = { maxItems: 1000, maxBytes: 1 << 20, maxItemBytes, retryAfterMs: 100, unknownAfterMs: 2000 };
+    const sequencer = new Sequencer({
+      ...{ id, instance, store, clock, timing, limits: DEFAULT_LIMITS, random: this.random },
+      ...{
+        eager: true,
+        rests: true,
+        readmit: true,
+        priority: 0,
+        version: 'test',
+        url: '',
+        pid: 1,
+        extra: {},
+        peers: [],
+      },
+      nodes: this.ports(one, lane),
+      identity: { ...IDENTITY, lane },
+      inbox: new Inbox({ store, clock, ...bounds }),
+      producer: Object.assign(batchProducer(DEFAULT_LIMITS), producer),
+      maxItemsBytes: maxItemBytes,
+      fleet: one.fleet.share(lane),
+      emit: (event) => void this.events.push({ id, lane, at: clock.now(), event }),
+    });
+    one.lanes.set(lane, sequencer);
+    sequencer.start();
+  }
+
+  private clockOf(one: VirtualProcess): Clock {
+    const { clock } = this;
+    return {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      after: (ms, run) => clock.after(ms, () => one.dead || run()),
+    };
+  }
+
+  private ports(one: VirtualProcess, lane: string): NodePort[] {
+    return this.servers.get(lane)!.map((server) => {
+      const port = new MemoryNode(server, { ...IDENTITY, lane }, this.clockOf(one));
+      const send = port.call.bind(port);
+      port.call = (call, limitMs) => {
+        if (one.dead) return new Promise(() => undefined);
+        if (lane !== PROCESS_LANE) this.calls.push({ script: call.script, at: this.clock.now() });
+        return send(call, limitMs);
+      };
+      return port;
+    });
+  }
+}
