@@ -92,6 +92,7 @@ describe('service print', () => {
       'Environment=SEQ_ADMIN=127.0.0.1:9090',
       'Environment=SEQ_ID=seq-x',
       'Environment="SEQ_LANES=tile-*"',
+      'Restart=on-failure',
       `LoadCredential=http-token:${files['token']}`,
       `LoadCredential=http-ca:${realpathSync(files['ca.pem']!)}`,
     ])

@@ -11,6 +11,7 @@ const RUN_FLAGS = [
   'retain-bytes',
   'node-timeout',
   'priority',
+  'capacity',
   'log-level',
   'peer',
 ];

@@ -87,7 +87,8 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     `StateDirectory=${name}`,
     `CacheDirectory=${name}`,
     'StateDirectoryMode=0700',
-    'Restart=always',
+    // After `seq lane drain` a process ends with 0. Started again, it would take its lanes back.
+    `Restart=${'SEQ_LANES' in env ? 'on-failure' : 'always'}`,
     'RestartSec=1s',
     `RestartPreventExitStatus=${NO_RESTART}`,
     '# SIGTERM drains it: the lock is released, what waits is passed on, the store is synced.',
