@@ -16,6 +16,12 @@ export interface Task {
 const ONE_EACH = 'one late run and one call given up in each path, no stale stores';
 const QUIET = 'no call given up, none late, no stale stores';
 
+/** Tighter bounds for any space, by the flag of `npm run model`. */
+export const BOUNDS: Record<string, { cfg: Partial<ModelConfig>; bounded: string }> = {
+  '--quiet': { cfg: { strays: 0, giveUps: 0, staleStores: false }, bounded: QUIET },
+  '--one-each': { cfg: { strays: 1, giveUps: 1, staleStores: false }, bounded: ONE_EACH },
+};
+
 export const EXHAUSTIVE: Task[] = [
   { cfg: { ...BASE, name: 'pair' }, limits: { livenessEvery: 1 }, bounded: '' },
   { cfg: { ...BASE, name: 'pair-expiry', expiries: 1 }, limits: { livenessEvery: 1 }, bounded: '' },

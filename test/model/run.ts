@@ -1,13 +1,16 @@
-// The program behind `npm run model [-- --short] [-- <config name>…]`. It explores the configurations one after the
-// other and prints what it found. The last line is `<n> states`.
-import { EXHAUSTIVE, PROCESSES, SHORT } from './configs.js';
+// The program behind `npm run model -- [--short] [--quiet|--one-each] [<config name>…]`. It explores the configurations
+// one after the other and prints what it found. The last line is `<n> states`.
+import { BOUNDS, EXHAUSTIVE, PROCESSES, SHORT } from './configs.js';
 import { explore, minimised, narrate, textOf } from './explore.js';
 import { exploreProcesses } from './processes.js';
 
 const args = process.argv.slice(2);
 const short = args.includes('--short');
 const wanted = args.filter((arg) => !arg.startsWith('--'));
-const chosen = [...(short ? SHORT : EXHAUSTIVE)].filter(({ cfg }) => wanted.length === 0 || wanted.includes(cfg.name));
+const [bounds] = args.flatMap((arg) => BOUNDS[arg] ?? []);
+const chosen = [...(short ? SHORT : EXHAUSTIVE)]
+  .filter(({ cfg }) => wanted.length === 0 || wanted.includes(cfg.name))
+  .map((task) => ({ ...task, ...bounds, cfg: { ...task.cfg, ...bounds?.cfg } }));
 let total = 0;
 for (const { cfg, limits, bounded } of chosen) {
   const started = Date.now();
