@@ -212,3 +212,14 @@ test(
   },
   LONG_MS,
 );
+
+test(
+  'two nodes are empty and the third is silent → no lane is said to be done with it',
+  async () => {
+    const nodes = await cluster('a');
+    for (const server of [nodes.r1, nodes.r2]) await client(server).flushall();
+    await nodes.r3.stop();
+    expect((await seq(nodes, 'cluster', 'resize', '--remove', 'r3', ...ALL, '--yes')).error?.changed).toBe('nothing');
+  },
+  LONG_MS,
+);

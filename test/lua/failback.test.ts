@@ -4,9 +4,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Redis } from 'ioredis';
 import type { NodeCall, NodeView } from '../../src/core/protocol/types.js';
-import type { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/redis/node.js';
+import { LinePool } from '../../src/core/redis/shared/lines.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { A, bootstrap, chain, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
+import { A, bootstrap, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -160,6 +161,18 @@ describe.each(ACTS)('%s', (_name, act, says, args) => {
     // A second sequencer, and the same one a while later, say so too.
     expect((await poll(nodeAt(one))).admission).toBe(says);
     expect((await poll(node)).admission).toBe(says);
+  }, 120_000);
+
+  test(`while a process of many lanes is connected → ${says}`, async () => {
+    const [one, other] = [await open(args), await open()];
+    const pool = new LinePool();
+    closers.push(() => pool.close());
+    const node = new RedisNode({ id: 'r1', url: one.server.url, identity: IDENTITY, pool });
+    await lead(node, blocks.slice(0, 2));
+    await poll(node);
+    await act(one, other);
+    expect((await view(node)).admission).toBe(says);
+    await expectSame(node, says);
   }, 120_000);
 
   test('while nobody is connected → it does not count by itself; re-admission takes it', async () => {

@@ -21,6 +21,9 @@ export interface NodeKeys {
 }
 export type KeyName = keyof NodeKeys;
 
+/** Belongs to no lane. A process of many lanes watches it (shared/server-witness.ts). */
+export const WITNESS_KEY = 'seq:witness';
+
 const LANE = /^[A-Za-z0-9_.-]{1,64}$/;
 
 function prefixOf(lane: string): string {

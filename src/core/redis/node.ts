@@ -108,7 +108,7 @@ interface Lines {
   bulk: Connection;
   tailing: Connection;
   hints: Pick<Hints, 'add' | 'close'>;
-  /** Null on shared connections: only one lane could watch. */
+  /** Null on shared connections: they have one for all lanes. */
   witness: Witness | null;
   /** Other lanes use these connections, too. */
   shared: SharedLines | null;
@@ -273,15 +273,16 @@ export class RedisNode implements NodePort {
   async call<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
     const startedAt = performance.now();
     const reply = await this.once(call, limitMs);
-    const { witness } = this.lines;
+    const { witness, shared } = this.lines;
     const leftMs = (): number => Math.max(0, limitMs - (performance.now() - startedAt));
     if (call.script === 'inspect' && reply.outcome === 'refused' && reply.reason === 'NOPERM')
       return this.withRights(reply, leftMs());
-    if (!saysRestarted(reply) || witness === null) {
+    if (!saysRestarted(reply)) {
       this.keepWatching(call, reply);
       return reply;
     }
-    return (await witness.vouches(leftMs())) ? this.once(call, leftMs()) : reply;
+    const vouched = await (witness?.vouches(leftMs()) ?? shared?.witness.vouches(this.context.keys, leftMs()));
+    return vouched ? this.once(call, leftMs()) : reply;
   }
 
   /** A denial that names the rights and the command that gives them. The server names them one by one, when asked. */
@@ -320,8 +321,10 @@ export class RedisNode implements NodePort {
   }
 
   private keepWatching(call: NodeCall, reply: NodeReply<unknown>): void {
-    const { witness } = this.lines;
-    if (reply.outcome !== 'accepted' || witness === null) return;
+    const { witness, shared } = this.lines;
+    if (reply.outcome !== 'accepted') return;
+    if (call.script === 'announce' || call.script === 'claim') shared?.witness.keepWatching();
+    if (witness === null) return;
     if (call.script === 'claim' || call.script === 'admit') witness.changed();
     if (call.script !== 'inspect') return;
     // A command-line process asks once, so a witness is useless to it.

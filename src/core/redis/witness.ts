@@ -22,7 +22,7 @@ interface Baseline {
  * A write to the epoch key ends the WATCH, even when the value is the same, and no message says so. So it is renewed
  * this often.
  */
-const RENEW_MS = 5000;
+export const RENEW_MS = 5000;
 /** No caller waits for a WATCH, so a late answer to it does not mean that the server is silent. */
 export const UNHURRIED_MS = 10_000;
 
@@ -138,31 +138,35 @@ export class Witness {
     // EXEC ends the WATCH. A replica, or a server that was started again, is no reason to use up the WATCH.
     if (memory === '' || memory === baseline.run || serverOf(memory as string) !== serverOf(baseline.run)) return false;
     this.baseline = null;
-    const ran = (
-      await Promise.all(
-        client.together(() => [
-          send(client, 'multi', []),
-          send(client, 'info', ['server']),
-          send(client, 'info', ['replication']),
-          send(client, 'exec', []),
-        ]),
-      )
-    )[3];
-    if (!Array.isArray(ran)) return false;
-    if (memoryOf(parseInfo(ran.map(text).join('\n'))) !== memory) return false;
-    const sha = text(await send(client, 'script', ['LOAD', NOTE]));
-    const done = await send(client, 'evalsha', [
-      sha,
-      1,
-      this.keys.admission,
-      baseline.run,
-      memory as string,
-      baseline.incarnation,
-    ]);
-    if (done !== 1) return false;
+    if ((await memoryIfUntouched(client)) !== memory) return false;
+    if (!(await noteName(client, this.keys.admission, baseline, memory as string))) return false;
     await this.watch(client);
     return true;
   }
+}
+
+/** Ends the WATCH. Whose memory the server has, if no watched key was touched; null otherwise. */
+export async function memoryIfUntouched(client: Wire): Promise<string | null> {
+  const [, , , ran] = await Promise.all(
+    client.together(() => [
+      send(client, 'multi', []),
+      send(client, 'info', ['server']),
+      send(client, 'info', ['replication']),
+      send(client, 'exec', []),
+    ]),
+  );
+  return Array.isArray(ran) ? memoryOf(parseInfo(ran.map(text).join('\n'))) : null;
+}
+
+/** Writes the proven name into a record that is still as it `was`. True: the record bears that name now. */
+export async function noteName(
+  client: Wire,
+  record: string,
+  was: Pick<Baseline, 'run' | 'incarnation'>,
+  memory: string,
+): Promise<boolean> {
+  const sha = text(await send(client, 'script', ['LOAD', NOTE]));
+  return (await send(client, 'evalsha', [sha, 1, record, was.run, memory, was.incarnation])) === 1;
 }
 
 /** Whose memory the server has at this moment. '' for a replica. Sends its questions at once. */

@@ -7,7 +7,7 @@ import { lanesHeld, refuseLanesLeft } from '../../../core/fleet/members/lanes-he
 import { everyLaneLines, everyLaneResult } from '../../present/cluster/every-lane.js';
 import type { Result } from '../../present/result.js';
 import { unconfirmed, type Change } from '../../support/confirm.js';
-import { giveLanes, laneAccess } from '../lanes.js';
+import { fleetOf, giveLanes, laneAccess } from '../lanes.js';
 import type { Cluster } from '../open-cluster.js';
 import { targetFlags } from '../target.js';
 import { digestOf, wantedAmong } from './plan.js';
@@ -37,6 +37,8 @@ export async function changeNodeInLanes(cluster: Cluster, node: NodeChange, requ
   const { pattern, command, target, dryRun } = request;
   const access = await laneAccess(cluster);
   const names = await lanesHeld(access, target);
+  // Servers that hold nothing at all are no cluster in which everything is done.
+  if (names.length === 0) await fleetOf(cluster);
   const wanted = wantedAmong(names, pattern, target);
   const what = `${node.kind} ${node.id}${node.url === null ? '' : ` ${node.kind === 'add' ? 'at' : 'by'} ${node.url}`}`;
   // What is done already is no part of it, so the same command goes on after a break.

@@ -51,9 +51,9 @@ export function isRemoved(found: FoundLane): boolean {
   return views.filter(isOfRemovedLane).length >= quorumOf(found.members.length);
 }
 
-/** It was removed, or a quorum of the nodes holds no record of it: it has no members to change. */
+/** It was removed, or every node says that it has no record of it: it has no members to change. */
 export function hasNoMembers(found: FoundLane): boolean {
-  return isRemoved(found) || (found.cluster === '' && memberViews(found).length >= quorumOf(found.members.length));
+  return isRemoved(found) || (found.cluster === '' && memberViews(found).length === found.members.length);
 }
 
 export function isSameServer(one: AskedNode, other: AskedNode): boolean {

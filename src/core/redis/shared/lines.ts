@@ -1,11 +1,12 @@
 // The connections to one server that many lanes of one process share (docs/decisions/0015): calls, blocks, bulk, two
-// tails and hints, six for all lanes. Nobody watches a key on them: the transaction of one lane would end the WATCH of
+// tails and hints, six for all lanes. No lane watches a key on them: the transaction of one lane would end the WATCH of
 // another.
 import type { ScriptName } from '../../protocol/types.js';
 import { Connection, type ConnectionSettings } from '../connection.js';
 import { BatchedCalls } from './batched-calls.js';
 import { SharedHints } from './hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
+import { ServerWitness } from './server-witness.js';
 import { SharedTail } from './tail.js';
 
 /**
@@ -21,6 +22,7 @@ export class SharedLines {
   readonly bulk: Connection;
   readonly tail: SharedTail;
   readonly hints: SharedHints;
+  readonly witness: ServerWitness;
   private readonly all: Connection[];
   private readonly batches: { calls: BatchedCalls; writes: BatchedCalls };
   private preparedAt = -Infinity;
@@ -35,6 +37,7 @@ export class SharedLines {
     this.batches = { calls: new BatchedCalls(this.calls), writes: new BatchedCalls(this.writes) };
     this.tail = new SharedTail(busy, quiet);
     this.hints = new SharedHints(settings);
+    this.witness = new ServerWitness(this.calls);
   }
 
   get generation(): number {
