@@ -39,6 +39,7 @@ export default class Chaos extends SeqCommand {
   static override examples = [
     '<%= config.bin %> chaos',
     '<%= config.bin %> chaos --duration 10m --nodes 5 --sequencers 3',
+    '<%= config.bin %> chaos --duration 10m --lanes 100',
     '<%= config.bin %> chaos --seed 4711 --faults kill-sequencer,wipe-node --keep',
   ];
   static override flags = {
@@ -52,7 +53,8 @@ export default class Chaos extends SeqCommand {
     }),
     nodes: positiveFlag({ description: 'Redis servers (3)' }),
     sequencers: positiveFlag({ description: 'sequencers (3)' }),
-    ttl: durationFlag({ description: 'lease (500ms)' }),
+    lanes: positiveFlag({ description: 'every sequencer runs so many lanes, and each lane is checked' }),
+    ttl: durationFlag({ description: 'lease (500ms; with --lanes 3s)' }),
     tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
     producer: Flags.option({
       options: ['batch', 'exec'] as const,
@@ -71,9 +73,13 @@ export default class Chaos extends SeqCommand {
       throw usageError(`--${named} has no meaning here: chaos runs on a cluster of its own, never on yours`, [
         'seq chaos',
       ]);
+    if (flags.lanes !== undefined && flags.producer === 'exec')
+      throw usageError('--lanes and --producer exec do not go together: the child of chaos serves one lane', [
+        `seq chaos --lanes ${flags.lanes}`,
+      ]);
     const faults = faultsOf(flags.faults);
     const seed = flags.seed ?? Math.floor(Math.random() * 2 ** 32);
-    const ttlMs = flags.ttl ?? 500;
+    const ttlMs = flags.ttl ?? (flags.lanes === undefined ? 500 : 3000);
     const directory = mkdtempSync(join(tmpdir(), 'seq-chaos-'));
     this.step('running the chaos');
     let kept = true;
@@ -89,6 +95,7 @@ export default class Chaos extends SeqCommand {
         nodeTimeoutMs: flags['node-timeout'] ?? Math.floor(ttlMs * 0.4),
         tls: flags.tls === true,
         producer: flags.producer ?? 'batch',
+        lanes: flags.lanes ?? 0,
         signal: this.signal,
         report: (line) => this.note(line),
         ...chaosOutside(),

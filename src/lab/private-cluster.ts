@@ -12,6 +12,7 @@ import { httpGet } from './http-get.js';
 import {
   checkSettings,
   DEFAULT_SETTINGS,
+  laneNames,
   nodeNames,
   pathsOf,
   redisSpec,
@@ -86,6 +87,7 @@ export class PrivateCluster {
   private constructor(private readonly options: PrivateClusterOptions) {
     const { nodes, sequencers, persist, ttlMs, blockTimeMs, eager } = { ...DEFAULT_SETTINGS, ...options };
     this.settings = { nodes, sequencers, persist, ttlMs, blockTimeMs, eager };
+    if (options.lanes !== undefined) this.settings.lanes = options.lanes;
     checkSettings(this.settings);
     this.keepDirectory = options.directory !== undefined;
     this.directory = options.directory ?? mkdtempSync(join(tmpdir(), 'seq-cluster-'));
@@ -465,6 +467,13 @@ export class PrivateCluster {
       ],
       { env: this.environment(), limitMs: 20_000 },
     );
+    if (this.settings.lanes !== undefined) {
+      const add = ['lane', 'add', ...laneNames(this.settings.lanes), '--node-timeout', '2s', '--timeout', '2m'];
+      await askSelf([...add, ...agreed.flatMap((node) => ['--node', node])], {
+        env: this.environment(),
+        limitMs: 150_000,
+      });
+    }
     await this.startAll(this.sequencers);
   }
 

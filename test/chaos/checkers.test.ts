@@ -318,6 +318,14 @@ describe('chaos checkers', () => {
     ]);
   });
 
+  test.each([
+    [2.9, ['lanes rest']],
+    [3, []],
+  ])('chaos checkers: a lane moves again after %d leases → %j', (atLeases, found) => {
+    const moved = add({ is: 'move', who: 'seq-b', atLeases }, { is: 'move', who: 'seq-a', atLeases: 0 });
+    expect(checkHistory(moved(good())).map(({ checker }) => checker)).toEqual(found);
+  });
+
   test('chaos checkers: overlapping operations → no anomaly, whatever their order', () => {
     const history = instead(item('b', 1, 20, 75, [2, 0]), item('a', 2, 40, 100, [2, 1]))(good());
     expect(checkHistory(add(head(50, 95, 1))(history))).toEqual([]);

@@ -1,10 +1,11 @@
-// Ten minutes of chaos with three nodes and two with five, TLS and children, a seed of this commit each.
+// Chaos for minutes, with a seed of this commit: plain; five nodes with TLS and children; a fleet of 100 lanes.
 import { expect, test } from 'vitest';
 import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
 
 test.each([
   ['10m', '3', []],
   ['2m', '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
+  ['5m', '3', ['--lanes', '100']],
 ])(
   'chaos: %s of every fault, %s nodes %j → no anomaly',
   async (duration, nodes, more) => {

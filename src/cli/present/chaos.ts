@@ -1,6 +1,6 @@
 // The report of a chaos run: verdict, injected faults, counts, and each anomaly with its witness. Pure.
 import { FAULTS } from '../../lab/chaos/faults/index.js';
-import type { ChaosReport } from '../../lab/chaos/run.js';
+import type { ChaosReport } from '../../lab/chaos/report.js';
 import type { Cell, Result } from './result.js';
 
 const MOST_SHOWN = 20;
@@ -32,6 +32,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
+    ...(report.lanes === 0 ? [] : [['lanes', `${report.lanes}, ${counts.moves} moves by placement`] as [string, Cell]]),
     ['re-admissions', counts.readmissions],
     [
       'items',
@@ -104,6 +105,7 @@ function again(report: ChaosReport): string {
     `seq chaos --seed ${report.seed} --duration ${Math.ceil(report.durationMs / 1000)}s --keep`,
     `--nodes ${report.nodes} --sequencers ${report.sequencers}`,
     `--ttl ${report.ttlMs}ms --node-timeout ${report.nodeTimeoutMs}ms`,
+    ...(report.lanes > 0 ? [`--lanes ${report.lanes}`] : []),
     ...(report.tls ? ['--tls'] : []),
     ...(report.producer === 'exec' ? ['--producer exec'] : []),
     ...(faults === FAULTS.map(({ name }) => name).join(',') ? [] : [`--faults ${faults || 'none'}`]),

@@ -48,14 +48,18 @@ export class Client {
   async keyed(): Promise<void> {
     const { prng, finish } = this.options;
     while (!finish.aborted) {
-      const batch =
-        this.asked.length > 0
-          ? [this.make(true, this.asked.shift()!)]
-          : Array.from({ length: prng.int(1, MOST_BATCH) }, () => this.make(true, prng.int(0, 200)));
-      await this.sendUntilCommitted(batch);
-      for (const item of batch) this.done(item);
+      await this.sendBatch();
       await rest(this.options.pace * prng.int(5, 60), finish);
     }
+  }
+
+  /** Sends one small batch until it is committed. Returns the height of its last item; null when it gave up. */
+  async sendBatch(): Promise<number | null> {
+    const { prng } = this.options;
+    const batch = Array.from({ length: prng.int(1, MOST_BATCH) }, () => this.make(true, prng.int(0, 200)));
+    await this.sendUntilCommitted(batch);
+    for (const item of batch) this.done(item);
+    return batch.at(-1)!.receipt?.height ?? null;
   }
 
   /** Sends only big items, when there are any. */
@@ -80,7 +84,7 @@ export class Client {
       this.at = prng.int(0, this.options.urls.length - 1);
       const answer = await this.post([item], item.data, { 'content-type': 'application/octet-stream' });
       if (answer.outcome === 'answered' && answer.status === 200) this.committed(item, answer.body.toString('utf8'));
-      else if (answer.outcome === 'not-sent' || (answer.outcome === 'answered' && answer.status === 503))
+      else if (answer.outcome === 'not-sent' || (answer.outcome === 'answered' && isRefusal(answer)))
         item.outcome = 'refused';
       else item.outcome = 'unknown';
       if (item.outcome !== 'committed' && answer.outcome === 'answered') {
@@ -133,7 +137,7 @@ export class Client {
         if (lines.length !== open.length)
           this.options.record.trouble(this.options.name, 'answer', `${lines.length} lines answer ${open.length} items`);
         lines.forEach((line, at) => this.committed(open[at]!, line));
-      } else if (answer.outcome === 'unknown' || (answer.outcome === 'answered' && answer.status !== 503)) {
+      } else if (answer.outcome === 'unknown' || (answer.outcome === 'answered' && !isRefusal(answer))) {
         for (const item of open) item.outcome = 'unknown';
         if (answer.outcome === 'answered') this.judge(answer);
       }
@@ -178,13 +182,18 @@ export class Client {
     }
   }
 
-  /** 503 and 504 mean an outage. Any other status is a fault of the server that answered. */
+  /** A refusal and 504 mean an outage. Any other status is a fault of the server that answered. */
   private judge(answer: Extract<HttpAnswer, { outcome: 'answered' }>): void {
-    if (answer.status === 503 || answer.status === 504) return;
+    if (isRefusal(answer) || answer.status === 504) return;
     this.options.record.trouble(
       this.options.name,
       'answer',
       `a submission was answered with ${answer.status}: ${answer.body.toString('utf8', 0, 300)}`,
     );
   }
+}
+
+/** Nothing was taken in. A process of many lanes says so, too, of a lane that it has not started yet or handed on. */
+function isRefusal({ status, body }: Extract<HttpAnswer, { outcome: 'answered' }>): boolean {
+  return status === 503 || /"code":"LANE_(NOT_FOUND|MOVED)"/.test(body.toString('utf8'));
 }

@@ -79,6 +79,14 @@ export interface Term {
   epoch: Epoch;
 }
 
+/** From a sequencer's log: it handed the lane over for the sake of placement. */
+export interface Move {
+  is: 'move';
+  who: string;
+  /** Its wall clock, in leases. */
+  atLeases: number;
+}
+
 /** A time at which all faults were healed, and what followed. */
 export interface Healing {
   is: 'healing';
@@ -113,7 +121,8 @@ interface Note {
   text: string;
 }
 
-export type Entry = BlockSeen | ItemFate | HeadRead | StatusRead | LeaderCommit | Term | Healing | Trouble | Note;
+export type Entry =
+  BlockSeen | ItemFate | HeadRead | StatusRead | LeaderCommit | Term | Move | Healing | Trouble | Note;
 
 export interface ChainBlock {
   height: Height;

@@ -2,34 +2,35 @@
 // raised.
 import { createReadStream, existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import type { LeaderCommit, Term } from './history.js';
+import type { LeaderCommit, Move, Term } from './history.js';
 
 export interface LogFacts {
-  entries: (LeaderCommit | Term)[];
+  entries: { lane: string; entry: LeaderCommit | Term | Move }[];
   /** By code. */
   alarms: Map<string, { count: number; first: string }>;
-  /** Lines of level fatal, and process ends that are bugs. */
-  fatal: string[];
 }
 
-export async function readLogFacts(who: string, file: string): Promise<LogFacts> {
-  const facts: LogFacts = { entries: [], alarms: new Map(), fatal: [] };
+export async function readLogFacts(who: string, file: string, ttlMs: number): Promise<LogFacts> {
+  const facts: LogFacts = { entries: [], alarms: new Map() };
   if (!existsSync(file)) return facts;
   for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
     const fields = parse(line);
     if (fields === null) continue;
-    const { event, epoch, height, hash, level, message } = fields;
-    if (event === 'role' && fields['to'] === 'leader') facts.entries.push({ is: 'term', who, epoch: Number(epoch) });
-    else if (event === 'term-renewed') facts.entries.push({ is: 'term', who, epoch: Number(fields['to']) });
+    const { event, epoch, height, hash, message } = fields;
+    const add = (entry: LeaderCommit | Term | Move) =>
+      facts.entries.push({ lane: String(fields['lane'] ?? ''), entry });
+    if (event === 'role' && fields['to'] === 'leader') add({ is: 'term', who, epoch: Number(epoch) });
+    else if (event === 'term-renewed') add({ is: 'term', who, epoch: Number(fields['to']) });
     else if (event === 'committed' && fields['by'] === 'leader')
-      facts.entries.push({ is: 'commit', who, epoch: Number(epoch), height: Number(height), hash: String(hash) });
+      add({ is: 'commit', who, epoch: Number(epoch), height: Number(height), hash: String(hash) });
+    else if (event === 'leadership-ended' && /comes first for this lane$/.test(String(fields['reason'])))
+      add({ is: 'move', who, atLeases: Date.parse(String(fields['time'])) / ttlMs });
     else if (event === 'alarm') {
       const code = String(fields['code']);
       const known = facts.alarms.get(code);
       if (known === undefined) facts.alarms.set(code, { count: 1, first: String(message) });
       else known.count++;
     }
-    if (level === 'fatal') facts.fatal.push(String(message));
   }
   return facts;
 }

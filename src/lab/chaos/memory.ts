@@ -2,6 +2,8 @@
 // (docs/PROTOCOL.md section 8). So the scheduler always keeps a quorum with memory. A node counts again only after a
 // leader has re-admitted it.
 import { quorumOf } from '../../core/config.js';
+import { surveyRegistry } from '../../core/fleet/registry.js';
+import { systemClock } from '../../core/nodes/system-clock.js';
 import type { NodePort } from '../../core/ports.js';
 import { memoryNamed, newest } from '../../core/protocol/configuration.js';
 
@@ -10,6 +12,8 @@ const PROBE_EVERY_MS = 100;
 interface Loss {
   /** The old server has ended: from now on the new one gives every answer. */
   gone: boolean;
+  /** So many lanes, in their order, have admitted it again. */
+  lanesBack: number;
 }
 
 export class Memory {
@@ -19,11 +23,13 @@ export class Memory {
 
   /**
    * `nodes`: connections to the servers without any proxy. `restored` is called for every node that was admitted again.
+   * `lanes`: the same nodes, for each lane beside the default one.
    */
   constructor(
     private readonly nodes: readonly NodePort[],
     private readonly limitMs: number,
     private readonly restored: (node: string) => void,
+    private readonly lanes: readonly (readonly NodePort[])[] = [],
   ) {}
 
   start(): void {
@@ -42,7 +48,7 @@ export class Memory {
 
   /** Call it before the server is ended. Call the returned function once the server has ended. */
   lose(node: string): () => void {
-    const loss: Loss = { gone: false };
+    const loss: Loss = { gone: false, lanesBack: 0 };
     this.losses.set(node, loss);
     return () => {
       loss.gone = true;
@@ -54,29 +60,37 @@ export class Memory {
     return [...this.losses.keys()];
   }
 
-  /** A node that was admitted, but whose place another server took meanwhile, has a memory that does not count. */
   private async watch(): Promise<void> {
-    while (!this.stopped) {
-      const waiting = new Map([...this.losses].filter(([, { gone }]) => gone));
-      if (waiting.size > 0) {
-        const replies = await Promise.all(this.nodes.map((node) => node.call({ script: 'inspect' }, this.limitMs)));
-        const views = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value : null));
-        // A node that has its old memory back knows an old configuration only. The others must say which one is newest.
-        if (this.nodes.some(({ id }, at) => views[at] === null && !this.losses.has(id))) {
-          await pause();
-          continue;
-        }
-        const configuration = newest(...views.map((view) => view?.config ?? ''));
-        this.nodes.forEach(({ id }, at) => {
-          const view = views[at];
-          if (view?.admission !== 'admitted' || !waiting.has(id) || this.losses.get(id) !== waiting.get(id)) return;
-          if (configuration !== null && memoryNamed(configuration, id) !== view.incarnation) return;
-          this.losses.delete(id);
-          this.restored(id);
-        });
+    for (; !this.stopped; await pause())
+      for (const [id, loss] of [...this.losses]) {
+        if (!loss.gone || !(await this.isBack(id, loss)) || this.losses.get(id) !== loss) continue;
+        this.losses.delete(id);
+        this.restored(id);
       }
-      await pause();
+  }
+
+  /** Every lane admits a node by itself, and the list of lanes is a memory, too. */
+  private async isBack(id: string, loss: Loss): Promise<boolean> {
+    const { nodes, lanes, limitMs } = this;
+    for (const lane of [nodes, ...lanes].slice(loss.lanesBack)) {
+      if (!(await this.counts(id, lane))) return false;
+      loss.lanesBack++;
     }
+    if (lanes.length === 0) return true;
+    const { answers } = await surveyRegistry({ nodes, limitMs, clock: systemClock });
+    return answers.get(id)?.remembers === true;
+  }
+
+  /** A node that was admitted, but whose place another server took meanwhile, has a memory that does not count. */
+  private async counts(id: string, lane: readonly NodePort[]): Promise<boolean> {
+    const replies = await Promise.all(lane.map((node) => node.call({ script: 'inspect' }, this.limitMs)));
+    const views = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value : null));
+    // A node that has its old memory back knows an old configuration only. The others must say which one is newest.
+    if (lane.some((node, at) => views[at] === null && !this.losses.has(node.id))) return false;
+    const configuration = newest(...views.map((one) => one?.config ?? ''));
+    const view = views[lane.findIndex((node) => node.id === id)];
+    if (view?.admission !== 'admitted') return false;
+    return configuration === null || memoryNamed(configuration, id) === view.incarnation;
   }
 }
 

@@ -2,29 +2,23 @@
 // entry.
 import { decodeBlockData, itemDigest } from '../../core/chain/items.js';
 import type { CommittedBlock, NodePort } from '../../core/ports.js';
-import type { ChainBlock, FinalNode, FinalStore } from './history.js';
+import type { ChainBlock, FinalNode } from './history.js';
 
 /** Opens a sequencer's store for reading. The caller of the lab decides how. */
 export type OpenStore = (directory: string) => {
-  range(from: number, to?: number): Iterable<CommittedBlock>;
+  chainOf(lane: string): { range(from: number): Iterable<CommittedBlock> } | undefined;
   close(): Promise<void>;
 };
 
 const READ_AT_ONCE = 16;
 const READ_LIMIT_MS = 10_000;
 
-export async function readStore(
-  who: string,
-  directory: string,
-  open: OpenStore,
-): Promise<{ store: FinalStore; chain: ChainBlock[] }> {
-  const reader = open(directory);
+/** The chain of each lane. Empty for a lane that the store lacks. */
+export async function readStore(store: ReturnType<OpenStore>, lanes: readonly string[]): Promise<ChainBlock[][]> {
   try {
-    const chain: ChainBlock[] = [];
-    for (const block of reader.range(1)) chain.push(chainBlock(block));
-    return { store: { who, blocks: chain.map(({ height, hash, parent }) => ({ height, hash, parent })) }, chain };
+    return lanes.map((lane) => Array.from(store.chainOf(lane)?.range(1) ?? [], chainBlock));
   } finally {
-    await reader.close();
+    await store.close();
   }
 }
 

@@ -14,6 +14,12 @@ import type { Recorder } from './recorder.js';
 const AGAIN_MS = 50;
 const ASK_LIMIT_MS = 3000;
 
+/** A sequencer, and where it answers for the lane. */
+interface Asked {
+  name: string;
+  url: string;
+}
+
 /** Follows `/v1/blocks?from=` of one sequencer until stopped, also across its restarts. */
 export async function readFeedOf(name: string, url: string, record: Recorder, signal: AbortSignal): Promise<void> {
   let next = 1;
@@ -98,7 +104,7 @@ export async function readNodes(
 
 /** Asks for the confirmed head. It mostly asks the presumed leader, because only the leader can confirm it. */
 export async function readHeads(
-  sequencers: readonly { name: string; url: string }[],
+  sequencers: readonly Asked[],
   everyMs: number,
   prng: Prng,
   record: Recorder,
@@ -106,48 +112,36 @@ export async function readHeads(
 ): Promise<void> {
   while (!signal.aborted) {
     const leader = prng.chance(0.7) ? sequencers.find(({ name: one }) => one === record.leader?.name) : undefined;
-    const { name, url } = leader ?? prng.pick(sequencers);
-    const from = record.now();
-    const body = await ask(url, '/v1/head', signal);
-    if (body !== null)
-      record.add({
-        is: 'head',
-        from,
-        t: record.now(),
-        who: name,
-        height: Number(body['height']),
-        hash: String(body['hash']),
-        epoch: Number(body['epoch']),
-      });
+    await askHead(leader ?? prng.pick(sequencers), record, signal);
     await rest(everyMs, signal);
   }
 }
 
-export async function readStatus(
-  name: string,
-  url: string,
-  everyMs: number,
-  record: Recorder,
-  signal: AbortSignal,
-): Promise<void> {
+export async function askHead({ name, url }: Asked, record: Recorder, signal: AbortSignal): Promise<void> {
+  const from = record.now();
+  const body = await ask(url, '/v1/head', signal);
+  if (body !== null) record.add({ is: 'head', from, t: record.now(), who: name, ...headOf(body) });
+}
+
+export async function readStatus(of: Asked, everyMs: number, record: Recorder, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    const from = record.now();
-    const body = await ask(url, '/v1/status', signal);
-    if (body !== null) {
-      record.status({
-        is: 'status',
-        from,
-        t: record.now(),
-        who: name,
-        height: Number(body['height']),
-        hash: String(body['hash']),
-        role: String(body['role']),
-        epoch: Number(body['epoch']),
-        leaseMs: Number(body['leaseMs']),
-      });
-    }
+    await askStatus(of, record, signal);
     await rest(everyMs, signal);
   }
+}
+
+/** Returns the height of its store. Null without an answer. */
+export async function askStatus({ name, url }: Asked, record: Recorder, signal: AbortSignal): Promise<number | null> {
+  const from = record.now();
+  const body = await ask(url, '/v1/status', signal);
+  if (body === null) return null;
+  const status = { ...headOf(body), role: String(body['role']), leaseMs: Number(body['leaseMs']) };
+  record.status({ is: 'status', from, t: record.now(), who: name, ...status });
+  return status.height;
+}
+
+function headOf(body: { [name: string]: unknown }): { height: number; hash: string; epoch: number } {
+  return { height: Number(body['height']), hash: String(body['hash']), epoch: Number(body['epoch']) };
 }
 
 async function ask(url: string, path: string, signal: AbortSignal): Promise<{ [name: string]: unknown } | null> {

@@ -16,16 +16,24 @@ export class Recorder {
   readonly reached = new Map<string, number>();
   /** Who leads according to the sequencers themselves. If two claim it, the one with the higher epoch. */
   leader: { name: string; epoch: number } | null = null;
-  private readonly file: WriteStream;
-  private readonly startedAt = performance.now();
+
+  /** `lane` '': the first lane, whose record also holds the timeline. */
+  private constructor(
+    private readonly file: WriteStream,
+    private readonly startedAt: number,
+    private readonly say: (line: string) => void,
+    private readonly lane = '',
+  ) {}
 
   /** `say` receives the timeline. */
-  constructor(
-    path: string,
-    private readonly say: (line: string) => void,
-  ) {
-    this.file = createWriteStream(path, { mode: 0o600 });
-    this.file.on('error', () => undefined);
+  static open(path: string, say: (line: string) => void): Recorder {
+    const file = createWriteStream(path, { mode: 0o600 }).on('error', () => undefined);
+    return new Recorder(file, performance.now(), say);
+  }
+
+  /** The record of a further lane, on the same clock and in the same file. */
+  forLane(lane: string): Recorder {
+    return new Recorder(this.file, this.startedAt, this.say, lane);
   }
 
   now(): number {
@@ -34,7 +42,7 @@ export class Recorder {
 
   add(entry: Entry): void {
     this.entries.push(entry);
-    this.file.write(`${JSON.stringify(entry)}\n`);
+    this.file.write(`${JSON.stringify(this.lane === '' ? entry : { lane: this.lane, ...entry })}\n`);
   }
 
   note(text: string): void {
@@ -63,7 +71,7 @@ export class Recorder {
     this.answeredAt.set(entry.who, entry.from);
     const leads = entry.role === 'leader' && entry.leaseMs > 0;
     if (leads && entry.epoch > (this.leader?.epoch ?? 0)) {
-      if (this.leader?.name !== entry.who)
+      if (this.lane === '' && this.leader?.name !== entry.who)
         this.note(`${entry.who} leads under epoch ${entry.epoch}, at height ${entry.height}`);
       this.leader = { name: entry.who, epoch: entry.epoch };
     }

@@ -1,22 +1,23 @@
 // `seq chaos`: a private cluster of real processes, clients and readers, rounds of faults from a seed, healing, and the
 // proof over everything that was seen. Every decision comes from the seed. Timing depends on the machine, so a seed
 // repeats the faults, not the run.
+import { setMaxListeners } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { genesisHash } from '../../core/chain/block.js';
 import type { NodePort } from '../../core/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
-import { JOURNAL, pathsOf, sequencerNames } from '../plan.js';
+import { JOURNAL, laneNames, pathsOf, sequencerNames } from '../plan.js';
 import { checkHistory } from './checkers/index.js';
 import { Client } from './clients.js';
 import { Prng } from './prng.js';
 import { FAULTS } from './faults/index.js';
-import type { Anomaly, FinalNode, FinalStore, Healing, History, ChainBlock } from './history.js';
-import { only } from './history.js';
-import { readLogFacts } from './logs.js';
+import type { Healing } from './history.js';
+import { Lane } from './lane.js';
+import { OtherLanes } from './other-lanes.js';
+import { countsOf, healingTimes, readHistories, readLogs, type ChaosReport, type FaultCount } from './report.js';
 import { Memory } from './memory.js';
 import { LoopLag } from './loop-lag.js';
-import { readNode, readStore, type OpenStore } from './outcome.js';
+import type { OpenStore } from './outcome.js';
 import { readFeedOf, readHeads, readNodes, readStatus, rest } from './readers.js';
 import { Recorder } from './recorder.js';
 import { Credentials } from './faults/credentials.js';
@@ -41,64 +42,21 @@ export interface ChaosOptions {
   tls: boolean;
   /** `exec`: a child of each sequencer makes the blocks. */
   producer: 'batch' | 'exec';
+  /** Every sequencer runs so many lanes. 0: the default lane alone. */
+  lanes: number;
   signal: AbortSignal;
   report(line: string): void;
   /** Opens the nodes, given as `ID=URL`, without proxies. The returned value closes them. */
   openNodes(
     nodes: string[],
     directory: string,
-  ): Promise<{ nodes: readonly NodePort[]; cluster: string; close(): Promise<void> }>;
+  ): Promise<{
+    nodes: readonly NodePort[];
+    cluster: string;
+    ofLane(lane: string): readonly NodePort[];
+    close(): Promise<void>;
+  }>;
   openStore: OpenStore;
-}
-
-interface FaultCount {
-  fault: string;
-  injected: number;
-  skipped: number;
-  why: string;
-}
-
-export interface ChaosReport {
-  seed: number;
-  durationMs: number;
-  nodes: number;
-  sequencers: number;
-  ttlMs: number;
-  nodeTimeoutMs: number;
-  tls: boolean;
-  producer: ChaosOptions['producer'];
-  rounds: number;
-  faults: FaultCount[];
-  counts: {
-    blocks: number;
-    terms: number;
-    items: number;
-    acknowledged: number;
-    refused: number;
-    unknown: number;
-    unknownInChain: number;
-    attempts: number;
-    blocksRead: number;
-    heads: number;
-    statuses: number;
-    readmissions: number;
-  };
-  /**
-   * From the checks after healing: ms until the next commit, until all sequencers had it, until all nodes were admitted
-   * and had it.
-   */
-  healing: { commitMs: number[]; followersMs: number[]; nodesMs: number[]; boundMs: number };
-  longestGapMs: number;
-  /** Times without a commit although a sequencer, a quorum and the links between them were healthy. */
-  stalls: { longestMs: number; overTwoLeases: number };
-  /**
-   * How late this process's timers were at worst, and how long they were slow in total: the machine's share of every
-   * delay.
-   */
-  machine: { worstLateMs: number; slowMs: number };
-  /** Alarms in the sequencers' logs, by code. */
-  alarms: { code: string; count: number; first: string }[];
-  anomalies: Anomaly[];
 }
 
 const KEYED_CLIENTS = 3;
@@ -109,8 +67,7 @@ const KEYED_CLIENTS = 3;
 const LATE_END_MS = 30_000;
 const STATUS_EVERY_MS = 250;
 const HEAD_EVERY_MS = 120;
-/** Alarm codes that mean that the chain itself is broken. */
-const BROKEN = new Set(['CONFLICT', 'CHAIN_MISMATCH', 'BUG', 'STORE_AHEAD']);
+const VISIT_EVERY_MS = 40;
 
 function faultNamed(name: string): Fault {
   const fault = FAULTS.find((one) => one.name === name);
@@ -122,7 +79,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const { directory, seed, ttlMs, report } = options;
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(join(directory, 'seed'), `${seed}\n`);
-  const record = new Recorder(join(directory, 'history.ndjson'), report);
+  const record = Recorder.open(join(directory, 'history.ndjson'), report);
   const disk = smallDisk(options, record);
   const closers: (() => Promise<void> | void)[] = [() => record.close(), () => disk?.unmount()];
   try {
@@ -139,6 +96,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       ttlMs,
       blockTimeMs: blockTimeOf(options),
       eager: new Prng(seed, 'eager').chance(0.5),
+      ...(options.lanes > 0 && { lanes: options.lanes }),
       proxies: true,
       runArgs: runArgsOf(options),
       tls: options.tls,
@@ -150,7 +108,11 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const opened = await options.openNodes(cluster.nodeFlags, directory);
     closers.push(() => opened.close());
     const { nodes, cluster: clusterName } = opened;
-    return await new Run({ options, cluster, nodes, clusterName, record, disk, credentials, logPipes }).all();
+    const lanes = (options.lanes > 0 ? laneNames(options.lanes) : ['']).map(
+      (name, at) =>
+        new Lane(name, name === '' ? nodes : opened.ofLane(name), at === 0 ? record : record.forLane(name), cluster),
+    );
+    return await new Run({ options, cluster, nodes, lanes, clusterName, record, disk, credentials, logPipes }).all();
   } finally {
     for (const close of closers.reverse()) await close();
   }
@@ -194,7 +156,9 @@ interface Stood {
 interface Opened extends Pick<Setting, 'disk' | 'credentials' | 'logPipes'> {
   options: ChaosOptions;
   cluster: PrivateCluster;
+  /** Of the default lane. */
   nodes: readonly NodePort[];
+  lanes: readonly Lane[];
   clusterName: string;
   record: Recorder;
 }
@@ -208,7 +172,8 @@ class Run {
   private readonly setting: Setting;
   private readonly clients: Client[];
   private readonly big: Client;
-  private readonly unkeyed: Client;
+  private readonly others: OtherLanes;
+  private readonly restarting = new Set<string>();
   private readonly finish = new AbortController();
   private readonly giveUp = new AbortController();
   private readonly readersEnd = new AbortController();
@@ -226,42 +191,34 @@ class Run {
 
   private readonly options: ChaosOptions;
   private readonly cluster: PrivateCluster;
-  private readonly nodes: readonly NodePort[];
+  private readonly lanes: readonly Lane[];
+  /** The lane that has the clients and readers, and whose leader the faults aim at. */
+  private readonly first: Lane;
   private readonly clusterName: string;
   private readonly record: Recorder;
 
-  constructor({ options, cluster, nodes, clusterName, record, ...tools }: Opened) {
+  constructor({ options, cluster, nodes, lanes, clusterName, record, ...tools }: Opened) {
     this.options = options;
     this.cluster = cluster;
-    this.nodes = nodes;
+    this.lanes = lanes;
+    this.first = lanes[0]!;
     this.clusterName = clusterName;
     this.record = record;
-    const { seed, ttlMs, nodeTimeoutMs } = options;
+    const { ttlMs, nodeTimeoutMs } = options;
     this.boundMs = 20_000 + 40 * ttlMs;
     this.loopLag = new LoopLag(nodeTimeoutMs / 4);
     this.stalls = new Stalls(
       sequencerNames(options.sequencers),
       nodes.map(({ id }) => id),
     );
-    this.memory = new Memory(nodes, 1000, (node) => {
+    const readmitted = (node: string): void => {
       this.readmissions++;
       record.note(`${node} was re-admitted`);
-    });
-    const urls = cluster.sequencers.map(({ name }) => cluster.url(name));
-    const client = (name: string): Client =>
-      new Client({
-        name,
-        urls,
-        record,
-        limitMs: Math.max(3000, 8 * ttlMs),
-        pace: paceOf(options),
-        prng: new Prng(seed, `client ${name}`),
-        finish: this.finish.signal,
-        giveUp: this.giveUp.signal,
-      });
-    this.clients = Array.from({ length: KEYED_CLIENTS }, (_, at) => client(`client-${at + 1}`));
-    this.big = client('big');
-    this.unkeyed = client('unkeyed');
+    };
+    this.memory = new Memory(nodes, 1000, readmitted, options.lanes > 0 ? lanes.map((lane) => lane.nodes) : []);
+    this.clients = Array.from({ length: KEYED_CLIENTS }, (_, at) => this.client(`client-${at + 1}`));
+    this.big = this.client('big');
+    this.others = new OtherLanes(lanes.slice(1), (lane) => this.client(lane.name, lane));
     this.setting = {
       cluster,
       memory: this.memory,
@@ -284,15 +241,21 @@ class Run {
       this.readersEnd.abort();
     };
     options.signal.addEventListener('abort', stop, { once: true });
+    setMaxListeners(0, this.finish.signal, this.giveUp.signal, this.readersEnd.signal);
     memory.start();
     const readers = this.startReaders();
-    const clients = [...this.clients.map((client) => client.keyed()), this.big.big(), this.unkeyed.unkeyed()];
+    const clients = [
+      ...this.clients.map((client) => client.keyed()),
+      this.big.big(),
+      this.client('unkeyed').unkeyed(),
+      ...this.others.visit(new Prng(options.seed, 'visits'), VISIT_EVERY_MS * paceOf(options), this.finish.signal),
+    ];
     const guard = setInterval(() => {
       this.recordEnded();
       this.sampleStalls();
     }, 100);
     try {
-      await cluster.waitForLeader(30_000);
+      await cluster.waitFor('a leader', 60_000, () => record.leader ?? (options.signal.aborted || undefined));
       record.note(
         `seed ${options.seed}: ${options.nodes} nodes, ${options.sequencers} sequencers, ttl ` +
           `${options.ttlMs} ms, block time ${cluster.settings.blockTimeMs} ` +
@@ -316,15 +279,29 @@ class Run {
     return this.conclude();
   }
 
+  private client(name: string, { sequencers, record } = this.first): Client {
+    const { options } = this;
+    return new Client({
+      name,
+      urls: sequencers.map(({ url }) => url),
+      record,
+      limitMs: Math.max(3000, 8 * options.ttlMs),
+      pace: paceOf(options),
+      prng: new Prng(options.seed, `client ${name}`),
+      finish: this.finish.signal,
+      giveUp: this.giveUp.signal,
+    });
+  }
+
   private startReaders(): Promise<void>[] {
-    const { cluster, record, options } = this;
+    const { record, options } = this;
     const { signal } = this.readersEnd;
-    const sequencers = cluster.sequencers.map(({ name }) => ({ name, url: cluster.url(name) }));
+    const { sequencers, nodes } = this.first;
     return [
       ...sequencers.map(({ name, url }) => readFeedOf(name, url, record, signal)),
-      ...sequencers.map(({ name, url }) => readStatus(name, url, STATUS_EVERY_MS, record, signal)),
+      ...sequencers.map((one) => readStatus(one, STATUS_EVERY_MS, record, signal)),
       readHeads(sequencers, HEAD_EVERY_MS * paceOf(options), new Prng(options.seed, 'heads'), record, signal),
-      readNodes(this.nodes, options.nodeTimeoutMs, record, signal),
+      readNodes(nodes, options.nodeTimeoutMs, record, signal),
     ];
   }
 
@@ -453,6 +430,7 @@ class Run {
       missing: '',
     };
     const target = record.highest + 1;
+    this.others.healed();
     const since = (): number => Math.round(record.now() - healing.t);
     const slowBefore = this.loopLag.slowMs;
     const counted = (): number => since() - Math.min(4 * boundMs, this.loopLag.slowMs - slowBefore);
@@ -466,7 +444,7 @@ class Run {
       const lacking =
         this.memory.without.length > 0
           ? this.memory.without.map((node) => `${node} was not re-admitted`)
-          : await this.nodesBelow(target);
+          : [...(await this.first.nodesBelow(target)), ...(await this.others.lacking(this.options.signal))];
       if (lacking.length === 0) healing.nodesMs ??= since();
       missing = [
         ...(healing.commitMs === null
@@ -491,16 +469,6 @@ class Run {
     return healing.missing === '';
   }
 
-  private async nodesBelow(height: number): Promise<string[]> {
-    const replies = await Promise.all(this.nodes.map((node) => node.call({ script: 'inspect' }, 1000)));
-    return replies.flatMap((reply, at) => {
-      const { id } = this.nodes[at]!;
-      if (reply.outcome !== 'accepted') return [`${id} did not answer`];
-      if (reply.value.admission !== 'admitted') return [`${id} is ${reply.value.admission}`];
-      return reply.value.head < height ? [`${id} is at ${reply.value.head}`] : [];
-    });
-  }
-
   /** Ends the readers, waits until every sequencer has the last committed block, then ends all sequencers. */
   private async settle(readers: readonly Promise<void>[]): Promise<void> {
     const { cluster, record } = this;
@@ -509,10 +477,9 @@ class Run {
     await Promise.all(readers);
     // Every block that a reader received must be in every store before the stores are compared. Afterwards no process
     // is left to deliver it.
-    const target = record.highest;
-    await Promise.all(
-      cluster.sequencers.map(({ name }) => cluster.waitForHeight(name, target, this.boundMs).catch(() => undefined)),
-    );
+    const stored = async () =>
+      (await this.first.storesBelow(record.highest, this.options.signal)).length === 0 || undefined;
+    await cluster.waitFor('the last block in every store', this.boundMs, stored).catch(() => undefined);
     await Promise.all(
       cluster.sequencers.map(async ({ name }) => {
         await cluster
@@ -545,90 +512,26 @@ class Run {
     }
   }
 
-  private readonly restarting = new Set<string>();
-
   private async conclude(): Promise<ChaosReport> {
-    const { options, cluster, record } = this;
-    const nodes: FinalNode[] = await Promise.all(this.nodes.map((node) => readNode(node, 1000)));
-    const stores: FinalStore[] = [];
-    let chain: ChainBlock[] = [];
-    for (const { name } of cluster.sequencers) {
-      const read = await readStore(name, cluster.dataDirectory(name), options.openStore);
-      stores.push(read.store);
-      if (read.chain.length > chain.length) chain = read.chain;
-    }
-    const alarms = new Map<string, { count: number; first: string }>();
-    for (const { name } of cluster.sequencers) {
-      this.setting.logPipes.get(name)?.copy();
-      const facts = await readLogFacts(name, cluster.logFile(name));
-      for (const entry of facts.entries) record.add(entry);
-      for (const [code, { count, first }] of facts.alarms) {
-        const known = alarms.get(code);
-        alarms.set(code, { count: count + (known?.count ?? 0), first: known?.first ?? `${name}: ${first}` });
-        if (BROKEN.has(code)) record.trouble(name, 'alarm', first);
-      }
-    }
-    const clusterId = this.clusterName.slice(0, this.clusterName.lastIndexOf('.'));
-    const history: History = { genesis: genesisHash(clusterId, ''), entries: record.entries, chain, stores, nodes };
-    writeFileSync(
-      join(options.directory, 'final.json'),
-      JSON.stringify({
-        genesis: history.genesis,
-        chain,
-        nodes,
-        stores: stores.map(({ who, blocks }) => ({ who, blocks: blocks.length })),
-      }),
-    );
-    return this.reportOf(history, checkHistory(history), alarms);
-  }
-
-  private reportOf(
-    history: History,
-    anomalies: Anomaly[],
-    alarms: Map<string, { count: number; first: string }>,
-  ): ChaosReport {
-    const { options, record } = this;
-    const items = only(history, 'item');
-    const inChain = new Set(history.chain.flatMap((block) => block.items.map(({ token }) => token)));
-    const healings = only(history, 'healing');
-    const known = (values: (number | null)[]): number[] =>
-      values.filter((value): value is number => value !== null).sort((a, b) => a - b);
+    const { options, cluster, record, lanes } = this;
+    for (const pipe of this.setting.logPipes.values()) pipe.copy();
+    const alarms = await readLogs(cluster, lanes);
+    const histories = await readHistories(cluster, lanes, this.clusterName, options.openStore);
+    const { seed, nodes, sequencers, ttlMs, nodeTimeoutMs, tls, producer } = options;
     return {
-      seed: options.seed,
-      durationMs: Math.round(record.now()),
-      nodes: options.nodes,
-      sequencers: options.sequencers,
-      ttlMs: options.ttlMs,
-      nodeTimeoutMs: options.nodeTimeoutMs,
-      tls: options.tls,
-      producer: options.producer,
+      ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls, producer },
+      lanes: options.lanes,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],
-      counts: {
-        blocks: history.chain.length,
-        terms: new Set(only(history, 'term').map(({ epoch }) => epoch)).size,
-        items: items.length,
-        acknowledged: items.filter(({ outcome }) => outcome === 'committed').length,
-        refused: items.filter(({ outcome }) => outcome === 'refused').length,
-        unknown: items.filter(({ outcome }) => outcome === 'unknown').length,
-        unknownInChain: items.filter(({ outcome, token }) => outcome === 'unknown' && inChain.has(token)).length,
-        attempts: items.reduce((sum, { attempts }) => sum + attempts, 0),
-        blocksRead: only(history, 'block').length,
-        heads: only(history, 'head').length,
-        statuses: only(history, 'status').length,
-        readmissions: this.readmissions,
-      },
-      healing: {
-        commitMs: known(healings.map(({ commitMs }) => commitMs)),
-        followersMs: known(healings.map(({ followersMs }) => followersMs)),
-        nodesMs: known(healings.map(({ nodesMs }) => nodesMs)),
-        boundMs: this.boundMs,
-      },
+      counts: { ...countsOf(histories), readmissions: this.readmissions },
+      healing: { ...healingTimes(record), boundMs: this.boundMs },
       longestGapMs: Math.round(record.longestGapMs),
       stalls: this.stalled,
       machine: { worstLateMs: Math.round(this.loopLag.worstMs), slowMs: Math.round(this.loopLag.slowMs) },
-      alarms: [...alarms].map(([code, { count, first }]) => ({ code, count, first })),
-      anomalies,
+      alarms,
+      anomalies: lanes.flatMap(({ name }, at) =>
+        checkHistory(histories[at]!).map((one) => (name === '' ? one : { ...one, what: `${name}: ${one.what}` })),
+      ),
     };
   }
 }

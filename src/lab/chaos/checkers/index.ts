@@ -5,6 +5,7 @@ import { childrenSawTheChain } from './children.js';
 import { clientOrder, itemsAsTold } from './items.js';
 import { linearizable } from './linearizable.js';
 import { everyKeyedItemAnswered, healsInTime, noTrouble } from './liveness.js';
+import { lanesRest } from './moves.js';
 import { epochsRise, epochsUnique } from './terms.js';
 
 const CHECKERS: readonly Checker[] = [
@@ -19,6 +20,7 @@ const CHECKERS: readonly Checker[] = [
   epochsUnique,
   epochsRise,
   linearizable,
+  lanesRest,
   healsInTime,
   everyKeyedItemAnswered,
   noTrouble,

@@ -46,6 +46,7 @@ export const RESIZE: Fault = {
 };
 
 async function resize(cluster: PrivateCluster, change: string[], due: { at: number }): Promise<void> {
+  if (cluster.settings.lanes !== undefined) change = [...change, '--lanes', '*'];
   for (;;) {
     try {
       await cluster.ask(['cluster', 'resize', ...change, '--yes', '--reason', 'chaos', ...LIMITS], 60_000);
