@@ -81,28 +81,28 @@ function feedMs(cluster: PrivateCluster, blocks: number): Promise<number> {
   });
 }
 
-/** From the first block on an emptied node to its vote. */
-async function backfillMs(cluster: PrivateCluster): Promise<number> {
+/** From the first block on an emptied node to the last. Its vote waits for a block time, which would hide the rest. */
+async function backfillMs(cluster: PrivateCluster, blocks: number): Promise<number> {
   const node = new Redis(cluster.port('r3'), '127.0.0.1', { protocol: 2 });
   const until = (what: string, holds: () => Promise<unknown>) =>
     cluster.waitFor(what, LIMIT_MS, async () => (await holds()) || undefined, 3);
   try {
     await node.flushall();
     await until('the first block on r3', () => node.xlen('seq:block:stream'));
-    return await timed(() =>
-      until('r3 to be admitted', async () => !(await node.hget('seq:node:admission', 'pending'))),
-    );
+    const ms = await timed(() => until('r3 to be filled', async () => (await node.xlen('seq:block:stream')) >= blocks));
+    await until('r3 to be admitted', async () => !(await node.hget('seq:node:admission', 'pending')));
+    return ms;
   } finally {
     node.disconnect();
   }
 }
 
 async function hashCheck(on: Measuring, cluster: PrivateCluster): Promise<void> {
-  const blocks = on.pick(4000, 1000);
+  const blocks = on.pick(3000, 1000);
   const client = submitClient(cluster.port(ONLY), itemsBody(1, 10_240), 1);
   for (let sent = 0; sent < blocks;) sent += await client.send();
   client.close();
-  const works = { feed: () => feedMs(cluster, blocks), backfill: () => backfillMs(cluster) };
+  const works = { feed: () => feedMs(cluster, blocks), backfill: () => backfillMs(cluster, blocks) };
   for (const [name, work] of Object.entries(works)) {
     await work();
     const [plain, doubled]: [number[][], number[][]] = [[], []];
