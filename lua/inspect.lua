@@ -187,6 +187,6 @@ return { 'accepted', record.incarnation or '',
   'record', pairs_of_record,
   'lock', lock or '', 'lock_pttl', redis.call('PTTL', lock_key),
   'epoch', token or '', 'length', length,
-  'hold', hold, 'hold_pttl', redis.call('PTTL', hold_key),
-  'handover', handover or '', 'handover_pttl', redis.call('PTTL', handover_key),
+  'hold', hold, 'hold_pttl', #hold == 0 and -2 or redis.call('PTTL', hold_key),
+  'handover', handover or '', 'handover_pttl', handover and redis.call('PTTL', handover_key) or -2,
   'request', request, 'sequencers', sequencers, 'absent', absent, 'info', info }

@@ -10,6 +10,10 @@ export const BY_PROCESS = '+';
 /** A node that answers this much later than a quorum still takes part: its batch may have waited behind another one. */
 export const FLEET_GRACE_MS = 20;
 
+/** Who waits for a probe: nobody, a lane without a leader, or a submission. */
+export const HASTES = ['routine', 'prompt', 'urgent'] as const;
+export type Haste = (typeof HASTES)[number];
+
 /** Each function that takes `run` returns a function that cancels it. `urgent`: work waits, so it goes first. */
 export interface FleetShare {
   /**
@@ -17,8 +21,10 @@ export interface FleetShare {
    * others. So their calls reach each node as one.
    */
   beat(run: () => void, afterMs?: number): () => void;
-  /** Calls `run`, possibly at once, when a routine probe of a follower may be sent. */
-  poll(run: () => void, urgent: boolean): () => void;
+  /** Calls `run`, possibly at once, when a follower's probe may be sent. It resolves when a quorum has answered. */
+  probe(run: () => Promise<void>, haste: Haste): () => void;
+  /** The same for a presence record. */
+  announce(run: () => Promise<void>): () => void;
   /** The same for a leader's probe of a node that it has lost. This paces re-admissions. */
   regain(run: () => void, urgent: boolean): () => void;
   /** The same for a promotion. It calls `done` when it leads or has failed. */

@@ -124,7 +124,9 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
         message: `${lane}: ${message}`,
         fields: { ...fields, lane },
       };
-      if (same === undefined || collapser.admit(`${lane} ${same}`, line)) write(line);
+      // What happens to a server happens to all its lanes. The first one says it, and the others are counted.
+      const whose = event.type === 'node' || event.type === 'backfill' ? '*' : lane;
+      if (same === undefined || collapser.admit(`${whose} ${same}`, line)) write(line);
     },
     line(level, message, fields = {}, same?: string) {
       stopped = false;

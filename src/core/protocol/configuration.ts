@@ -83,7 +83,7 @@ export function parseConfiguration(text: string): Configuration | null {
 
 /** A cache: every probe parses the same text again. Nobody changes a configuration that is returned. */
 const parsed = new Map<string, Configuration | null>();
-const PARSED_KEPT = 256;
+const PARSED_KEPT = 4096;
 const texts = new WeakMap<Configuration, string>();
 
 function readText(text: string): Configuration | null {

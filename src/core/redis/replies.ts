@@ -31,8 +31,8 @@ const PROTECTED_MODE = 'it is in protected mode and lets no other host in: set a
 export class UnreadableReply extends Error {}
 
 export function text(raw: unknown): string {
-  if (Buffer.isBuffer(raw)) return raw.toString();
   if (typeof raw === 'string') return raw;
+  if (Buffer.isBuffer(raw)) return raw.toString();
   if (typeof raw === 'number') return String(raw);
   throw new UnreadableReply(`a text was expected, not ${kindOf(raw)}`);
 }

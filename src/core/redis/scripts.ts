@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { genesisHash } from '../chain/block.js';
 import { InvariantError } from '../errors.js';
+import { BY_PROCESS } from '../fleet-share.js';
 import type { ClusterIdentity } from '../ports.js';
 import { whyStray } from '../protocol/configuration.js';
 import type {
@@ -126,13 +127,17 @@ function presencePairs(presence: Omit<Presence, 'pttlMs'>): string[] {
     presence.configDigest,
   ];
   for (const [name, value] of Object.entries(presence.extra)) if (!known.includes(name)) pairs.push(name, value);
-  return pairs;
+  if (!presence.id.endsWith(BY_PROCESS)) return pairs;
+  // A script pays for each field that it reads, and a fleet reads thousands of records. It needs these two alone.
+  return ['role', presence.role, 'instance', presence.extra['instance'] ?? '', 'packed', JSON.stringify(pairs)];
 }
 
 /** Null for a record that cannot be read. A key that somebody else wrote must not make `inspect` fail. */
 function parsePresence(raw: unknown): Presence | null {
   const [id, left, rawFields] = list(raw);
-  const fields = record(rawFields);
+  const plain = record(rawFields);
+  const fields = record(plain.has('packed') ? JSON.parse(text(plain.get('packed'))) : []);
+  for (const [name, value] of plain) if (name !== 'packed') fields.set(name, value);
   const of = (name: string): string => (fields.has(name) ? text(fields.get(name)) : '');
   const role = of('role');
   if (!ROLES.has(role) || !/^\d{1,15}$/.test(of('height'))) return null;

@@ -10,17 +10,20 @@ export class RecentBlockTimes {
   private readonly slots: (BlockTimes | undefined)[] = [];
 
   /** `wall`: ms since 1970. */
-  constructor(private readonly wall: () => number) {}
+  constructor(
+    private readonly wall: () => number,
+    private readonly most = REMEMBERED,
+  ) {}
 
   proposed({ height, hash }: { height: Height; hash: Hash }): void {
-    this.slots[height % REMEMBERED] = { height, hash, proposedMs: this.wall(), committedMs: null, syncedMs: null };
+    this.slots[height % this.most] = { height, hash, proposedMs: this.wall(), committedMs: null, syncedMs: null };
   }
 
   /** A block that this process has not proposed, or another one than it has proposed, was proposed elsewhere. */
   committed({ height, hash }: { height: Height; hash: Hash }): void {
     const own = this.at(height);
     const proposedMs = own?.hash === hash ? own.proposedMs : null;
-    this.slots[height % REMEMBERED] = { height, hash, proposedMs, committedMs: this.wall(), syncedMs: null };
+    this.slots[height % this.most] = { height, hash, proposedMs, committedMs: this.wall(), syncedMs: null };
   }
 
   synced(height: Height): void {
@@ -29,7 +32,7 @@ export class RecentBlockTimes {
   }
 
   at(height: Height): BlockTimes | undefined {
-    const times = this.slots[height % REMEMBERED];
+    const times = this.slots[height % this.most];
     return times?.height === height ? times : undefined;
   }
 }

@@ -37,12 +37,15 @@ export interface OwnFailure {
   epoch: number;
 }
 
+type InFleet = NonNullable<PresencesOptions['fleet']>;
+
 export class Presences {
   private cancel: () => void = () => {};
   private stopped = false;
   private written = { news: [] as readonly unknown[], at: -Infinity };
   /** Announcements in a row that some node did not take. */
   private misses = 0;
+  private queued = false;
 
   constructor(private readonly options: PresencesOptions) {}
 
@@ -57,26 +60,33 @@ export class Presences {
     this.cancel();
     if (this.stopped) return;
     const { fleet, clock, timing } = this.options;
-    void this.announce(fleet ? KEPT_MS : this.ttlMs());
-    if (fleet) {
-      this.written = { news: fleet.news(), at: clock.now() };
-      this.awaitNews(fleet);
-    } else this.cancel = clock.after(timing.pollMs, () => this.announceNow());
+    if (fleet) return this.announceInTurn(fleet);
+    void this.announce(this.ttlMs());
+    this.cancel = clock.after(timing.pollMs, () => this.announceNow());
   }
 
-  private awaitNews(fleet: NonNullable<PresencesOptions['fleet']>): void {
+  private announceInTurn(fleet: InFleet): void {
+    if (this.queued) return;
+    this.queued = true;
+    fleet.share.announce(async () => {
+      this.queued = false;
+      if (this.stopped) return;
+      this.written = { news: fleet.news(), at: this.options.clock.now() };
+      this.awaitNews(fleet);
+      await new Promise<void>((resolve) => void this.announce(KEPT_MS, {}, resolve).then(resolve));
+    });
+  }
+
+  private awaitNews(fleet: InFleet): void {
     const { clock, timing } = this.options;
-    this.cancel = fleet.share.beat(() => {
+    const check = (): void => {
       const { news, at } = this.written;
       const dueMs = this.misses === 0 ? REWRITE_MS : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
-      if (fleet.news().some((one, i) => one !== news[i])) return this.announceNow();
-      const again = clock.now() - at > dueMs;
-      this.awaitNews(fleet);
-      if (!again) return;
-      // Lanes that were started together are due together.
-      this.written.at = Infinity;
-      fleet.share.poll(() => this.announceNow(), false);
-    }, timing.pollMs);
+      if (clock.now() - at > dueMs || fleet.news().some((one, i) => one !== news[i])) this.announceNow();
+      else this.cancel = fleet.share.beat(check, timing.pollMs);
+    };
+    this.cancel();
+    this.cancel = fleet.share.beat(check, timing.pollMs);
   }
 
   /** Announces a moment later, after the work that is under way. */
@@ -118,7 +128,8 @@ export class Presences {
     return ahead.size;
   }
 
-  private async announce(ttlMs: number, more: Record<string, string> = {}): Promise<void> {
+  /** `onQuorum`: called when most nodes have taken the record. */
+  private async announce(ttlMs: number, more: Record<string, string> = {}, onQuorum?: () => void): Promise<void> {
     const { timing, clock, fleet } = this.options;
     const nodes = this.options.nodes();
     fleet?.share.announcesOn(nodes);
@@ -132,6 +143,7 @@ export class Presences {
       const reply = await node.call({ script: 'announce', presence, ttlMs }, timing.nodeTimeoutMs);
       if (reply.outcome === 'accepted')
         times.push({ node: node.id, timeMs: reply.value.timeMs, sentAt, heardAt: clock.now() });
+      if (times.length > nodes.length / 2) onQuorum?.();
       return reply;
     });
     this.misses = times.length === nodes.length ? 0 : this.misses + 1;

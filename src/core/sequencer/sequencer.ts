@@ -68,6 +68,8 @@ const AFTER_RELEASE_MS = 30;
 const SYNC_LIMIT_MS = 1000;
 /** How many polls apart a node is sought at its other address. */
 const ADDRESS_POLLS = 4;
+/** A lane of a fleet remembers the times of so many blocks. */
+const FLEET_BLOCK_TIMES = 128;
 const KEYS_IN_DOUBT = 'its store makes anew what it remembers of keys';
 /** A follower holds at most this much payload of one node, when every block is as large as allowed. */
 const FOLLOW_BYTES = 16 * 1024 * 1024;
@@ -133,7 +135,7 @@ export class Sequencer implements SequencerApi {
     const { nodes, clock, store, timing, limits, producer, emit } = options;
     this.turnedAt = clock.now();
     this.startedAtMs = clock.wall();
-    this.times = new RecentBlockTimes(() => clock.wall());
+    this.times = new RecentBlockTimes(() => clock.wall(), options.fleet && FLEET_BLOCK_TIMES);
     this.failure = new Promise((resolve) => (this.settleFailure = resolve));
     // A part that needs a later one is given a function, which is called only when all of them are there.
     this.membership = this.makeMembership();
@@ -159,7 +161,7 @@ export class Sequencer implements SequencerApi {
     this.retention = this.makeRetention();
     this.presences = this.makePresences();
     this.leadership = this.makeLeadership();
-    this.search = options.fleet && new LeaderSearch(clock, timing.pollMs, () => void this.follower.probeNow());
+    this.search = options.fleet && new LeaderSearch(clock, timing.pollMs, () => this.follower.probeNow());
     producer.onFailure((why) => {
       emit({ type: 'producer', state: 'failed', why });
       this.leadership.driver?.stepdown('PRODUCER_FAILED', why);
@@ -497,6 +499,7 @@ export class Sequencer implements SequencerApi {
 
   onLeadership(listener: (status: SequencerStatus) => void): () => void {
     this.successorWaiters.add(listener);
+    this.follower.hurry();
     this.searchLeader();
     return () => void this.successorWaiters.delete(listener);
   }
@@ -622,7 +625,7 @@ export class Sequencer implements SequencerApi {
       this.options.emit({ type: 'alarm', code: 'STORE_STALLED', reason: why });
       this.eligibility.prevented(why);
       this.leadership.driver?.stepdown('STORE_STALLED', why);
-    } else void this.follower.probeNow();
+    } else this.follower.probeNow();
     this.presences.announceSoon();
   }
 
@@ -858,7 +861,7 @@ export class Sequencer implements SequencerApi {
 
   private presence() {
     const { id, version, url, pid, extra, priority, clock } = this.options;
-    const { ready, why, epoch } = this.status();
+    const { ready, why, blocked, epoch } = this.status();
     return {
       id,
       role: this.role,
@@ -871,7 +874,8 @@ export class Sequencer implements SequencerApi {
       extra: {
         ...extra,
         ready: ready ? 'yes' : 'no',
-        why,
+        // Who holds the lock would make every follower of a fleet write its record at every hand-over.
+        why: this.options.fleet && ready ? blocked : why,
         priority: String(priority),
         epoch: String(epoch),
         seenAtMs: String(clock.wall()),
@@ -886,7 +890,7 @@ export class Sequencer implements SequencerApi {
   /** A node whose state has changed may have lost the record. */
   private news(): unknown[] {
     const { role, pipeline, eligibility, clusterState, retention, options } = this;
-    const able = role === 'leader' ? this.blockBuilder.stalled : eligibility.why;
+    const able = role === 'leader' ? this.blockBuilder.stalled : eligibility.ready ? this.blocked : eligibility.why;
     return [
       role,
       pipeline.height,

@@ -17,9 +17,9 @@ import {
 } from '../processes.js';
 import { Beats } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
+import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
 import { Roster } from './roster.js';
-import { Slots } from './slots.js';
 
 export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   timing: Timing;
@@ -41,11 +41,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   duplicate(other: Presence): void;
 }
 
-const PROMOTIONS_AT_ONCE = 32;
-/** 400 routine probes a second, and 100 lanes a second that ask for a lost node. */
-const POLLS = { atOnce: 16, everyMs: 40 };
-const REGAINS = { atOnce: 8, everyMs: 80 };
-/** A turn is long enough for the first in rank to take a whole batch of lanes: this much of a lease. */
+/** A turn is this much of a lease. It grows by so many lags, up to a lease: the first in rank is as busy as this one. */
+const LAGS_A_TURN = 8;
 const TURNS_A_LEASE = 12;
 const DRAIN_POLL_MS = 50;
 /** The last record stays long enough for `seq lane drain --wait` to read it. */
@@ -56,6 +53,7 @@ export class FleetProcess {
   private readonly mover: Mover;
   private readonly nodes: ProcessNodes;
   private readonly beats: Beats;
+  private readonly pace: Pace;
   private readonly shared: Omit<FleetShare, 'beat' | 'turnMs'>;
   private readonly leaving = new AbortController();
   private readonly ended = new AbortController();
@@ -74,11 +72,9 @@ export class FleetProcess {
     this.mover = new Mover(options, this.roster);
     this.nodes = new ProcessNodes(options);
     this.beats = new Beats(clock, timing.blockTimeMs);
-    const promotions = new Slots(PROMOTIONS_AT_ONCE);
+    this.pace = new Pace(clock);
     this.shared = {
-      poll: this.paced(POLLS),
-      regain: this.paced(REGAINS),
-      promotion: (run, urgent) => promotions.take(run, urgent),
+      ...this.pace.gates,
       announcesOn: (nodes) => this.nodes.use(nodes),
       loopAgeMs: () => clock.now() - this.turnedAt,
     };
@@ -91,8 +87,7 @@ export class FleetProcess {
 
   /** For the sequencer of this lane. */
   share(lane: string): FleetShare {
-    const turnMs = this.options.timing.ttlMs / TURNS_A_LEASE;
-    return { ...this.shared, beat: this.beats.next(), turnMs: (views) => this.roster.turns(lane, views) * turnMs };
+    return { ...this.shared, beat: this.beats.next(), turnMs: (views) => this.waitMs(this.roster.turns(lane, views)) };
   }
 
   /** What the registry says now. */
@@ -167,7 +162,7 @@ export class FleetProcess {
   /** True when a quorum has answered, and shows no other process with this id. */
   private async read(): Promise<boolean> {
     const { id, instance, clock } = this.options;
-    const views = await this.nodes.ask({ script: 'inspect', brief: true });
+    const views = await this.pace.timed(this.nodes.ask({ script: 'inspect', brief: true }));
     const live = liveProcesses(views);
     const own = memberOf({ ...this.record(), pttlMs: 0 })!;
     this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
@@ -222,13 +217,8 @@ export class FleetProcess {
     return { id, role, pid, extra, height: 0, version: '', url: '', configDigest: '' };
   }
 
-  /** A slot is held for a fixed time. A process that is busy has late timers, and so slows down by itself. */
-  private paced({ atOnce, everyMs }: typeof POLLS): FleetShare['poll'] {
-    const slots = new Slots(atOnce);
-    return (run, urgent) =>
-      slots.take((done) => {
-        this.options.clock.after(everyMs, done);
-        run();
-      }, urgent);
+  private waitMs(turns: number): number {
+    const { ttlMs } = this.options.timing;
+    return turns === 0 ? 0 : (turns * ttlMs) / TURNS_A_LEASE + Math.min(ttlMs, LAGS_A_TURN * this.pace.lagMs);
   }
 }

@@ -1,7 +1,7 @@
 // What one process knows of the fleet: who lives, where operators have placed lanes, and the order that follows for
 // each lane. Pure: the caller gives the time.
 import { createHash } from 'node:crypto';
-import type { NodeView } from '../../protocol/types.js';
+import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
 import { placementOrder } from '../placement.js';
 import type { FleetMember } from '../processes.js';
@@ -58,15 +58,18 @@ export class Roster {
     return order;
   }
 
-  /** How many turns this process waits when the lane is free. `views`: what the lane's own nodes show. */
+  /**
+   * How many turns this process waits when the lane is free. `views`: what the lane's own nodes show.
+   * Who is shown to hold or lead the lane is the one that loses it.
+   */
   turns(lane: string, views: readonly NodeView[]): number {
     const records = views.flatMap((view) => view.sequencers);
     let turns = 0;
     for (const id of this.order(lane)) {
       if (id === this.id) break;
+      if (views.some(({ lock }) => lock !== null && sequencerOf(lock.owner) === id)) continue;
       const own = records.filter((one) => one.id === id);
       if (own.length === 0) turns += views.every((view) => view.epoch === 0) ? NEW_LANE_TURNS : 1;
-      // Who says that it leads a free lane has just lost it.
       else if (own.some(({ role, extra }) => role !== 'leader' && role !== 'stopping' && extra['ready'] === 'yes'))
         turns += 1;
     }

@@ -14,6 +14,14 @@ import { SharedTail } from './tail.js';
  * one lane, a burst of takeovers would look like a server that hangs.
  */
 const LEAST_LIMIT_MS = 500;
+/** What keeps a lease does not wait behind probes. */
+const LEASE_SCRIPTS: ReadonlySet<ScriptName> = new Set([
+  'promote_leader',
+  'claim',
+  'write_block',
+  'extend_lock',
+  'release_lock',
+]);
 const PREPARED_MS = 1000;
 
 export class SharedLines {
@@ -45,7 +53,7 @@ export class SharedLines {
   }
 
   batchesFor(script: ScriptName): BatchedCalls {
-    return script === 'write_block' ? this.batches.writes : this.batches.calls;
+    return LEASE_SCRIPTS.has(script) ? this.batches.writes : this.batches.calls;
   }
 
   /** Whether another lane has just prepared this server. If not, the caller does it now. */

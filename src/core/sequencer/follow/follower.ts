@@ -3,7 +3,7 @@
 // counts only after it has shown that it is admitted. Its calls and its tail may reach two servers. So every answer of
 // the tail must come from the memory that the probe has shown (I7).
 import { usableLeaseMs } from '../../config.js';
-import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
+import { FLEET_GRACE_MS, HASTES, type FleetShare, type Haste } from '../../fleet-share.js';
 import type { Clock, NodePort, Random } from '../../ports.js';
 import { committedPrefix, type LedgerAnomaly } from '../../protocol/ledger.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
@@ -17,8 +17,10 @@ import { PayloadSource } from './payload-source.js';
 const TOLD_MS = 2;
 /** The nodes are probed once more at most this long before a lease ends, never before its holder's own deadline. */
 const EVE_MS = 5;
-/** While the lease is watched, one read of a tail waits this long for a block. */
+/** In a fleet, one read of a tail waits this long for a block. */
 const RESTING_TAIL_MS = 600_000;
+/** In a fleet, who is not next probes this long after a lock went. One probe then shows the successor, too. */
+const BYSTANDER_MS = 40;
 
 export interface FollowerOptions {
   nodes: readonly NodePort[];
@@ -91,6 +93,8 @@ export class Follower {
   private cancelLease: () => void = () => {};
   private probing: Promise<void> | null = null;
   private probeAgain = false;
+  /** In a fleet: the probe that waits for its turn. */
+  private queued: { haste: Haste; cancel(): void } | null = null;
   private applying = false;
   private lastProbe: ProbeResult | null = null;
   /** Nodes that have said since that the lock went; those where it was given back. */
@@ -104,8 +108,8 @@ export class Follower {
     this.source = new PayloadSource(() => options.head().height);
     const { fleet } = options;
     const wake = (freeAt: number, changed: boolean): void => {
-      this.armLease(freeAt + 1);
-      if (changed) this.poll();
+      this.armLease(freeAt + 1 + this.turnMs());
+      if (changed) this.probeNow('routine');
     };
     this.watch = fleet && new LeaseWatch({ ...options, ...fleet, beat: fleet.share.beat, wake });
   }
@@ -138,11 +142,13 @@ export class Follower {
       }),
     );
     this.options.nodes.forEach((_, i) => void this.tail(i, this.life));
-    void this.probeNow();
+    this.probeNow();
   }
 
   stop(): void {
     this.active = false;
+    this.queued?.cancel();
+    this.queued = null;
     this.watch?.stop();
     this.cancelPoll();
     this.cancelLease();
@@ -164,7 +170,25 @@ export class Follower {
   }
 
   /** Probes all nodes and tells the orchestrator. All requests during a probe together cause one more probe. */
-  async probeNow(): Promise<void> {
+  probeNow(haste: Haste = 'prompt'): void {
+    const { fleet } = this.options;
+    if (!fleet) return void this.probe();
+    const queued = { haste: fleet.urgent() ? 'urgent' : haste, cancel: () => {} };
+    if (!this.active || (this.queued && HASTES.indexOf(this.queued.haste) >= HASTES.indexOf(queued.haste))) return;
+    this.queued?.cancel();
+    this.queued = queued;
+    queued.cancel = fleet.share.probe(() => {
+      this.queued = null;
+      return this.probe();
+    }, queued.haste);
+  }
+
+  /** A submission has begun to wait: a probe that waits for its turn goes first. */
+  hurry(): void {
+    if (this.queued) this.probeNow();
+  }
+
+  private async probe(): Promise<void> {
     if (this.probing) {
       this.probeAgain = true;
       return this.probing;
@@ -173,7 +197,7 @@ export class Follower {
       this.probing = null;
       if (this.probeAgain && this.active) {
         this.probeAgain = false;
-        void this.probeNow();
+        this.probeNow();
       }
     });
     return this.probing;
@@ -181,7 +205,7 @@ export class Follower {
 
   /** Probes again after `ms`, unless something else causes an earlier probe. */
   probeAfter(ms: number): void {
-    this.arm(ms, () => void this.probeNow());
+    this.arm(ms, () => this.probeNow());
   }
 
   /**
@@ -206,12 +230,9 @@ export class Follower {
     return idle < Math.min(read.length, membership.quorum) && seenHeads(seen, 0).head > head().height;
   }
 
-  /** A probe that nobody is in a hurry for. In a fleet it waits for its turn. */
-  private poll(): void {
-    const { fleet } = this.options;
-    if (!fleet) return void this.probeNow();
-    this.cancelPoll();
-    this.cancelPoll = fleet.share.poll(() => void this.probeNow(), fleet.urgent());
+  /** How long this process would leave the lane to others in its fleet, by the last probe. */
+  private turnMs(): number {
+    return (this.lastProbe && this.options.fleet?.share.turnMs(admittedViews(this.lastProbe))) ?? 0;
   }
 
   private async probeOnce(): Promise<void> {
@@ -227,7 +248,7 @@ export class Follower {
     const seen = await askMembers({ script: 'inspect', brief: true }, this.options, fleet && FLEET_GRACE_MS);
     if (!this.active || this.life !== life) return;
     this.cancelPoll();
-    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => this.poll());
+    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => this.probeNow('routine'));
     seen.replies.forEach((reply, i) => {
       if (reply)
         this.noteAdmission(i, reply.outcome === 'accepted' ? reply.value : null, generations[i]!, epochs[i] ?? 0);
@@ -346,7 +367,8 @@ export class Follower {
       // What the store has got meanwhile, from other nodes or a peer, is not read again.
       if (view.lastId !== '' && Number(view.lastId.split('-', 1)[0]) < this.options.head().height) view.lastId = '';
       const after = view.lastId;
-      view.rests = this.watch?.active === true;
+      // Only an empty read shows that a single source of payloads has run dry.
+      view.rests = this.watch !== undefined && nodes.every((_, at) => this.source.reads(at));
       const waitMs = view.rests ? RESTING_TAIL_MS : Math.min(pollMs, ttlMs);
       const reply = await node.tail(after || `${this.options.head().height + 1}-0`, waitMs, readLimit);
       if (!here()) return;
@@ -361,7 +383,7 @@ export class Follower {
       } else if (reply.value.lastId === '') this.source.failed(i);
       if (node.connectionGeneration !== view.generation) {
         view.admitted = false; // The connection was lost meanwhile. Only a new probe can tell which memory this is.
-        this.poll();
+        this.probeNow('routine');
         continue;
       }
       if (reply.outcome !== 'accepted') {
@@ -375,7 +397,7 @@ export class Follower {
         view.entries.clear();
         view.lastId = '';
         // When the answers disagree time after time, the next poll is early enough.
-        if (view.strange++ === 0) this.poll();
+        if (view.strange++ === 0) this.probeNow('routine');
         else await this.viewChange(view, pollMs);
         continue;
       }
@@ -398,7 +420,7 @@ export class Follower {
     if (view.highestEpoch > view.shownEpoch) {
       // In a fleet one probe shows the configuration of every node, and who leads now.
       if (!fleet) void this.showConfiguration(i, view);
-      else if (!this.probing) void this.probeNow();
+      else if (!this.probing) this.probeNow('routine');
     }
     this.advance();
   }
@@ -487,14 +509,14 @@ export class Follower {
    */
   private armLease(at: number, eve?: ProbeResult): void {
     const now = this.options.clock.now();
-    if (!eve && at - this.eveMs > now) this.arm(at - this.eveMs - now, () => void this.probeNow());
-    else if (!eve) this.arm(at - now, () => void this.probeNow());
+    if (!eve && at - this.eveMs > now) this.arm(at - this.eveMs - now, () => this.probeNow());
+    else if (!eve) this.arm(at - now, () => this.probeNow());
     else this.armAt(at, () => this.leaseOver(eve));
   }
 
   private leaseOver(eve: ProbeResult): void {
     this.options.onProbe(eve, this.options.clock.now());
-    void this.probeNow();
+    this.probeNow();
   }
 
   /**
@@ -516,8 +538,10 @@ export class Follower {
     if (this.gone.size === 0) return;
     const freed = this.freedProbe();
     this.forgetTold();
+    const bystander = this.turnMs() > 0 && !this.options.fleet?.urgent();
+    if (bystander) return this.probeLater();
     if (freed) this.options.onProbe(freed, freed.at);
-    void this.probeNow();
+    this.probeNow();
   }
 
   /**
@@ -536,6 +560,12 @@ export class Follower {
         : reply,
     );
     return { ...lastProbe, at: clock.now(), replies };
+  }
+
+  private probeLater(): void {
+    this.watch?.stop();
+    // A probe that is under way may have missed it, so this timer is not the lease's.
+    this.options.clock.after(BYSTANDER_MS, () => this.probeNow());
   }
 
   private forgetTold(): void {

@@ -1,0 +1,54 @@
+// How fast do the lanes of a process ask the nodes? Every kind of call has a bounded number under way, and the slower
+// the answers come, the fewer are sent. At a fixed rate, servers that fall behind would lose leases, lanes without a
+// leader would be probed more, and the fleet would never recover. Renewals and blocks are not paced.
+import type { FleetShare, Haste } from '../../fleet-share.js';
+import type { Clock } from '../../ports.js';
+import { Slots } from './slots.js';
+
+/** What nobody waits for holds its slot so many times as long as it took, and at least so many ms. */
+const ROUTINE = { times: 4, leastMs: 40 };
+/** A re-admission is about so many round trips. */
+const REGAIN = { times: 8, leastMs: 80 };
+
+export class Pace {
+  private readonly prompt = new Slots(16);
+  private readonly polls = new Slots(16);
+  private readonly records = new Slots(16);
+  private readonly regains = new Slots(8);
+  private readonly promotions = new Slots(16);
+  /** How long a prompt call has lately taken, its wait for a slot included; ms. */
+  lagMs = 0;
+
+  constructor(private readonly clock: Clock) {}
+
+  readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion'> = {
+    probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),
+    announce: (tell) => this.routine(this.records, tell),
+    promotion: (run, urgent) => this.promotions.take(run, urgent),
+    regain: (run, urgent) =>
+      this.regains.take((done) => {
+        this.clock.after(Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs), done);
+        run();
+      }, urgent),
+  };
+
+  /** Counts the time since `since` towards the lag, when `work` is done. */
+  timed<T>(work: Promise<T>, since = this.clock.now()): Promise<T> {
+    return work.finally(() => (this.lagMs += (this.clock.now() - since - this.lagMs) / 3));
+  }
+
+  private promptly(ask: () => Promise<void>, haste: Haste): () => void {
+    const since = this.clock.now();
+    return this.prompt.take((done) => void this.timed(ask(), since).finally(done), haste === 'urgent');
+  }
+
+  private routine(slots: Slots, ask: () => Promise<void>): () => void {
+    const { clock } = this;
+    return slots.take((done) => {
+      const since = clock.now();
+      void ask().finally(() =>
+        clock.after(Math.max(ROUTINE.leastMs, (ROUTINE.times - 1) * (clock.now() - since)), done),
+      );
+    }, false);
+  }
+}
