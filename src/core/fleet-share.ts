@@ -31,6 +31,8 @@ export interface FleetShare {
   promotion(run: (done: () => void) => void, urgent: boolean): () => void;
   /** How long this process leaves a free lane to those that come before it, ms. */
   turnMs(views: readonly NodeView[]): number;
+  /** The lane's leader is a living process of the fleet, and another living one would take over before this one. */
+  isBystander(views: readonly NodeView[]): boolean;
   /** The lane writes its presence record to these nodes, so the record of the process must be there, too. */
   announcesOn(nodes: readonly NodePort[]): void;
   /** Monotonic ms since the timers of the process last ran. */

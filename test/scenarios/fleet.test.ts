@@ -54,7 +54,7 @@ it('quiet lanes → renewals and readings of the lease at shared moments, and no
   const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
   expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
   expect(count('extend_lock')).toBe(10);
-  expect(count('read_lease')).toBeLessThanOrEqual(2 * 10);
+  expect(count('read_lease')).toBeLessThanOrEqual(7);
   expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
   expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
 });
@@ -70,6 +70,13 @@ it('a process dies → each of its lanes goes to the next in rank when its lease
     sequencers: [{ id: 'b' }, { id: 'c' }],
     absent: [{ id: 'a' }],
   });
+});
+
+it('the leader and the next in rank die together → the third one leads every lane within a lease and a turn', async () => {
+  const { fleet, a, b } = await settled('a', 'b', 'c');
+  a.dead = b.dead = true;
+  await fleet.clock.advance(LEASE_MS + 260);
+  expectPlaced(fleet, 'c');
 });
 
 it('a third process joins → it gets its share, each lane once and verified', async () => {

@@ -51,7 +51,8 @@ export async function runLanes(
   onHangup: (listener: () => void) => void,
 ): Promise<void> {
   const closers: Closers = [];
-  keepHeapLean();
+  // Left to itself, the heap of a thousand lanes grows to several times what they hold.
+  keepHeapLean(70);
   try {
     // What the default lane's blocks are made by is no matter here: each lane is asked.
     const found = await waitForCluster(around, { ...given, adoptProducer: true }, log, signal);

@@ -15,9 +15,9 @@ import type { NodeView } from '../../core/protocol/types.js';
 import type { FleetLane } from './lane-starter.js';
 import { tellWritten, type RegistryTurns } from './keep-lanes.js';
 
-/** How often the registry is read. A large one less often: it is read from every node. */
+/** How often the registry is read. A large one less often: it is read from every node, and a change asks for it. */
 const REGISTRY_MS = 2000;
-const REGISTRY_MS_A_LANE = 2;
+const REGISTRY_MS_A_LANE = 10;
 /** The default lane is held when so many readings in a row have shown nobody who runs it. */
 const UNATTENDED_READINGS = 3;
 

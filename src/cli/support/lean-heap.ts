@@ -3,6 +3,6 @@
 // quarter of the live data. It costs a few per cent of the time.
 import { setFlagsFromString } from 'node:v8';
 
-export function keepHeapLean(): void {
-  setFlagsFromString('--heap-growing-percent=25');
+export function keepHeapLean(growingPercent = 25): void {
+  setFlagsFromString(`--heap-growing-percent=${growingPercent}`);
 }

@@ -3,12 +3,14 @@
 // sees every change that counted. Who the members are is agreed by the default lane.
 import { quorumOf } from '../config.js';
 import { EXIT, SeqError } from '../errors.js';
+import { PROCESS_LANE } from '../fleet-share.js';
 import { askAll } from '../nodes/ask-all.js';
 import type { Clock, NodePort } from '../ports.js';
 import { memoryNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
 import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';
 import { entriesOf, entryText, judgeLanes, type Judged, type LaneEntry, type Lanes } from './entries.js';
+import { orderCall, REREAD } from './processes.js';
 
 export interface RegistryNodes {
   /** The members, as far as they are known. */
@@ -232,7 +234,10 @@ export async function changeLanes(
     registry = await surveyRegistry(at);
     noted = await noteLanes(registry, entries, at.limitMs);
   }
-  if (isEnough(noted, registry)) return noted;
+  if (isEnough(noted, registry)) {
+    await askToReread(registry, entries, at.limitMs);
+    return noted;
+  }
   const some = noted.stored.length > 0;
   throw new SeqError({
     code: some ? 'PARTIAL' : 'OUTCOME_UNKNOWN',
@@ -246,6 +251,15 @@ export async function changeLanes(
     next,
     retryable: true,
   });
+}
+
+/** Processes read a large registry rarely. A lost order only makes them late. */
+async function askToReread({ answers }: Registry, [first]: readonly LaneEntry[], limitMs: number): Promise<void> {
+  if (first === undefined) return;
+  const ports = [...answers.values()].flatMap(({ port }) => port.inLane?.(PROCESS_LANE) ?? []);
+  await Promise.all(
+    ports.map((port) => port.call(orderCall(REREAD, first.writer, first.by), limitMs).then(() => port.close())),
+  );
 }
 
 function isEnough({ stored }: Noted, { members }: Registry): boolean {

@@ -15,6 +15,8 @@ import { recordChange } from '../nodes/audit-record.js';
 const SOON_MS = 30;
 /** In a fleet, a record without news is written again after this long. It lives by the record of its process. */
 const REWRITE_MS = 90_000;
+/** How often a quiet lane checks for news that nobody has told it of. */
+const IDLE_CHECK_MS = 5000;
 const KEPT_MS = 600_000;
 
 export interface PresencesOptions {
@@ -46,6 +48,7 @@ export class Presences {
   /** Announcements in a row that some node did not take. */
   private misses = 0;
   private queued = false;
+  private idle = false;
 
   constructor(private readonly options: PresencesOptions) {}
 
@@ -63,6 +66,12 @@ export class Presences {
     if (fleet) return this.announceInTurn(fleet);
     void this.announce(this.ttlMs());
     this.cancel = clock.after(timing.pollMs, () => this.announceNow());
+  }
+
+  /** In a fleet: there may be news. */
+  checkSoon(): void {
+    const { fleet } = this.options;
+    if (fleet && this.idle && !this.stopped) this.awaitNews(fleet);
   }
 
   private announceInTurn(fleet: InFleet): void {
@@ -83,14 +92,19 @@ export class Presences {
       const { news, at } = this.written;
       const dueMs = this.misses === 0 ? REWRITE_MS : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
       if (clock.now() - at > dueMs || fleet.news().some((one, i) => one !== news[i])) this.announceNow();
-      else this.cancel = fleet.share.beat(check, timing.pollMs);
+      else {
+        this.idle = this.misses === 0;
+        this.cancel = fleet.share.beat(check, this.idle ? IDLE_CHECK_MS : timing.pollMs);
+      }
     };
+    this.idle = false;
     this.cancel();
     this.cancel = fleet.share.beat(check, timing.pollMs);
   }
 
   /** Announces a moment later, after the work that is under way. */
   announceSoon(): void {
+    this.idle = false;
     this.cancel();
     if (!this.stopped) this.cancel = this.options.clock.after(SOON_MS, () => this.announceNow());
   }

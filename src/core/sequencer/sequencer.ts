@@ -188,7 +188,7 @@ export class Sequencer implements SequencerApi {
     return new NodeAddresses({
       ...{ nodes, clock, emit },
       ...(fleet && {
-        clock: { after: (ms: number, run: () => void) => fleet.beat(run, ms) },
+        clock: { after: (ms: number, run: () => void) => fleet.beat(run, 2 * ms) },
         inDoubt: () =>
           !this.follower.followsAll &&
           this.clusterState.nodes.some(({ state, why }) => state !== 'claimed' || why !== ''),
@@ -612,6 +612,7 @@ export class Sequencer implements SequencerApi {
     this.times.synced(block.height);
     this.options.inbox.settle(block);
     this.pipeline.reached(block);
+    this.presences.checkSoon();
     this.options.emit({ type: 'stored', height: block.height });
     this.feed.wake();
     await this.options.producer.committed(block);
@@ -635,6 +636,7 @@ export class Sequencer implements SequencerApi {
     if (this.role !== 'follower' || this.term || this.stopping) return;
     this.leaveQueue();
     this.settled = false;
+    this.presences.checkSoon();
     this.learn(seen);
     this.searchLeader();
     const twin = this.twin.conflict(seen);

@@ -4,6 +4,7 @@
 import type { ClientTls } from '../http-call.js';
 import { genesisHash } from '../chain/block.js';
 import type { EmitEvent } from '../events.js';
+import type { FleetShare } from '../fleet-share.js';
 import { familyOf } from '../generation.js';
 import { pause } from '../nodes/pause.js';
 import { fetchFromPeer } from '../nodes/peer-feed.js';
@@ -27,6 +28,7 @@ const TOLD = 3;
 export interface StoreRepairsOptions {
   random: Pick<Random, 'unit'>;
   store: ChainStore;
+  fleet?: FleetShare;
   identity: ClusterIdentity;
   clock: Clock;
   emit: EmitEvent;
@@ -60,7 +62,7 @@ export class StoreRepairs {
   async scrub(): Promise<void> {
     const { store, clock } = this.options;
     if (store.scrub === undefined) return;
-    await this.rest(this.options.random.unit() * FIRST_WITHIN_MS);
+    await this.rest(this.options.random.unit() * (this.options.fleet ? REST_MS / 4 : FIRST_WITHIN_MS));
     while (!this.signal.aborted) {
       let more = true;
       while (more && !this.signal.aborted) {

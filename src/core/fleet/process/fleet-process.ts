@@ -54,7 +54,7 @@ export class FleetProcess {
   private readonly nodes: ProcessNodes;
   private readonly beats: Beats;
   private readonly pace: Pace;
-  private readonly shared: Omit<FleetShare, 'beat' | 'turnMs'>;
+  private readonly shared: Omit<FleetShare, 'beat' | 'turnMs' | 'isBystander'>;
   private readonly leaving = new AbortController();
   private readonly ended = new AbortController();
   private readonly startedAtMs: number;
@@ -87,7 +87,12 @@ export class FleetProcess {
 
   /** For the sequencer of this lane. */
   share(lane: string): FleetShare {
-    return { ...this.shared, beat: this.beats.next(), turnMs: (views) => this.waitMs(this.roster.turns(lane, views)) };
+    return {
+      ...this.shared,
+      beat: this.beats.next(),
+      isBystander: (views) => this.roster.isBystander(lane, views),
+      turnMs: (views) => this.waitMs(this.roster.turns(lane, views)),
+    };
   }
 
   /** What the registry says now. */

@@ -76,6 +76,12 @@ export class Roster {
     return turns;
   }
 
+  /** See FleetShare. */
+  isBystander(lane: string, views: readonly NodeView[]): boolean {
+    const ledInFleet = views.every(({ lock }) => lock === null || this.member(sequencerOf(lock.owner)) !== undefined);
+    return ledInFleet && this.turns(lane, views) > 0;
+  }
+
   /** True when it has changed. */
   private note(part: keyof Roster['digests'], lines: string[]): boolean {
     const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);

@@ -8,11 +8,10 @@ import { pause } from '../../nodes/pause.js';
 import { namesText } from '../add-lanes.js';
 import { nextVersion, type LaneEntry, type Lanes } from '../entries.js';
 import { placementOrder } from '../placement.js';
-import { liveProcesses, orderCall, REREAD, type FleetMember } from '../processes.js';
+import { liveProcesses, type FleetMember } from '../processes.js';
 import { changeLanes, readRegistry, type Registry } from '../registry.js';
 import { laneNotFound } from '../remove-lanes.js';
 import {
-  askProcessLane,
   commandIn,
   readLeads,
   requireProcess,
@@ -167,7 +166,6 @@ async function write(
   options.step('writing where the lanes belong');
   options.changing('unknown', []);
   options.changing('some', (await changeLanes(options, registry, entries, [command])).stored);
-  await askProcessLane(options, orderCall(REREAD, stamp.writer, operator.by));
   const before = namesText(changed.map(({ name }) => name));
   const change = {
     what: `lane ${wish.verb}`,

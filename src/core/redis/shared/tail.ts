@@ -32,11 +32,14 @@ interface Reader {
   /** By stream. */
   waiting: Map<string, Waiting>;
   /** One XREAD waits at most this long, so that a stream that is asked for meanwhile does not wait longer. */
-  blockMs: number;
+  blockMs(): number;
   running: boolean;
 }
 
 const BUSY_BLOCK_MS = 50;
+/** The quiet XREAD waits this long while only few streams could want to change over to it. */
+const QUIET_BLOCK_MS = 5000;
+const FEW_STREAMS = 8;
 /** A stream is quiet when nothing has come for this long. */
 const QUIET_MS = 1000;
 /** Whoever got entries asks again within this time. Then one XREAD serves all of them. */
@@ -54,8 +57,18 @@ export class SharedTail {
   private shrunk = { entries: Infinity, until: 0 };
 
   constructor(busy: Connection, quiet: Connection) {
-    this.busy = { line: busy, waiting: new Map(), blockMs: BUSY_BLOCK_MS, running: false };
-    this.quiet = { line: quiet, waiting: new Map(), blockMs: QUIET_MS, running: false };
+    this.busy = {
+      line: busy,
+      waiting: new Map(),
+      blockMs: () => BUSY_BLOCK_MS + this.busy.waiting.size,
+      running: false,
+    };
+    this.quiet = {
+      line: quiet,
+      waiting: new Map(),
+      blockMs: () => (this.busy.waiting.size > FEW_STREAMS ? QUIET_MS : QUIET_BLOCK_MS),
+      running: false,
+    };
   }
 
   /** A stream has one reader. When it asks anew, its former question ends as unknown. */
@@ -107,7 +120,7 @@ export class SharedTail {
       return { asked, count, blockMs: 1 };
     }
     const dueAt = asked.reduce((least, one) => Math.min(least, one.dueAt), Infinity);
-    return { asked, count, blockMs: Math.max(1, Math.min(blockMs, Math.floor(dueAt - now))) };
+    return { asked, count, blockMs: Math.max(1, Math.min(blockMs(), Math.floor(dueAt - now))) };
   }
 
   private async readOnce(reader: Reader): Promise<void> {

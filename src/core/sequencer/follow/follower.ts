@@ -96,6 +96,7 @@ export class Follower {
   /** In a fleet: the probe that waits for its turn. */
   private queued: { haste: Haste; cancel(): void } | null = null;
   private applying = false;
+  private applyAgain = false;
   private lastProbe: ProbeResult | null = null;
   /** Nodes that have said since that the lock went; those where it was given back. */
   private readonly gone = new Set<number>();
@@ -111,7 +112,7 @@ export class Follower {
       this.armLease(freeAt + 1 + this.turnMs());
       if (changed) this.probeNow('routine');
     };
-    this.watch = fleet && new LeaseWatch({ ...options, ...fleet, beat: fleet.share.beat, wake });
+    this.watch = fleet && new LeaseWatch({ ...options, ...fleet, wake });
   }
 
   start(): void {
@@ -433,10 +434,13 @@ export class Follower {
 
   /** Applies every proven block, one at a time, so that back-pressure holds. */
   private advance(): void {
+    // Entries may come between the last turn of the loop and its end. In a fleet no poll would apply them.
+    this.applyAgain = this.applying;
     if (this.applying) return;
     this.applying = true;
     this.applyAll()
       .finally(() => (this.applying = false))
+      .then(() => this.applyAgain && this.advance())
       .catch((error: unknown) => this.options.onFailure(error));
   }
 

@@ -2,14 +2,21 @@
 // all that a thousand lanes do. So it reads the lease alone, at the last beat before the lease could end, and probes
 // only when that shows something new. Nobody promotes on what is read here.
 import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
-import { askMembers, longestLeaseMs, untilFreeMs, type Members, type ProbeResult } from '../../nodes/probe.js';
+import {
+  admittedViews,
+  askMembers,
+  longestLeaseMs,
+  untilFreeMs,
+  type Members,
+  type ProbeResult,
+} from '../../nodes/probe.js';
 import type { Random } from '../../ports.js';
-import { leaseState, type CallResult, type Height } from '../../protocol/types.js';
+import { leaseState, type CallResult, type Height, type NodeView } from '../../protocol/types.js';
 
 type Lease = CallResult['read_lease'];
 
 export interface LeaseWatchOptions extends Members {
-  beat: FleetShare['beat'];
+  share: Pick<FleetShare, 'beat' | 'isBystander'>;
   beatMs: number;
   ttlMs: number;
   random: Random;
@@ -22,11 +29,14 @@ export interface LeaseWatchOptions extends Members {
 
 /** What `read_lease` does not show (presence records, damage) is seen after one to two times this long. */
 const PROBE_EVERY_MS = 60_000;
+/** A process that is not next for the lane reads its lease once in so many leases. */
+const BYSTANDER_LEASES = 3;
 const SLACK_MS = 50;
 
 interface Watch {
   /** Per node, what the probe showed. '' without an answer. */
   lines: string[];
+  views: NodeView[];
   longestMs: number;
   until: number;
   freeAt: number;
@@ -55,7 +65,10 @@ export class LeaseWatch {
         : '',
     );
     const until = seen.at + PROBE_EVERY_MS * (1 + random.unit());
-    return this.goOn({ lines, until, longestMs: longestLeaseMs(seen, ttlMs), freeAt: 0, head: 0 }, seen);
+    return this.goOn(
+      { lines, until, views: admittedViews(seen), longestMs: longestLeaseMs(seen, ttlMs), freeAt: 0, head: 0 },
+      seen,
+    );
   }
 
   stop(): void {
@@ -65,15 +78,26 @@ export class LeaseWatch {
 
   /** False: the lease may end before the next beat. */
   private goOn(watch: Watch, seen: ProbeResult<Pick<Lease, 'lock' | 'head'>>): boolean {
-    const { membership, ttlMs, beat, beatMs } = this.options;
+    const { membership, ttlMs, share, beatMs } = this.options;
     const freeMs = Math.min(ttlMs, untilFreeMs(seen, membership.quorum, ttlMs));
     const heads = seen.replies.map((reply) => (reply?.outcome === 'accepted' ? reply.value.head : 0));
     watch.head = heads.sort((a, b) => b - a)[membership.quorum - 1] ?? 0;
     watch.freeAt = seen.at + freeMs;
     if (freeMs <= beatMs + SLACK_MS) return false;
     this.watch = watch;
-    this.cancel = beat(() => void this.read(watch), freeMs - beatMs - SLACK_MS);
+    this.cancel = share.beat(() => this.due(watch, seen.at), freeMs - beatMs - SLACK_MS);
     return true;
+  }
+
+  private due(watch: Watch, readAt: number): void {
+    const { share, clock, ttlMs, mayRest, head } = this.options;
+    const passes =
+      clock.now() - readAt < BYSTANDER_LEASES * ttlMs &&
+      head().height >= watch.head &&
+      mayRest() &&
+      share.isBystander(watch.views);
+    if (passes) this.cancel = share.beat(() => this.due(watch, readAt));
+    else void this.read(watch);
   }
 
   private async read(watch: Watch): Promise<void> {

@@ -261,7 +261,8 @@ export class Leadership {
       quorum: membership.quorum,
       ttlMs: timing.ttlMs,
       usableLeaseMs: usableLeaseMs(timing.ttlMs),
-      nodeTimeoutMs: timing.nodeTimeoutMs,
+      // In a fleet, what a term waits for between two blocks queues behind the calls of other lanes.
+      nodeTimeoutMs: Math.max(timing.nodeTimeoutMs, this.options.fleet ? Math.min(250, timing.ttlMs / 12) : 0),
       graceMs: this.options.fleet ? FLEET_GRACE_MS : 3,
       retryMs: 5,
       regainMs: Math.min(timing.pollMs, timing.ttlMs / 3),

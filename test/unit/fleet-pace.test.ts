@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
+import { Pace } from '../../src/core/fleet/process/pace.js';
 import { Slots } from '../../src/core/fleet/process/slots.js';
+import { pause } from '../../src/core/nodes/pause.js';
+import { ManualClock } from '../support/manual-clock.js';
 
 function queue(most: number) {
   const slots = new Slots(most);
@@ -25,4 +28,21 @@ test('slots: one that is given back twice is one slot', () => {
   running.get('a')!();
   running.get('a')!();
   expect([...running.keys()]).toEqual(['a', 'b']);
+});
+
+test.each([
+  [1, 400],
+  [100, 48],
+  [500, 16],
+])('pace: a thousand lanes poll nodes that answer after %i ms → %i probes in the first second', async (ms, most) => {
+  const clock = new ManualClock();
+  const { gates } = new Pace(clock);
+  let sent = 0;
+  for (let lane = 0; lane < 1000; lane++)
+    gates.probe(() => {
+      sent += 1;
+      return pause(clock, ms);
+    }, 'routine');
+  await clock.advance(1000);
+  expect(sent).toBe(most);
 });
