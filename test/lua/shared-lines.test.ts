@@ -3,9 +3,10 @@
 import type { Redis } from 'ioredis';
 import { afterAll, afterEach, onTestFinished, beforeAll, beforeEach, expect, test } from 'vitest';
 import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
+import { PROCESS_LANE } from '../../src/core/fleet-share.js';
 import type { RedisNode } from '../../src/core/redis/node.js';
 import { LinePool } from '../../src/core/redis/shared/lines.js';
-import type { Block } from '../../src/core/protocol/types.js';
+import { leaseState, type Block } from '../../src/core/protocol/types.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient, TTL } from './fixture.js';
 
@@ -191,4 +192,39 @@ test('shared lines: a stream that stays quiet → it is read over a connection o
   await expect.poll(readers, { timeout: 60_000 }).toBe(2);
   await write(node, makeBlock({ height: 2, parent: blocks[0]!.hash, timestamp: 1000, data: Buffer.from('next') }));
   expect(await waits).toMatchObject({ value: { lastId: '2-1' } });
+});
+
+test('read_lease: it shows the state that a probe shows, so an unchanged lane is not probed again', async () => {
+  const { node } = await led('a', 2);
+  await must(node, { script: 'set_hold', by: 'op', reason: 'test', ttlMs: TTL });
+  const state = leaseState((await must(node, { script: 'inspect' })).value);
+  expect((await must(node, { script: 'read_lease' })).value).toMatchObject({ lock: { owner: A }, head: 2, state });
+});
+
+test("inspect: a lane's record lives by the record of that very process, and its last one by itself", async () => {
+  const [lane, processes] = [laneNode('a'), laneNode(PROCESS_LANE)];
+  const announce = (
+    node: RedisNode,
+    id: string,
+    extra: Record<string, string>,
+    role: 'follower' | 'stopping' = 'follower',
+  ) =>
+    must(node, {
+      script: 'announce',
+      ttlMs: TTL,
+      presence: { id, role, extra, height: 7, version: '1', url: 'u', pid: 1, configDigest: '' },
+    });
+  const shown = async () => (await must(lane, { script: 'inspect' })).value;
+  const absent = { sequencers: [], absent: [{ id: 'p' }] };
+  await announce(lane, 'p+', { instance: 'one', seenAtMs: '1', why: 'ü "x"' });
+  expect(await shown()).toMatchObject(absent);
+  await announce(processes, 'p', { instance: 'one', seenAtMs: '2' });
+  expect(await shown()).toMatchObject({
+    sequencers: [{ id: 'p', height: 7, extra: { seenAtMs: '2', why: 'ü "x"' } }],
+    absent: [],
+  });
+  await announce(processes, 'p', { instance: 'two' });
+  expect(await shown()).toMatchObject(absent);
+  await announce(lane, 'p+', { instance: 'one' }, 'stopping');
+  expect((await shown()).sequencers).toMatchObject([{ id: 'p', role: 'stopping' }]);
 });

@@ -54,7 +54,7 @@ it('quiet lanes → renewals and readings of the lease at shared moments, and no
   const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
   expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
   expect(count('extend_lock')).toBe(10);
-  expect(count('read_lease')).toBeLessThanOrEqual(7);
+  expect(count('read_lease'), 'of both followers together').toBeLessThan(10);
   expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
   expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
 });

@@ -60,17 +60,20 @@ export class Roster {
 
   /**
    * How many turns this process waits when the lane is free. `views`: what the lane's own nodes show.
-   * Who is shown to hold or lead the lane is the one that loses it.
+   * The holder of the lock is passed over, and so is one that still says it leads a lane without a lock.
    */
   turns(lane: string, views: readonly NodeView[]): number {
     const records = views.flatMap((view) => view.sequencers);
+    const locked = views.some(({ lock }) => lock !== null);
     let turns = 0;
     for (const id of this.order(lane)) {
       if (id === this.id) break;
       if (views.some(({ lock }) => lock !== null && sequencerOf(lock.owner) === id)) continue;
       const own = records.filter((one) => one.id === id);
       if (own.length === 0) turns += views.every((view) => view.epoch === 0) ? NEW_LANE_TURNS : 1;
-      else if (own.some(({ role, extra }) => role !== 'leader' && role !== 'stopping' && extra['ready'] === 'yes'))
+      else if (
+        own.some(({ role, extra }) => (locked || role !== 'leader') && role !== 'stopping' && extra['ready'] === 'yes')
+      )
         turns += 1;
     }
     return turns;
