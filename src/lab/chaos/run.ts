@@ -444,8 +444,10 @@ class Run {
       const lacking =
         this.memory.without.length > 0
           ? this.memory.without.map((node) => `${node} was not re-admitted`)
-          : [...(await this.first.nodesBelow(target)), ...(await this.others.lacking(this.options.signal))];
+          : await this.first.nodesBelow(target);
       if (lacking.length === 0) healing.nodesMs ??= since();
+      // They are asked last: that takes a while, and the times above are those of the first lane.
+      if (behind.length + lacking.length === 0) lacking.push(...(await this.others.lacking(this.options.signal)));
       missing = [
         ...(healing.commitMs === null
           ? [`no block after ${record.highest} was committed`]
