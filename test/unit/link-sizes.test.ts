@@ -41,6 +41,12 @@ test('read size: a read that passes ends the pause; slow ones shrink, quick ones
   expect(size.pauseMs).toBe(0);
 });
 
+test('read size: one small entry that was waited for → no rate is claimed', () => {
+  const size = new ReadSize();
+  size.passed(1, true, 1500, 450);
+  expect(size.bytesPerS).toBeNull();
+});
+
 test('read size: cut off → told from the second time on, and not asked for again before a smaller one grew', () => {
   const size = new ReadSize();
   size.failed(64, true);

@@ -6,6 +6,7 @@
 const TARGET_MS = 500;
 /** The measured rate follows the newest reads. */
 const NEWEST = 0.3;
+const TELLING_BYTES = 32 * 1024;
 const MOST = 1 << 20;
 
 export class ReadSize {
@@ -50,7 +51,9 @@ export class ReadSize {
     if (asked >= this.cutAt) this.cutAt = 0;
     if (!full) return;
     const rate = (1000 * bytes) / Math.max(1, tookMs);
-    this.rate = this.rate === null ? rate : this.rate + NEWEST * (rate - this.rate);
+    // A read of one entry may have waited for it. If the entry is small, its time says nothing about the link.
+    if (asked > 1 || bytes >= TELLING_BYTES)
+      this.rate = this.rate === null ? rate : this.rate + NEWEST * (rate - this.rate);
     if (tookMs > TARGET_MS) this.most = Math.max(1, Math.floor((asked * TARGET_MS) / tookMs));
     // What was cut is not asked for again at once: the cause may be a limit.
     else if (tookMs < TARGET_MS / 2) this.most = Math.min(MOST, this.cutAt > 1 ? this.cutAt - 1 : MOST, asked * 2);

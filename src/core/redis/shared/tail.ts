@@ -34,6 +34,8 @@ interface Reader {
   /** One XREAD waits at most this long, so that a stream that is asked for meanwhile does not wait longer. */
   blockMs(): number;
   running: boolean;
+  /** Entries of all streams together that one XREAD asks for, since answers were cut off. */
+  shrunk?: { entries: number; until: number };
 }
 
 const BUSY_BLOCK_MS = 50;
@@ -48,13 +50,11 @@ const GATHER_MS = 4;
 const PAUSE_MS_A_STREAM = 0.1;
 const SLACK_MS = 1000;
 /** After an answer was cut off, reads stay smaller for this long. */
-const SHRUNK_MS = 10_000;
+const SHRUNK_MS = 5000;
 
 export class SharedTail {
   private readonly busy: Reader;
   private readonly quiet: Reader;
-  /** Entries of all streams together that one XREAD asks for, since an answer was cut off. */
-  private shrunk = { entries: Infinity, until: 0 };
 
   constructor(busy: Connection, quiet: Connection) {
     this.busy = {
@@ -110,9 +110,9 @@ export class SharedTail {
   }
 
   /** What the next XREAD asks for. Streams that do not all fit take turns, and then none of them blocks. */
-  private plan({ waiting, blockMs }: Reader): { asked: Waiting[]; count: number; blockMs: number } {
+  private plan({ waiting, blockMs, shrunk }: Reader): { asked: Waiting[]; count: number; blockMs: number } {
     const now = performance.now();
-    const most = now < this.shrunk.until ? this.shrunk.entries : Infinity;
+    const most = shrunk !== undefined && now < shrunk.until ? shrunk.entries : Infinity;
     const asked = [...waiting.values()].slice(0, most);
     const count = asked.reduce((least, one) => Math.min(least, one.count), Math.floor(most / asked.length));
     if (asked.length < waiting.size) {
@@ -147,8 +147,12 @@ export class SharedTail {
         read: { entries: found.get(one.stream) ?? null, record: [...list(records[i]), server, replication] },
       }));
     });
-    if (!answer.answered && isCut(answer.reply))
-      this.shrunk = { entries: Math.ceil((count * asked.length) / 2), until: performance.now() + SHRUNK_MS };
+    if (!answer.answered && isCut(answer.reply)) {
+      // One cut is a connection that broke. A second one soon after may be a limit.
+      const again = performance.now() < (reader.shrunk?.until ?? 0);
+      const entries = again ? Math.ceil((count * asked.length) / 2) : Infinity;
+      reader.shrunk = { entries, until: performance.now() + SHRUNK_MS };
+    }
     if (answer.answered) for (const { one, read } of answer.value) this.settle(one, { answered: true, value: read });
     else for (const one of asked) this.settle(one, answer);
   }
