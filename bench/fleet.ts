@@ -11,6 +11,8 @@ import { runSeq } from './support/program.js';
 
 const IDS = ['seq-a', 'seq-b', 'seq-c'];
 const CLIENTS = 16;
+/** For 10,000 lanes. With the default, three processes and three servers would need more than two cores. */
+const LONG_LEASE = ['--ttl', '15s', '--block-time', '5s'];
 
 const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void>> = {
   'rest: idle': idle,
@@ -44,7 +46,7 @@ export const bench: Bench = {
 
 async function withFleet(on: Measuring, lanes: number, use: (fleet: RunningFleet) => Promise<void>): Promise<void> {
   const at = Date.now();
-  const fleet = await RunningFleet.start(lanes, IDS);
+  const fleet = await RunningFleet.start(lanes, IDS, lanes > 1000 ? LONG_LEASE : []);
   on.say(`${lanes} lanes made, started and balanced in ${Math.round((Date.now() - at) / 1000)} s`);
   await use(fleet).finally(() => fleet.stop());
 }
@@ -58,7 +60,7 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
   });
   await setTimeout(8000);
   const [before, at] = [read(), Date.now()];
-  await setTimeout(on.pick(20_000, 3000));
+  await setTimeout(on.pick(15_000, 3000));
   const [after, ms] = [read(), Date.now() - at];
   const most = (part: keyof typeof after): number => Math.max(...after[part].map((one, i) => one - before[part][i]!));
   const sockets =

@@ -1,4 +1,4 @@
-// Three real servers and processes of `seq run --lanes` with the default timing, and what their logs say of each lane.
+// Three real servers and processes of `seq run --lanes`, and what their logs say of each lane.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -38,19 +38,20 @@ export class RunningFleet {
   private constructor(
     readonly servers: RedisServer[],
     readonly lanes: string[],
+    private readonly timing: string[],
   ) {
     this.clients = servers.map(({ port }) => new Redis({ port, retryStrategy: () => 50 }).on('error', () => undefined));
     process.once('exit', () => this.remove());
   }
 
   /** Resolves when every lane is led by the process that comes first for it. */
-  static async start(count: number, ids: readonly string[]): Promise<RunningFleet> {
+  static async start(count: number, ids: readonly string[], timing: string[]): Promise<RunningFleet> {
     const lanes = Array.from({ length: count }, (_, at) => `tile-${at}`);
-    const fleet = new RunningFleet(await Promise.all([1, 2, 3].map(() => startRedis())), lanes);
+    const fleet = new RunningFleet(await Promise.all([1, 2, 3].map(() => startRedis())), lanes, timing);
     const file = join(fleet.dir, 'lanes');
     writeFileSync(file, lanes.join('\n'));
     for (const command of [
-      ['cluster', 'init'],
+      ['cluster', 'init', '--producer', 'batch'],
       ['lane', 'add', '--from-file', file],
     ])
       await runSeq([...command, ...fleet.flags, '--node-timeout', '2s', '--timeout', '3m'], { limitMs: LIMIT_MS });
@@ -69,7 +70,9 @@ export class RunningFleet {
     const out = openSync(log, 'w');
     this.logs.push(log);
     const own = ['--id', id, '--lanes', 'tile-*', '--eager', '--http', '127.0.0.1:0', '--store', `${log}.store`];
-    const child = spawn(process.execPath, [SEQ, 'run', ...own, ...this.flags], { stdio: ['ignore', out, 'inherit'] });
+    const child = spawn(process.execPath, [SEQ, 'run', ...own, ...this.timing, ...this.flags], {
+      stdio: ['ignore', out, 'inherit'],
+    });
     closeSync(out);
     const entry = { child, port: 0 };
     this.processes.set(id, entry);

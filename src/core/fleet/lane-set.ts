@@ -50,6 +50,8 @@ export class LaneSet<L extends RunningLane> {
   private readonly slots = new Map<string, Slot<L>>();
   private open = new Set<string>();
   private listed: Lanes = new Map();
+  /** The open lanes that were not considered for a start since the last update. */
+  private unstarted = new Set<string>();
   private stopping = false;
   private starting = 0;
   private settle!: (error: SeqError) => void;
@@ -87,6 +89,7 @@ export class LaneSet<L extends RunningLane> {
     this.listed = lanes;
     const open = [...lanes.values()].filter(({ name, state }) => state === 'open' && this.options.wanted(name));
     this.open = new Set([...(holdsDefault ? [''] : []), ...open.map(({ name }) => name)]);
+    this.unstarted = new Set(this.open);
     for (const [name, slot] of this.slots)
       if (!this.open.has(name) && slot.running !== null && slot.busy === null)
         void this.end(name, slot, 'STOPPED', name === '' ? 'another process runs it' : whyNotOpen(lanes.get(name)));
@@ -106,8 +109,9 @@ export class LaneSet<L extends RunningLane> {
 
   private startMore(): void {
     const now = this.options.clock.now();
-    for (const name of this.open) {
+    for (const name of this.unstarted) {
       if (this.stopping || this.starting >= AT_ONCE) return;
+      this.unstarted.delete(name);
       const slot = this.slots.get(name) ?? { running: null, busy: null, startedAt: 0, retryAt: 0, pauseMs: 0 };
       if (slot.running !== null || slot.busy !== null || slot.retryAt > now) continue;
       this.slots.set(name, slot);

@@ -48,6 +48,9 @@ const QUIET_MS = 1000;
 const GATHER_MS = 4;
 /** The pause between two XREADs grows with their streams, so that they take a bounded share of the server's time. */
 const PAUSE_MS_A_STREAM = 0.1;
+/** When many lanes are at work, they are read more rarely. Their blocks then share reads, and syncs of the store. */
+const REST_MS_A_LANE = 3;
+const MOST_REST_MS = 60;
 const SLACK_MS = 1000;
 /** After an answer was cut off, reads stay smaller for this long. */
 const SHRUNK_MS = 5000;
@@ -87,12 +90,13 @@ export class SharedTail {
   private async run(reader: Reader): Promise<void> {
     if (reader.running) return;
     reader.running = true;
+    let restMs = 0;
     do {
-      await new Promise((resolve) => setTimeout(resolve, GATHER_MS + reader.waiting.size * PAUSE_MS_A_STREAM));
+      await new Promise((resolve) => setTimeout(resolve, GATHER_MS + restMs + reader.waiting.size * PAUSE_MS_A_STREAM));
       // A stream changes over just before the quiet XREAD is sent, so that one of the two always names it.
       if (reader === this.quiet) this.takeQuiet();
       else if (!this.quiet.running && this.goneQuiet().length > 0) void this.run(this.quiet);
-      if (reader.waiting.size > 0) await this.readOnce(reader);
+      if (reader.waiting.size > 0) restMs = await this.readOnce(reader);
     } while (reader.waiting.size > 0);
     reader.running = false;
   }
@@ -123,7 +127,8 @@ export class SharedTail {
     return { asked, count, blockMs: Math.max(1, Math.min(blockMs(), Math.floor(dueAt - now))) };
   }
 
-  private async readOnce(reader: Reader): Promise<void> {
+  /** Resolves with how much longer the next XREAD may wait, ms. */
+  private async readOnce(reader: Reader): Promise<number> {
     const { asked, count, blockMs } = this.plan(reader);
     const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
       const read = await send(client, 'xread', [
@@ -155,6 +160,10 @@ export class SharedTail {
     }
     if (answer.answered) for (const { one, read } of answer.value) this.settle(one, { answered: true, value: read });
     else for (const one of asked) this.settle(one, answer);
+    const brought = answer.answered ? answer.value.flatMap(({ read }) => read.entries?.length ?? []) : [];
+    // A stream that brings many entries would fall behind.
+    if (brought.length < 2 || brought.some((entries) => entries >= count / 2)) return 0;
+    return Math.min(MOST_REST_MS, brought.length * REST_MS_A_LANE);
   }
 
   private settle(one: Waiting, answer: Answer<TailRead>): void {
