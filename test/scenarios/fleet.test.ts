@@ -129,7 +129,7 @@ it('a newcomer fails whenever it leads → the lane is handed to it ever more ra
 it('a drain → every lane goes to the next in rank at once, and none comes back', async () => {
   const { fleet, a, since } = await settled('a', 'b', 'c');
   const state = drain(a, true);
-  await fleet.clock.advance(100);
+  await fleet.clock.advance(200);
   expect([state.over, a.fleet.remaining().lanes]).toEqual([true, 0]);
   await fleet.clock.advance(5 * LEASE_MS);
   expectPlaced(fleet, 'b', 'c');
@@ -154,6 +154,18 @@ it('a drain with a lane on hold → that lane is led on until the hold ends', as
   expect([state.over, a.fleet.remaining().lanes, fleet.leaderOf(lane)]).toEqual([false, 1, 'a']);
   await fleet.clock.advance(2 * LEASE_MS);
   expect([state.over, fleet.leaderOf(lane)]).toEqual([true, 'b']);
+});
+
+it('a drained process loses a lane that nobody else can lead → it stays, and leads the lane again', async () => {
+  const fleet = new VirtualFleet(['tile-0']);
+  const a = fleet.start('a');
+  fleet.start('b', { producer: { ready: () => ({ ready: false, why: 'broken' }) } });
+  await fleet.clock.advance(LEASE_MS);
+  const state = drain(a, true);
+  for (const server of fleet.servers.get('tile-0')!)
+    server.state.lock = { owner: 'a/former', expiresAtMs: fleet.clock.wall() + 2 * LEASE_MS };
+  await fleet.clock.advance(4 * LEASE_MS);
+  expect([state.over, fleet.takeovers(LEASE_MS).map(({ id }) => id)]).toEqual([false, ['a']]);
 });
 
 it('the successor dies as a drain begins → no lane is without a leader for half a lease, and the third gets all', async () => {

@@ -6,7 +6,7 @@ import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
 import type { Candidate } from './placement.js';
 
-/** What still depends on a process: lanes that it leads, submissions without an answer, open feeds. */
+/** What still depends on a process: lanes without another leader, submissions without an answer, open feeds. */
 export interface Remaining {
   lanes: number;
   submissions: number;

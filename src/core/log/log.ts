@@ -121,7 +121,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       if (!logger.isLevelEnabled(level)) return;
       const line: LogLine = {
         level: level === 'fatal' ? 'error' : level,
-        message: `${lane}: ${message}`,
+        message: `${lane || 'the default lane'}: ${message}`,
         fields: { ...fields, lane },
       };
       // What happens to a server happens to all its lanes. The first one says it, and the others are counted.

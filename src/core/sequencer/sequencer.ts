@@ -509,6 +509,10 @@ export class Sequencer implements SequencerApi {
     return this.role === 'leader' || this.role === 'promoting';
   }
 
+  get ledElsewhere(): boolean {
+    return !this.holds && (this.clusterState.leader?.id ?? this.options.id) !== this.options.id;
+  }
+
   /** See in-fleet/hand-over.ts. */
   handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver> {
     const { nodes, clock, timing } = this.options;

@@ -116,12 +116,15 @@ export class FleetProcess {
   }
 
   remaining(): Remaining {
-    return { lanes: this.mover.held().length, ...this.options.callers() };
+    return {
+      lanes: this.draining.aborted ? this.mover.unplaced() : this.mover.held().length,
+      ...this.options.callers(),
+    };
   }
 
   /**
    * Hands every lane over and waits for its callers, until nothing remains or `over` is aborted. Lanes that no other
-   * process runs are led on while `waits()` holds.
+   * process runs, and lanes without a leader, keep it only while `waits()` holds.
    */
   async drain(over: AbortSignal, waits: () => boolean): Promise<void> {
     const { clock, timing } = this.options;
@@ -129,14 +132,16 @@ export class FleetProcess {
     if (!this.joined) return;
     await this.announce();
     await this.read();
-    let ledAt = clock.now();
+    let busyAt = clock.now();
+    let handed = false;
     while (!over.aborted) {
       const movable = await this.mover.drain(over);
       const { lanes, submissions, readers } = this.remaining();
-      if (movable || lanes > 0) ledAt = clock.now();
-      if (lanes + submissions + readers === 0 || (lanes > 0 && !movable && !waits())) break;
-      // A caller of a lane that nobody leads cannot be sent anywhere. The ordinary stop answers it.
-      if (clock.now() - ledAt > timing.ttlMs) break;
+      handed ||= movable;
+      if (lanes + submissions + readers === 0) return;
+      if (movable || (lanes > 0 && waits())) busyAt = clock.now();
+      // What is left gets a lease to find its new leader. The ordinary stop answers callers that still wait then.
+      else if ((lanes > 0 && !handed) || this.mover.held().length > 0 || clock.now() - busyAt > timing.ttlMs) return;
       await pause(clock, DRAIN_POLL_MS, over);
     }
   }

@@ -11,6 +11,8 @@ import type { Roster } from './roster.js';
 export interface MovableLane {
   /** It leads, or is being promoted. */
   readonly holds: boolean;
+  /** Another process is seen to lead. */
+  readonly ledElsewhere: boolean;
   /** To the first of these that could lead. `patient`: not while a node is being admitted or the members change. */
   handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver>;
 }
@@ -53,6 +55,11 @@ export class Mover {
   /** The default lane is held, not served. It is neither counted nor moved. */
   held(): { name: string; sequencer: MovableLane }[] {
     return [...this.options.lanes()].filter(({ name, sequencer }) => name !== '' && sequencer.holds);
+  }
+
+  /** How many lanes have no other leader. A lane that this process has lost is not handed over yet. */
+  unplaced(): number {
+    return [...this.options.lanes()].filter(({ name, sequencer }) => name !== '' && !sequencer.ledElsewhere).length;
   }
 
   /** Called once a poll. Hands over what is due, unless the last call is still doing so. */
