@@ -88,7 +88,7 @@ export default class Submit extends SeqCommand {
     const files = await this.callerFiles();
     const access = readCallerFiles(files);
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
-    if (cluster) await requireLane(cluster);
+    if (cluster) await requireLane(cluster, () => this.surroundings(''));
     if (job.source.path === '' && process.stdin.isTTY)
       this.note('reading items from the terminal, one a line; end with Ctrl-D');
     this.step('searching for the leader');

@@ -56,7 +56,7 @@ export default class Trace extends SeqCommand {
     }
     const access = await this.callerAccess();
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
-    if (cluster) await requireLane(cluster);
+    if (cluster) await requireLane(cluster, () => this.surroundings(''));
     this.step('asking the nodes for the addresses of the sequencers');
     const announced =
       cluster && (await announcedAddresses(cluster.nodes, cluster.nodeTimeoutMs, cluster.settings.sequencers));

@@ -54,8 +54,8 @@ test.each<[string, object]>([
   ['doctor --lanes *', { verdict: 'CRIT', findings: having({ check: 'lanes', what: text('unled') }) }],
   ['history --lanes * --limit 500', { terms: having({ lane: 'tile-0003' }), changes: having({ what: 'lane add' }) }],
   ['repair verify --lanes tile-*', { code: 0, counts: { OK: 3 } }],
-  ['submit lines --lane nowhere', { code: 66, error: 'LANE_NOT_FOUND' }],
-  ['submit lines', { code: 66, error: 'LANE_NOT_FOUND' }],
+  ['submit lines --lane nowhere --give-up 1s', { code: 66, error: 'LANE_NOT_FOUND' }],
+  ['submit lines --give-up 1s', { code: 66, error: 'LANE_NOT_FOUND' }],
   ['lab demo --lanes 4', { code: 76 }],
 ])('%s', says);
 

@@ -97,13 +97,15 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'verdict' },
       { key: 'code' },
       { key: 'by', wide: true },
+      { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
     ],
-    rows: lanes.map(({ name, leader, rate, reasonCode, next: _, ...row }) => ({
+    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, ...row }) => ({
       ...row,
       lane: name,
       leader: leader ?? '-',
       rate: rate?.toFixed(1),
       code: reasonCode,
+      place: place && `${place.pinned ? 'pinned' : 'moved'} to ${place.on}`,
     })),
   };
 }

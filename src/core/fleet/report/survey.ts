@@ -8,7 +8,7 @@ import { inTurns } from '../lane-nodes.js';
 import type { LaneList, LaneReader, ReadLane } from './reader.js';
 import { judgeWhole, laneVerdict, worstFirst, type Judgement, type LaneVerdict, type Whole } from './whole.js';
 
-export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs'> {
+export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
   epoch: number | null;
   height: number | null;
@@ -73,11 +73,11 @@ export async function surveyFleet(reader: LaneReader, list: LaneList, rateMs = 0
   return { whole: judgeWhole(lanes, list.doubt), lanes, ...tally.result(), silent: list.silent };
 }
 
-function rowOf({ entry: { name, state, by, atMs }, view }: ReadLane): LaneRow {
+function rowOf({ entry: { name, state, by, atMs, place }, view }: ReadLane): LaneRow {
   const lags = [...view.nodes, ...view.sequencers.filter(({ alive }) => alive)].map(({ lag }) => lag ?? 0);
   return {
     ...laneVerdict(name, state === 'open' ? view : judgeClosed(view)),
-    ...{ state, by, atMs },
+    ...{ state, by, atMs, place },
     leader: view.leader?.id ?? null,
     epoch: view.leader?.epoch ?? null,
     height: view.committed?.height ?? null,
