@@ -14,6 +14,8 @@ import { refuseHopeless, whyNobody, type Sequencers } from './sequencers.js';
 import type { FollowOptions } from './types.js';
 
 const IDLE_MS = 30_000;
+/** A feed that fails sooner was refused, not idle. */
+const OPEN_MS = 1000;
 /** Another feed of the same sequencer, or another sequencer, may do better. */
 const PASSING = new Set(['PEER_UNREACHABLE', 'PEER_SPOKE_GARBAGE']);
 
@@ -48,6 +50,7 @@ export async function* followBlocks(
       sequencers.meet(source.status);
       if (at.height === 0 && at.hash === null) at = { height: 0, hash: genesisHash(familyOf(cluster), lane) };
       const { height } = at;
+      const openedAt = performance.now();
       try {
         for await (const block of feedOf(source.url, at, sequencers, { ...options, signal })) {
           at = { height: block.height, hash: block.hash };
@@ -64,6 +67,9 @@ export async function* followBlocks(
         if (error.code === 'PEER_LACKS_BLOCKS') {
           if (at.height === height) lacking.set(source.url, error);
         } else if (!PASSING.has(error.code)) throw error;
+        // A lane without work makes no blocks. To wait at its head while somebody leads it is no failure.
+        const stayedOpen = performance.now() - openedAt >= Math.min(OPEN_MS, (options.idleMs ?? IDLE_MS) / 2);
+        if (stayedOpen && isLedAt(source, at.height)) patience.progress();
         failed = source.url;
         trouble = `${error.message} (${error.why})`;
       }
@@ -73,6 +79,10 @@ export async function* followBlocks(
     if (patience.isOver) throw noSequencer(giveUpMs, trouble === '' ? whyNobody(answers) : trouble);
     await patience.wait();
   }
+}
+
+function isLedAt({ status }: Up, height: Height): boolean {
+  return status.height <= height && (status.role === 'leader' || status.leader !== null);
 }
 
 function startOf({ from, after, to }: FollowOptions): Position {

@@ -204,6 +204,18 @@ describe('follow', () => {
     expect(heights(seen)).toEqual([1, 2, 3, 4, 5]);
   });
 
+  test('client: a led lane rests for longer than giveUpMs → follow waits, and hands out the next block', async () => {
+    const api = new FakeSequencer();
+    const follow = api.follow.bind(api);
+    let feeds = 0;
+    api.follow = (...args) => {
+      if ((feeds += 1) === 4) api.commit([{ data: Buffer.from('at last') }]);
+      return follow(...args);
+    };
+    const client = clientOf([(await serve(api)).url], { giveUpMs: 1000 });
+    expect(heights(await all(client.follow({ to: 1, idleMs: 500 })))).toEqual([1]);
+  });
+
   test('client: a first block that does not follow from the genesis of this cluster → CHAIN_MISMATCH', async () => {
     const [one] = pair(2);
     one.state = { cluster: 'elsewhere.1' };
