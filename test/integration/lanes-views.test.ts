@@ -29,7 +29,7 @@ const having = (fields: object) => expect.arrayContaining([expect.objectContaini
 const text = (part: string) => expect.stringContaining(part);
 
 beforeAll(async () => {
-  const { processes } = await seq('lab up --lanes 3 --sequencers 2');
+  const { processes } = await seq('lab up --lanes 3 --sequencers 2 --ttl 6s');
   urls = Object.fromEntries(processes.map(({ name, url }: Record<string, string>) => [name, url]));
   await says('lane add unled', { code: 0 });
   writeFileSync(join(home, 'lines'), 'a\nb\n');

@@ -36,9 +36,7 @@ export class Fleet {
       cluster: identity.cluster,
       target: targetFlags(settings, nodes),
       wanted: lanePattern(pattern),
-      openMember: (member) => lanes.openMember(identity, member),
-      // A lane says itself to which generation of the cluster it belongs.
-      openLane: (lane) => lanes.open(lane, lane === '' ? identity.cluster : ''),
+      openLane: lanes.open,
     });
     return new Fleet(cluster, reader, pattern);
   }

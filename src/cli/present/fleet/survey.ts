@@ -47,7 +47,7 @@ export function fleetStatusResult(survey: FleetSurvey, brief: boolean): Result {
 }
 
 /** The status of the default lane, which is OK, with the other lanes. `survey` null: there was no time to read them. */
-export function besideLanes(status: Result, survey: FleetSurvey | null): Result {
+export function besideLanes(status: Result, survey: FleetSurvey | null, target: string): Result {
   const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
   const restart = { safe: false, why: unsafe };
@@ -64,8 +64,8 @@ export function besideLanes(status: Result, survey: FleetSurvey | null): Result 
   if (verdict === 'OK') return { ...status, data, facts };
   const how = counts === null ? reason : countsText(counts);
   const but = `the default lane only; the other lanes are ${verdict} (${how})`;
-  const next = ["seq status --lanes '*'"];
-  return { ...status, data: { ...data, reason: but }, facts, next, verdict: { ...status.verdict!, reason: but } };
+  const next = [`seq status --lanes '*' ${target}`.trim()];
+  return { ...status, data: { ...data, reason: but, next }, facts, next, verdict: { ...status.verdict!, reason: but } };
 }
 
 function surveyResult({ whole, sequencers, nodes, margin, silent }: FleetSurvey, lanes: LaneRow[]): Result {

@@ -7,7 +7,7 @@ import type { ClusterView, NodeProbe, StartCommands } from '../../view/cluster-v
 import { inspectWithProbes } from '../../view/inspect.js';
 import { configurationAmong } from '../../view/membership.js';
 import type { LaneEntry } from '../entries.js';
-import { inTurns, type OpenLane } from '../lane-nodes.js';
+import { inTurns } from '../lane-nodes.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../members/find-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../registry.js';
 import { HangingServers } from './hanging.js';
@@ -16,7 +16,7 @@ export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */
   cluster: string;
   /** The ports share their connections, so they need no closing. */
-  openLane: OpenLane;
+  openLane(lane: string, cluster: string): NodePort[];
   openLaneNode: LaneAccess['openLaneNode'];
   wanted(lane: string): boolean;
   /** Flags that name the cluster in a command. */
@@ -47,15 +47,34 @@ const AT_ONCE = 64;
 
 export class LaneReader {
   private readonly hanging: HangingServers;
+  private readonly access: LaneAccess;
+  private cluster: string;
 
   constructor(readonly options: LaneReaderOptions) {
     this.hanging = new HangingServers(options.clock);
+    this.access = { ...options, openLaneNode: (...args) => options.openLaneNode(...args).then(this.hanging.guard) };
+    this.cluster = options.cluster;
+  }
+
+  /** Where too few nodes show the list, the cluster may have come up, or been recovered, since it was opened. */
+  async list(): Promise<LaneList> {
+    const list = await this.readList();
+    if (list.doubt === null) return list;
+    const { cluster } = await findLane(this.access, '');
+    if (cluster === this.cluster || (this.cluster !== '' && familyOf(cluster) !== familyOf(this.cluster))) return list;
+    this.cluster = cluster;
+    return this.readList();
   }
 
   /** A lane that only a silent node could confirm is listed too: to leave it out would hide its trouble. */
-  async list(): Promise<LaneList> {
+  private async readList(): Promise<LaneList> {
     const { openLane, wanted } = this.options;
-    const registry = await surveyRegistry({ ...this.options, nodes: openLane('').map(this.hanging.guard) });
+    const { cluster } = this;
+    const registry = await surveyRegistry({
+      ...this.options,
+      nodes: openLane('', cluster).map(this.hanging.guard),
+      openMember: (member) => this.access.openLaneNode({ cluster, lane: '' }, member),
+    });
     const entries = [...registry.possible.values()]
       .map((entry) => registry.lanes.get(entry.name) ?? entry)
       .filter(({ name, state }) => state !== 'removed' && wanted(name));
@@ -67,9 +86,15 @@ export class LaneReader {
       requireQuorum(registry);
       return { ...listed, doubt: null };
     } catch (error) {
-      if (error instanceof SeqError) return { ...listed, doubt: error };
-      throw error;
+      if (!(error instanceof SeqError)) throw error;
+      const next = error.next.map((step) => (step === 'seq status' ? this.command(step) : step));
+      return { ...listed, doubt: Object.assign(error, { next }) };
     }
+  }
+
+  /** The command with the flags that name this cluster. */
+  command(line: string): string {
+    return `${line} ${this.options.target}`.trim();
   }
 
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
@@ -81,14 +106,13 @@ export class LaneReader {
   }
 
   private async read(entry: LaneEntry): Promise<ReadLane> {
-    const { openLane, openLaneNode, cluster } = this.options;
-    const { guard } = this.hanging;
-    const lane = await this.inspect(entry, openLane(entry.name).map(guard));
+    const { access, cluster, hanging } = this;
+    // A lane says itself to which generation of the cluster it belongs.
+    const lane = await this.inspect(entry, this.options.openLane(entry.name, '').map(hanging.guard));
     const own = clusterNamed(lane.view.cluster);
     if (cluster !== '' && own !== '' && familyOf(own) !== familyOf(cluster))
       return this.inspect(entry, lane.nodes, cluster);
     if (hasTheseMembers(lane)) return lane;
-    const access: LaneAccess = { ...this.options, openLaneNode: (...args) => openLaneNode(...args).then(guard) };
     // Members that cannot be opened are rows without an answer in the first reading.
     const members = await openFound(access, await findLane(access, entry.name), '').catch(() => null);
     return members === null ? lane : this.inspect(entry, members);

@@ -40,7 +40,7 @@ async function readRound(reader: LaneReader, condition: WaitOptions['condition']
     ({ entry, view }) => ({ ...laneVerdict(entry.name, view), ...meets(view, condition) }),
   );
   if (doubt !== null) return { met: false, now: doubt.message, next: doubt.next };
-  if (lanes.length === 0) return { met: false, now: 'no open lane fits', next: ['seq lane ls'] };
+  if (lanes.length === 0) return { met: false, now: 'no open lane fits', next: [reader.command('seq lane ls')] };
   const unmet = lanes.filter(({ met }) => !met).sort(worstFirst);
   const count = `met in ${lanes.length - unmet.length} of ${lanes.length} lanes`;
   const [worst] = unmet;
@@ -48,5 +48,9 @@ async function readRound(reader: LaneReader, condition: WaitOptions['condition']
   // The list of lanes lives in the memory of the nodes, too.
   const [lacks] = condition.is === 'restart-safe' ? silent : [];
   if (lacks === undefined) return { met: true, now: count, next: [] };
-  return { met: false, now: `${lacks.node} does not show the list of lanes: ${lacks.why}`, next: ['seq status'] };
+  return {
+    met: false,
+    now: `${lacks.node} does not show the list of lanes: ${lacks.why}`,
+    next: [reader.command('seq status')],
+  };
 }
