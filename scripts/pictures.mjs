@@ -1,7 +1,7 @@
 // `npm run pictures`: makes the pictures of the terminal in README.md and docs/ from the program. It runs a lab of its
 // own in a temporary home, and reads each screen from a real terminal (tmux) of a fixed size. Each screen gives an SVG
 // in docs/pictures and the text block below a line `<!-- screen: NAME -->` in a document. A second run changes only
-// heights, times and process ids.
+// heights, times and process ids. `npm run pictures -- fleet` makes only the picture of a thousand lanes.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 
+const onlyFleet = process.argv[2] === 'fleet';
 const LIMIT_MS = 30_000;
 const ATTEMPTS = 4;
 /** tmux prints its 16 colours as SGR 30–37 and 90–97. These are the colours that the pictures use for them. */
@@ -187,7 +188,8 @@ function updateDocuments(screens) {
   const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => join('docs', name))];
   for (const file of documents.filter((name) => name.endsWith('.md'))) {
     const text = readFileSync(join(root, file), 'utf8');
-    const updated = text.replace(/(<!-- screen: ([\w-]+) -->\n+)```[a-z]*\n[\s\S]*?```/g, (_, marker, name) => {
+    const updated = text.replace(/(<!-- screen: ([\w-]+) -->\n+)```[a-z]*\n[\s\S]*?```/g, (block, marker, name) => {
+      if (onlyFleet && !screens.has(name)) return block;
       if (!screens.has(name)) throw new Error(`${file}: there is no screen '${name}'`);
       return `${marker}\`\`\`text\n${screens.get(name).lines.map(plain).join('\n')}\n\`\`\``;
     });
@@ -270,8 +272,21 @@ async function takeAll() {
   });
 }
 
+/** A thousand lanes: one that no process runs, and one under a hold. */
+async function takeFleet() {
+  seq('lab', 'down');
+  seq('lab', 'up', '--lanes', '999');
+  seq('context', 'use', 'lab');
+  seq('lane', 'balance', '--timeout', '2m');
+  seq('lane', 'add', 'dungeon');
+  seq('hold', '--lane', 'tile-0417', '--for', '10m', '--reason', 'migration');
+  const line = "seq watch --lanes '*'";
+  await picture('watch-fleet', { columns: 80, rows: 24, line, shows: /1 CRIT, 1 WARN, 998 OK[\s\S]* 0\.0 / });
+}
+
 try {
-  await takeAll();
+  if (!onlyFleet) await takeAll();
+  await takeFleet();
   const folder = join(root, 'docs', 'pictures');
   mkdirSync(folder, { recursive: true });
   const titles = {
@@ -280,9 +295,10 @@ try {
     inspect: 'seq stream inspect: which block each node holds at each height',
     watch: 'seq watch: all is well',
     'watch-silent': 'seq watch: one node of three does not answer',
+    'watch-fleet': 'seq watch --lanes: a thousand lanes, two of them in trouble',
   };
   for (const [name, title] of Object.entries(titles))
-    writeFileSync(join(folder, `${name}.svg`), svg(title, screens.get(name)));
+    if (screens.has(name)) writeFileSync(join(folder, `${name}.svg`), svg(title, screens.get(name)));
   updateDocuments(screens);
 } finally {
   closeTerminal();

@@ -24,7 +24,7 @@ export interface Page {
   blocks: Step[][];
 }
 
-export const pages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8')
+const allPages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8')
   .split(/^## /m)
   .slice(1)
   .map((section) => {
@@ -45,6 +45,9 @@ export const pages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8'
     );
     return { title, text, blocks };
   });
+/** It needs a lab of lanes. All other pages share one lab with one lane. */
+export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
+export const pages = allPages.filter((page) => page !== fleetPage);
 
 const home = newHome();
 // A slow test machine must not make nodes appear dead. (This is only for the commands here: sequencers have their own
