@@ -12,7 +12,7 @@ import { Terminal } from '../support/tmux.js';
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 const home = newHome();
-const env = { SEQ_NODE_TIMEOUT: '1s' };
+const env = { SEQ_NODE_TIMEOUT: '1s', SEQ_TIMEOUT: '1m' };
 let urls: Record<string, string>;
 
 async function seq(line: string) {
