@@ -150,7 +150,7 @@ class Opening {
     ]);
     const pool = (this.pool ??= new LinePool());
     const openAt = (address: NodeAddress, identity: ClusterIdentity): NodePort =>
-      new RedisNode({ ...address, url: knownUrl(address), identity, pool });
+      new RedisNode({ identity, pool, ...address, url: knownUrl(address) });
     // A secret is read once for all lanes.
     const addresses = new Map(members.map(({ address }) => [address.id, Promise.resolve(address)]));
     const addressFor = (id: string, url: string): Promise<NodeAddress> => {

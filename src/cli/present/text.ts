@@ -100,6 +100,8 @@ function drawn(table: Table, style: TextStyle): string[] {
       lines.push(...columns.flatMap((column, at) => wrap(`${heading(column).padEnd(widest)}  `, row[at] ?? '')), '');
     }
     if (lines.at(-1) === '') lines.pop();
+  } else if (widths.every((width) => width === undefined) && cells.every((row) => ASCII.test(row.join('')))) {
+    lines.push(...padded(columns, cells));
   } else {
     const text = style.drawTable!(cells, {
       border: Object.fromEntries(
@@ -139,6 +141,16 @@ function drawn(table: Table, style: TextStyle): string[] {
   if (spared.length > 0) lines.push(...wrap('', `without ${spared.join(', ')} (-o wide shows all columns)`));
   if (all.length > rows.length) lines.push(`… ${all.length - rows.length} more rows (-o plain or -o json shows all)`);
   return lines;
+}
+
+const ASCII = /^[ -~]*$/;
+
+/** The same as the library draws where nothing is broken and each character is one cell, in a fraction of its time. */
+function padded(columns: readonly Column[], cells: readonly string[][]): string[] {
+  const widths = widthsOf(cells);
+  const pad = (cell: string, at: number): string =>
+    columns[at]?.align === 'right' ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!);
+  return cells.map((row) => row.map(pad).join(' '.repeat(GAP)).trimEnd());
 }
 
 /** Room for a column that is broken at words. */

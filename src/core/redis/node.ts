@@ -248,10 +248,8 @@ export class RedisNode implements NodePort {
     const shared = pool?.at(settings) ?? null;
     if (shared !== null) {
       const { calls, writes, bulk, hints } = shared;
-      return {
-        ...{ address, calls, writes, bulk, shared, tailing: bulk, witness: null },
-        hints: hints.lane(hintChannel, lock),
-      };
+      const own = hints.lane(hintChannel, lock);
+      return { address, calls, writes, bulk, shared, tailing: bulk, witness: null, hints: own };
     }
     const calls = new Connection(settings);
     return {

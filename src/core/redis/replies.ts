@@ -60,11 +60,16 @@ export function list(raw: unknown): unknown[] {
 
 /** A flat list of names and values. */
 export function record(raw: unknown): Map<string, unknown> {
+  const map = new Map<string, unknown>();
+  eachPair(raw, (name, value) => map.set(name, value));
+  return map;
+}
+
+/** The same without a map. */
+export function eachPair(raw: unknown, take: (name: string, value: unknown) => unknown): void {
   const flat = list(raw);
   if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');
-  const map = new Map<string, unknown>();
-  for (let i = 0; i < flat.length; i += 2) map.set(text(flat[i]), flat[i + 1]);
-  return map;
+  for (let i = 0; i < flat.length; i += 2) take(text(flat[i]), flat[i + 1]);
 }
 
 function kindOf(raw: unknown): string {

@@ -24,7 +24,7 @@ import type {
 } from '../protocol/types.js';
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
-import { list, pttl, record, text, UnreadableReply, whole } from './replies.js';
+import { eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../last-word.js';
 
 export type Argument = string | Buffer;
@@ -135,15 +135,18 @@ function presencePairs(presence: Omit<Presence, 'pttlMs'>): string[] {
 /** Null for a record that cannot be read. A key that somebody else wrote must not make `inspect` fail. */
 function parsePresence(raw: unknown): Presence | null {
   const [id, left, rawFields] = list(raw);
-  const plain = record(rawFields);
-  const fields = record(plain.has('packed') ? JSON.parse(text(plain.get('packed'))) : []);
-  for (const [name, value] of plain) if (name !== 'packed') fields.set(name, value);
-  const of = (name: string): string => (fields.has(name) ? text(fields.get(name)) : '');
-  const role = of('role');
-  if (!ROLES.has(role) || !/^\d{1,15}$/.test(of('height'))) return null;
+  const own = new Map<string, string>();
   const extra: Record<string, string> = {};
   const known: readonly string[] = PRESENCE_FIELDS;
-  for (const [name, value] of fields) if (!known.includes(name)) extra[name] = text(value);
+  const take = (name: string, value: unknown): void => {
+    if (known.includes(name)) own.set(name, text(value));
+    else if (name !== 'packed') extra[name] = text(value);
+  };
+  eachPair(rawFields, (name, value) => name === 'packed' && eachPair(JSON.parse(text(value)), take));
+  eachPair(rawFields, take);
+  const of = (name: string): string => own.get(name) ?? '';
+  const role = of('role');
+  if (!ROLES.has(role) || !/^\d{1,15}$/.test(of('height'))) return null;
   return {
     id: text(id),
     role: role as Presence['role'],
@@ -191,13 +194,10 @@ function parseView(values: unknown[]): NodeView {
   return withLastWords({
     admission: stray === '' ? (admission as AdmissionState) : 'damaged',
     admissionWhy: stray === '' ? text(view.get('why')) : stray,
-    ...(stray === '' ? {} : { strayConfig: of('config') }),
     cluster: of('cluster'),
     node: of('node'),
-    ...(admitted.has('moved_to') ? { movedTo: of('moved_to') } : {}),
     incarnation: of('incarnation'),
     pending: of('pending'),
-    ...challenged(of('challenge')),
     config: stray === '' ? of('config') : '',
     admittedRunId: of('run'),
     runId: text(view.get('run')),
@@ -228,6 +228,10 @@ function parseView(values: unknown[]): NodeView {
       .map(([id, seenAtMs]) => ({ id: text(id), seenAtMs: whole(seenAtMs) })),
     timeMs: whole(view.get('time_ms')),
     info,
+    // Last, because V8 adds each field behind a spread one by one.
+    ...(stray === '' ? {} : { strayConfig: of('config') }),
+    ...(admitted.has('moved_to') ? { movedTo: of('moved_to') } : {}),
+    ...challenged(of('challenge')),
   });
 }
 

@@ -100,23 +100,18 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     sequencers,
     absent: absentSequencers(own.map((a) => a.view)),
   };
-  return {
-    ...judge(
-      {
-        ...facts,
-        retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),
-        copied: copiedNodes(probes, facts.cluster),
-        otherLeader: otherLeaderOf({ strangers, members: probes }, facts.cluster, leader?.id ?? ''),
-        clusters: answers.map((a) => ({ id: a.id, cluster: a.view.cluster })),
-        clocks: offClocks(
-          probes.filter((o) => own.some(({ id }) => id === o.id)),
-          quorum,
-        ),
-      },
-      options,
+  const besides = {
+    retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),
+    copied: copiedNodes(probes, facts.cluster),
+    otherLeader: otherLeaderOf({ strangers, members: probes }, facts.cluster, leader?.id ?? ''),
+    clusters: answers.map((a) => ({ id: a.id, cluster: a.view.cluster })),
+    clocks: offClocks(
+      probes.filter((o) => own.some(({ id }) => id === o.id)),
+      quorum,
     ),
-    ...facts,
   };
+  // No spread: in Node 20 a copy that gets further fields has a shape of its own, which slows a thousand lanes down.
+  return Object.assign(judge(Object.assign(besides, facts), options), facts);
 }
 
 function isForeign(view: NodeView, expectedCluster: string | undefined): boolean {
@@ -212,7 +207,7 @@ function nodeRow(
     sequencers: readonly SequencerRow[];
   },
 ): NodeRow {
-  const blank = {
+  const blank: NodeRow = {
     id: o.id,
     url: o.url,
     admitted: false,
@@ -232,6 +227,9 @@ function nodeRow(
     cluster: '',
     runId: '',
     info: {},
+    error: null,
+    state: 'DOWN',
+    note: '',
   };
   if (o.reply.outcome === 'unknown') {
     const { step, cause, limitMs } = o.reply;

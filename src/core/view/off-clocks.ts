@@ -10,9 +10,9 @@ export type OffClock = { aheadMs: number } & (
 
 export function offClocks(probes: readonly NodeProbe[], quorum: number): OffClock[] {
   const views = probes.flatMap((probe) =>
-    probe.reply.outcome === 'accepted' ? [{ ...probe, view: probe.reply.value }] : [],
+    probe.reply.outcome === 'accepted' ? [{ probe, view: probe.reply.value }] : [],
   );
-  const readings = views.flatMap(({ id, view, rttMs, askedAt }) =>
+  const readings = views.flatMap(({ probe: { id, rttMs, askedAt }, view }) =>
     rttMs === null || askedAt === undefined
       ? []
       : [{ node: id, reading: readingOf(view.timeMs, askedAt, askedAt + rttMs) }],

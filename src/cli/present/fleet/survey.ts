@@ -100,8 +100,8 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
     ],
     rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, ...row }) => ({
-      ...row,
       lane: name,
+      ...row,
       leader: leader ?? '-',
       rate: rate?.toFixed(1),
       code: reasonCode,

@@ -120,7 +120,7 @@ export class LaneReader {
 
   private async inspect(entry: LaneEntry, nodes: NodePort[], expectedCluster = ''): Promise<ReadLane> {
     const target = `${this.options.target} --lane ${entry.name}`.trim();
-    const { view, probes } = await inspectWithProbes({ ...this.options, nodes, target, expectedCluster, brief: true });
+    const { view, probes } = await inspectWithProbes({ expectedCluster, brief: true, ...this.options, nodes, target });
     return { entry, nodes, view, probes, target };
   }
 }

@@ -6,7 +6,7 @@ import { restartSafety } from '../../view/restart-safety.js';
 import type { LaneEntry } from '../entries.js';
 import { inTurns } from '../lane-nodes.js';
 import type { LaneList, LaneReader, ReadLane } from './reader.js';
-import { judgeWhole, laneVerdict, worstFirst, type Judgement, type LaneVerdict, type Whole } from './whole.js';
+import { judgeWhole, worstFirst, type Judgement, type LaneVerdict, type Whole } from './whole.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -75,9 +75,17 @@ export async function surveyFleet(reader: LaneReader, list: LaneList, rateMs = 0
 
 function rowOf({ entry: { name, state, by, atMs, place }, view }: ReadLane): LaneRow {
   const lags = [...view.nodes, ...view.sequencers.filter(({ alive }) => alive)].map(({ lag }) => lag ?? 0);
+  const { verdict, reasonCode, reason, next } = state === 'open' ? view : judgeClosed(view);
   return {
-    ...laneVerdict(name, state === 'open' ? view : judgeClosed(view)),
-    ...{ state, by, atMs, place },
+    name,
+    state,
+    by,
+    atMs,
+    place,
+    verdict,
+    reasonCode,
+    reason,
+    next,
     leader: view.leader?.id ?? null,
     epoch: view.leader?.epoch ?? null,
     height: view.committed?.height ?? null,
