@@ -42,13 +42,9 @@ local function must(...)
   return reply
 end
 -- end common
--- common: owners
--- <sequencer id>/<nonce>
-local function is_owner(text) return #text <= 512 and string.find(text, '/', 2, true) ~= nil and string.byte(text, -1) ~= 47 end
--- end common
 
 local handover_ttl = whole(handover_ttl_ms)
-if not is_owner(owner) then return bad('owner') end
+-- Any text may be the owner: a lock that somebody wrote by hand is freed by what it holds.
 if handover_to ~= '' and (not handover_ttl or handover_ttl == 0) then return bad('handover_ttl_ms') end
 
 -- common: identity

@@ -27,16 +27,28 @@ export async function waitUntilAnswering(
     async () => {
       if (await answersAs(place, identity.pid)) return true;
       if (stateOf(identity) !== 'dead') return undefined;
+      const { why, steps } = endOfLog(lastLines(pathsOf(directory, place.name).log, 10));
       throw new SeqError({
         code: 'PROCESS_ENDED',
         exit: EXIT.noQuorum,
         message: `${place.name} ended while it was starting`,
-        why: `the end of its log: ${lastLines(pathsOf(directory, place.name).log, 10).join(' | ') || '(empty)'}`,
+        why,
         changed: 'nothing',
-        next: [`seq lab logs ${place.name}`, 'seq lab status'],
+        next: [...steps, `seq lab logs ${place.name}`, 'seq lab status'],
       });
     },
   );
+}
+
+/** A sequencer's last output is its error in five parts. The lines before that may be those of an earlier process. */
+export function endOfLog(lines: readonly string[]): { why: string; steps: string[] } {
+  const [, what, why, steps] =
+    /(?:^|\n)([A-Z_]+: .*)\n {2}why: +(.*)\n {2}changed: .*\n((?: {2}.*\n?)+)$/.exec(lines.join('\n')) ?? [];
+  if (steps === undefined) return { why: `the end of its log: ${lines.join(' | ') || '(empty)'}`, steps: [] };
+  return {
+    why: `${what} (${why})`,
+    steps: steps.split('\n').map((line) => line.replace(/^ +(?:(?:next|advice): +)?/, '')),
+  };
 }
 
 /** True when the process ended because another process has its port. */

@@ -152,6 +152,10 @@ describe('launcher', () => {
     },
   );
 
+  test('help: the usage line names every flag that is required', async () => {
+    expect((await runSeq(home, ['hold', '--help'])).stdout).toContain('seq hold --for DURATION --reason TEXT [FLAGS]');
+  });
+
   test('help: a topic alone → its commands', async () => {
     const { code, stdout } = await runSeq(home, ['context']);
     expect(code).toBe(0);

@@ -130,6 +130,12 @@ describe('stuck locks', () => {
     }
   }, 120_000);
 
+  test('a lock written by hand, with a text that is no owner token → the command that status names frees it', async () => {
+    await Promise.all(clients.map((client) => client.set('seq:leader:lock', 'ghost')));
+    expect((await seq('stepdown', '--revoke', '--yes')).code).toBe(0);
+    expect(await owners()).toEqual([null, null, null]);
+  }, 120_000);
+
   test('on one node alone, while somebody leads → that node is named, and its lock alone is freed', async () => {
     await clients[2]!.set('seq:leader:lock', 'seq-z/0123456789abcdef');
     const { data } = await seq('status');

@@ -69,7 +69,7 @@ describe('watch: a real terminal', () => {
           verdict(s) === 'WARN' &&
           s.some((row) => /r3 +DOWN/.test(row)) &&
           s.some((row) => row.includes('may lose 0')) &&
-          s.some((row) => /^ next: redis-cli/.test(row)),
+          s.some((row) => /^ next: seq node list/.test(row)),
       );
       await agrees(t, 'WARN');
       // Nobody asked for the bell.

@@ -188,6 +188,9 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // a stuck lock on one node keeps nobody from leading, but that node takes no block
     ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, HOUR] }), 'WARN LOCK_STUCK restart=no'],
     ['-x9@3 -x9@3 b:x9@3', said([waits], { locks: [0, 0, HOUR] }), 'CRIT NO_LEADER restart=no'],
+    // two nodes refuse us: only the sequencers can say whether they are refused, too
+    ['x9@3 ! !', said([leads, waits]), 'UNKNOWN NODE_DENIED restart=no'],
+    ['-x9@3 ! !', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r2: NOAUTH; r3: NOAUTH' } })]), 'CRIT NO_QUORUM restart=no'],
     // who would take over?
     ['x9@3 x9@3 x9@3', said([leads]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],
@@ -230,6 +233,14 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   ])('inspect: %s and %o → what is said, and the command', (words, told, reason, next) => {
     const view = shown(words, told);
     expect([view.reason, view.next[0]]).toEqual([reason, next]);
+  });
+
+  test('inspect: the head is seen on one node, and two refuse us → it is not said to be uncommitted', () => {
+    expect(
+      shown('x9@3 ! !', said([leads]))
+        .findings.map(({ reason }) => reason)
+        .join(),
+    ).toContain('height 9 may be pending');
   });
 
   test('inspect: nobody ever ran the default lane → its lanes are named too, and no lane names them', () => {
@@ -371,7 +382,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     for (const { reply } of recovered)
       if (reply.outcome === 'accepted') reply.value.config = reply.value.config.replace(/^\d+\.\d+/, '4.0');
     expect(pending(recovered)).toBe(
-      'height 9 is pending: 3 of 3 hold it under epoch 3, from before the present members were noted: the next leader ' +
+      'height 9 is pending: 3 of 3 hold it under epoch 3, from before the last recovery, re-admission or resize: the next leader ' +
         'writes it again under its own epoch',
     );
   });
@@ -486,6 +497,22 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     const { verdict, findings } = summarize(probes);
     expect(findings.map(({ nodes, reason }) => `${nodes.join()}: ${reason}`)).toEqual(expected);
     expect(verdict).toBe(expected.length === 0 ? 'OK' : 'WARN');
+  });
+
+  test.each([
+    ['x9@3 x9@3 x9@3', 'WARN HELD'],
+    ['? -x9@3 -x9@3', 'CRIT NO_LEADER'],
+  ])('inspect: %s, and a hold is left on r3 alone → %s, with the node and the command', (words, verdict) => {
+    const probes = words.split(' ').map(node);
+    const { reply } = probes[2]!;
+    if (reply.outcome === 'accepted') reply.value.hold = { by: 'ann', reason: 'upgrade', pttlMs: 5000 };
+    const view = summarize(probes);
+    expect([`${view.verdict} ${view.reasonCode}`, view.next, restartSafety(view).safe]).toEqual([
+      verdict,
+      ['seq resume'],
+      false,
+    ]);
+    expect(view.reason).toContain('a hold is left on r3');
   });
 
   test('inspect: a hold on a quorum → said, and named as the cause when nobody leads', () => {

@@ -8,6 +8,9 @@ import { nextForLab } from '../../src/cli/present/lab.js';
 import { startCommands } from '../../src/cli/compose/target.js';
 import { startTokenOf, stateOf } from '../../src/lab/process-identity.js';
 import type { ClusterSettings } from '../../src/cli/cluster/settings.js';
+import { renderError } from '../../src/cli/present/error-text.js';
+import { usageError } from '../../src/cli/support/failure.js';
+import { endOfLog } from '../../src/lab/answering.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-lab-next-'));
 const before = process.env['XDG_STATE_HOME'];
@@ -69,4 +72,16 @@ test.each([
     state: ({ x: 'dead', r: 'running', p: 'paused' } as const)[state as 'x'],
   }));
   expect(nextForLab(rows)).toEqual(next);
+});
+
+test('next: a sequencer of the lab ends while it starts → its own error and steps, nothing of earlier processes', () => {
+  const lines = (what: string) =>
+    renderError(usageError(what, ['move it aside']), false)
+      .trimEnd()
+      .split('\n');
+  expect(endOfLog([...lines('old'), '{"level":"fatal"}', ...lines('new')])).toEqual({
+    why: 'USAGE: new (the command line does not fit the command)',
+    steps: ['move it aside', 'seq explain USAGE'],
+  });
+  expect(endOfLog([...lines('old'), 'Segmentation fault']).steps).toEqual([]);
 });

@@ -93,6 +93,12 @@ describe('log', () => {
     },
   );
 
+  test('log: a request → the id of the line is still the sequencer', async () => {
+    const { log, lines } = await memoryLog();
+    log.event({ type: 'request', id: 'q1', kind: 'stepdown', by: 'ann', outcome: 'done' });
+    expect(lines).toMatchObject([{ id: 'seq-a', request: 'q1' }]);
+  });
+
   test('log: other nodes, states or words are never collapsed into each other; role changes never at all', async () => {
     const { log, lines } = await memoryLog();
     for (const [node, state, why] of [

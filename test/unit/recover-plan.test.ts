@@ -147,7 +147,7 @@ const ROWS: Row[] = [
     ['r 5', 'r 5', 'f 5'],
     [],
     'c.2 e10 5:keep,keep,left-out',
-    [/r3 belongs to something else/],
+    [/r3 holds data of another node or cluster/],
   ],
   [
     'everything wiped, a store is left',

@@ -130,6 +130,12 @@ describe('doctor: the memory that will be needed', () => {
     },
   });
   const told = { blockBytes: '99700', blockEveryMs: '1000', retainBlocks: '1000', retainBytes: '1000000000' };
+  test('doctor: two findings ask for more memory → both name the larger limit', () => {
+    const options = { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 256 << 20, maxBlockBytes: 1 << 20, target: '' };
+    const found = diagnose([node(100_000_000, told)], options).filter(({ check }) => check === 'memory');
+    expect(found.map(({ fix }) => fix.split(' ').at(-1))).toEqual(['386mb', '386mb']);
+  });
+
   test.each<[string, CheckedNode, { fullBytes: number | null; reachedInMs: number | null }]>([
     ['fits', node(200_000_000, told), { fullBytes: 100_000_000, reachedInMs: null }],
     ['does not: in 800 s', node(100_000_000, told), { fullBytes: 100_000_000, reachedInMs: 800_000 }],

@@ -9,6 +9,7 @@ import { Poller, type Budget } from '../../src/tui/poll.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { probe, start } from '../support/watch-states.js';
+import { ManualClock } from '../support/manual-clock.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const LATE: NodeReply<never> = { outcome: 'unknown', step: 'call', cause: 'no answer', limitMs: 100 };
@@ -55,6 +56,26 @@ test.each([
   const { view, row } = await seen(replies);
   expect([row.state, row.note]).toEqual([state, note]);
   expect(view.findings.some((finding) => finding.code === 'NODE_DOWN')).toBe(state === 'DOWN');
+});
+
+test.each([
+  [50, 'answered at the second try (no answer at handshake within 100 ms: no answer)'],
+  [500, 'no answer at handshake within 100 ms: no answer, twice'],
+])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
+  const { nodes: real, close } = await threeNodes([]);
+  const clock = new ManualClock();
+  const late = { outcome: 'unknown', step: 'handshake', cause: 'no answer', limitMs: 100 } as const;
+  const [one, two, three] = await Promise.all(real.map((node) => node.call({ script: 'inspect' }, 60_000)));
+  const opening = async () => (clock.now() < openAt ? { ...late, cause: 'connecting for 101 ms already' } : one);
+  const nodes = [
+    { id: 'r1', url: '', call: opening },
+    { id: 'r2', url: '', call: async () => two },
+    { id: 'r3', url: '', call: async () => three },
+  ] as unknown as NodePort[];
+  const view = inspectCluster({ nodes, limitMs: 100, clock, known: new Map([['r1', late]]) });
+  for (let turns = 0; turns < 3; turns++) await clock.advance(100);
+  expect((await view).nodes[0]?.note).toBe(note);
+  await close();
 });
 
 /** A watch of three nodes that all answered. `budget`: whether r3 may be sent one more command. */

@@ -44,7 +44,7 @@ class OneCommandHelp extends CommandHelp {
   protected override defaultUsage(): string {
     const flags = Object.values(this.command.flags ?? {}).filter((flag) => !flag.hidden);
     const args = Object.values(this.command.args ?? {}).filter((arg) => !arg.hidden);
-    const own = flags.filter((flag) => !flag.helpGroup);
+    const own = flags.filter((flag) => !flag.helpGroup || flag.required);
     return [
       this.command.id,
       ...args.map((arg) => this.arg(arg)),

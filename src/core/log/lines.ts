@@ -101,8 +101,15 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
         same: sameness(type, event.state, event.why),
       };
-    case 'request':
-      return { level: 'info', message: `request ${event.kind} by ${event.by}: ${event.outcome}`, fields };
+    case 'request': {
+      // `id` of a line is the sequencer.
+      const { id: request, kind, by, outcome } = event;
+      return {
+        level: 'info',
+        message: `request ${kind} by ${by}: ${outcome}`,
+        fields: { event: type, request, kind, by, outcome },
+      };
+    }
     case 'fatal-error':
       return { level: 'fatal', message: `fatal error: ${event.reason} (${event.code})`, fields };
     case 'stopped':

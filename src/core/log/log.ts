@@ -157,7 +157,7 @@ async function formatted(out: LogDestination, options: LogOptions): Promise<Dest
     colorize: options.colour ?? terminal,
     translateTime: 'SYS:HH:MM:ss.l',
     // The words of a line say these already.
-    ignore: 'pid,id,event,reason,why,node,state,from,to,height,items,by,kind,outcome,cluster,lane,url',
+    ignore: 'pid,id,request,event,reason,why,node,state,from,to,height,items,by,kind,outcome,cluster,lane,url',
     singleLine: true,
   });
   return { write: (line: string) => out.write(format(line)) };

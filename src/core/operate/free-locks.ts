@@ -194,12 +194,7 @@ function failUnlessAll(changes: readonly NodeChange[], options: FreeLocksOptions
     why: open ? 'a node did not answer: its lock may be gone' : 'a node refused',
     changed: open ? 'unknown' : freed.length > 0 ? 'some' : 'nothing',
     changedNodes: freed,
-    // A lock that no sequencer can have written has no owner that a script accepts. It goes by hand.
-    next: failed.some(({ refusal }) => refusal === 'BAD_ARGUMENT')
-      ? failed.map(
-          ({ id }) => `redis-cli -u ${options.nodes.find((one) => one.id === id)?.url ?? ''} del seq:leader:lock`,
-        )
-      : [commandIn(options, 'seq stepdown --revoke'), commandIn(options, 'seq status')],
+    next: [commandIn(options, 'seq stepdown --revoke'), commandIn(options, 'seq status')],
     retryable: true,
   });
 }

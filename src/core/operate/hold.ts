@@ -30,6 +30,8 @@ export interface HoldDone {
   leader: string | null;
   /** The hold that was set before. */
   before: Hold;
+  /** The nodes that had one, also where they were no quorum. */
+  heldOn: string[];
   /** As read back. */
   after: Hold;
   nodes: NodeChange[];
@@ -64,7 +66,8 @@ async function mark(
   options.step('asking every node who leads and whether there is a hold');
   const before = await probe();
   const leader = before.leader?.id ?? null;
-  if (options.dryRun) return { leader, before: before.hold, after: before.hold, nodes: [], warnings: [] };
+  const { heldOn } = before;
+  if (options.dryRun) return { leader, heldOn, before: before.hold, after: before.hold, nodes: [], warnings: [] };
   options.step(`${what} on every node`);
   options.changing();
   const changes = await changeNodes(nodes, call, limitMs, clock);
@@ -93,6 +96,7 @@ async function mark(
   );
   return {
     leader,
+    heldOn,
     before: before.hold,
     after: after.hold,
     nodes: changes,

@@ -276,8 +276,8 @@ function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt:
   const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts: blank(), fillFrom: 0 };
   if (view === null) return { plan, doubt: `${id} did not answer (${why}): it may hold a block that was acknowledged` };
   return {
-    plan: { ...plan, finding: 'belongs to something else' },
-    doubt: `${id} belongs to something else: ${view.admissionWhy || view.cluster}`,
+    plan: { ...plan, finding: 'holds data of another node or cluster' },
+    doubt: `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`,
   };
 }
 

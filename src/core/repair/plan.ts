@@ -258,7 +258,7 @@ function stepFor(
         `${copy.nodes.length} hold it under epoch ${copy.epoch}` +
         (copy.nodes.length < plan.quorum
           ? `, ${plan.quorum} are needed`
-          : ', from before the present members were noted'),
+          : ', from before the last recovery, re-admission or resize'),
     };
   }
   const lacks = goal.height - view.head;

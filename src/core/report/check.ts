@@ -145,11 +145,13 @@ function quorum(seen: Seen, limits: Thresholds): Answer {
   ];
   const bad = noQuorum(seen);
   if (bad !== null) return { ...bad, metrics };
+  // A node with a stuck lock votes for nobody.
+  const stuck = view.nodes.filter((n) => n.admitted && n.lockStuck !== '').map((n) => n.id);
   const text =
-    `${votersOf(view)} of ${view.configured} nodes can vote, ${view.quorum} are needed: ` +
+    `${votersOf(view) - stuck.length} of ${view.configured} nodes can vote, ${view.quorum} are needed: ` +
     (view.margin < 0
-      ? view.nodes.some((n) => n.admitted && n.lockStuck !== '')
-        ? 'the locks of some never expire'
+      ? stuck.length > 0
+        ? `the lock is stuck on ${stuck.join(', ')}`
         : 'some of them are behind'
       : view.margin === 0
         ? 'no node may be lost'

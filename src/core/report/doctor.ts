@@ -27,7 +27,16 @@ export function diagnose(nodes: readonly CheckedNode[], options: DoctorOptions):
     ...ofForecast(nodes),
     ...ofReach(nodes, options),
   ];
-  return found.sort((a, b) => RANK[a.severity] - RANK[b.severity]);
+  return withOneMemoryLimit(found).sort((a, b) => RANK[a.severity] - RANK[b.severity]);
+}
+
+/** Two findings may each ask for a maxmemory of one node. Both name the larger one, so neither undoes the other. */
+function withOneMemoryLimit(found: readonly DoctorFinding[]): DoctorFinding[] {
+  const limitOf = ({ fix }: DoctorFinding): number => Number(/ maxmemory (\d+)mb$/.exec(fix)?.[1]);
+  return found.map((one) => {
+    const larger = found.find((other) => other.node === one.node && limitOf(other) > limitOf(one));
+    return larger === undefined ? one : { ...one, fix: larger.fix };
+  });
 }
 
 /** The doctor looks at servers. What the cluster adds up to is judged in one place (view/verdict.ts). */

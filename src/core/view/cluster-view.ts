@@ -182,6 +182,8 @@ export interface ClusterView {
   pending: Pending | null;
   conflicts: Conflict[];
   hold: { by: string; reason: string; ttlMs: number; nodes: number } | null;
+  /** The admitted nodes with a hold, also where they are no quorum. Each of them votes for no new leader. */
+  heldOn: string[];
   handover: { to: string; ttlMs: number; nodes: number } | null;
   nodes: NodeRow[];
   sequencers: SequencerRow[];

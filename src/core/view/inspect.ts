@@ -13,6 +13,7 @@ import { membershipOf } from './membership.js';
 import { summarize } from './model.js';
 import type { ClusterView, NodeProbe, SummarizeOptions } from './cluster-view.js';
 import { proveCommitted } from './proof.js';
+import { pause } from '../nodes/pause.js';
 
 export interface InspectOptions extends SummarizeOptions {
   nodes: readonly NodePort[];
@@ -66,6 +67,8 @@ export function announcedTo(probes: readonly NodeProbe[], quorum: number): Annou
 async function secondTry(probes: NodeProbe[], options: InspectOptions): Promise<NodeProbe[]> {
   const late = new Set(probes.filter(({ reply }) => isLate(reply) || isVague(reply)).map(({ id }) => id));
   if (late.size === 0) return probes;
+  // A connection that is late goes on opening, and fails every call at once meanwhile. Its second try is this wait.
+  if (probes.some(({ reply }) => isLate(reply) && isOpening(reply))) await pause(options.clock, options.limitMs);
   const nodes = options.nodes.filter((node) => late.has(node.id));
   const again = new Map((await probeNodes({ ...options, nodes, known: undefined })).map((probe) => [probe.id, probe]));
   return probes.map((before) => {
@@ -82,7 +85,8 @@ export function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
   if (reply.outcome !== 'unknown') return second;
   // Not asked again: the connection waits after its failed attempt.
   if (second.reply.outcome === 'unknown' && second.reply.retryInMs !== undefined) return first;
-  return isLate(second.reply)
+  const stillOpening = second.reply.outcome === 'unknown' && second.reply.cause.startsWith('connecting for ');
+  return isLate(second.reply) || stillOpening
     ? { ...first, reply: { ...reply, cause: `${reply.cause}, twice` } }
     : { ...second, firstTry: describeReply(reply) };
 }
@@ -90,6 +94,10 @@ export function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
 /** Its time ran out. A connection that was refused says more than that, and is not tried again. */
 export function isLate(reply: NodeReply<unknown>): boolean {
   return reply.outcome === 'unknown' && reply.cause === 'no answer';
+}
+
+function isOpening(reply: NodeReply<unknown>): boolean {
+  return reply.outcome === 'unknown' && (reply.step === 'connect' || reply.step === 'handshake');
 }
 
 /** Denied, and there was no time to ask which right is missing. */

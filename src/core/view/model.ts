@@ -32,7 +32,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   );
   const own = answers.filter((a) => !isForeign(a.view, options.expectedCluster));
   const admitted = own.filter((a) => a.view.admission === 'admitted');
-  const silent = probes.filter((o) => o.reply.outcome === 'unknown').length;
+  const silent = probes.filter((o) => o.reply.outcome !== 'accepted').length;
 
   const proof = proveCommitted(
     own
@@ -86,6 +86,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       quorum,
       (h) => h.by,
     ),
+    heldOn: admitted.filter((a) => a.view.hold !== null).map((a) => a.id),
     handover: onQuorum(
       admitted.map((a) => a.view.handover),
       quorum,
@@ -244,7 +245,9 @@ function nodeRow(
   }
   if (o.reply.outcome === 'refused') {
     const { reason, detail } = o.reply;
-    const message = `${reason}${(detail.message ?? detail.why) ? `: ${detail.message ?? detail.why}` : ''}`;
+    // A server's own text begins with the word.
+    const text = (detail.message ?? detail.why ?? '').replace(new RegExp(`^${reason} `), '');
+    const message = text === '' ? reason : `${reason}: ${text}`;
     const grant = detail.grant === undefined ? {} : { grant: detail.grant };
     const error = { step: null, limitMs: null, code: reason, message, ...grant };
     return { ...blank, state: 'REFUSED', error, note: message };

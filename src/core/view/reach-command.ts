@@ -13,5 +13,5 @@ export function reachCommand(url: string, note: string): string {
 
 /** It took the connection, and let the time run out. A longer limit tells a slow one from one that hangs. */
 export function isHanging(note: string): boolean {
-  return /no answer at (handshake|call)\b.*: no answer/.test(note);
+  return /no answer at (handshake|call)\b.*: (no answer|connecting for)/.test(note);
 }

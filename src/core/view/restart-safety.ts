@@ -23,6 +23,8 @@ export function restartSafety(view: ClusterView): RestartSafety {
     return { safe: false, why: `not now: ${view.leaderKnown ? 'nobody leads' : 'who leads is not known'}` };
   const lease = view.findings.find((finding) => RISKS.has(finding.code));
   if (lease !== undefined) return { safe: false, why: `not now: ${lease.reason}` };
+  if (view.hold === null && view.heldOn.length > 0)
+    return { safe: false, why: `not now: a hold is left on ${view.heldOn.join(', ')}` };
   const members = view.nodes.filter((node) => node.state !== 'STRANGER');
   const coming = members.filter((node) => !node.admitted && node.state !== 'DOWN' && node.state !== 'REFUSED');
   if (coming.length > 0)

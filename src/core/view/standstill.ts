@@ -42,6 +42,13 @@ export function andYet(what: string, { code, verdict, reason }: Finding): string
   return `${what}, and ${stands ? 'nothing can be committed' : 'yet'}: ${reason}`;
 }
 
-function somebodyMayLead({ hold, leader, sequencers }: ClusterView): boolean {
-  return hold === null && sequencers.some((one) => one.id !== leader?.id && canLead(one));
+/** Holds leave too few of the nodes that answer to elect anybody. One may be enough while another node is lost. */
+export function isHeld({ nodes, heldOn, quorum }: Pick<ClusterView, 'nodes' | 'heldOn' | 'quorum'>): boolean {
+  const free = nodes.filter(({ id, admitted, lockStuck }) => admitted && lockStuck === '' && !heldOn.includes(id));
+  return heldOn.length > 0 && free.length < quorum;
+}
+
+function somebodyMayLead(view: ClusterView): boolean {
+  const { leader, sequencers } = view;
+  return !isHeld(view) && sequencers.some((one) => one.id !== leader?.id && canLead(one));
 }

@@ -16,7 +16,8 @@ import type { OtherLeader } from './other-leader.js';
 import type { ClusterView, Finding, LeaderRow, NodeRow, ReasonCode, SummarizeOptions } from './cluster-view.js';
 import type { SequencerRow } from './presence.js';
 import { withCommand } from '../steps.js';
-import { beforeStart, canLead, helpUnready, IF_IT_RUNS, lastSeen, whyUnable } from './why-unable.js';
+import { beforeStart, canLead, helpUnready, IF_IT_RUNS, isLockedOut, lastSeen, whyUnable } from './why-unable.js';
+import { isHeld } from './standstill.js';
 
 type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
   clusters: { id: string; cluster: string }[];
@@ -220,7 +221,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
   const silent = nodes.filter(isSilent);
   const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
-  if (admitted.length + denied.length >= quorum) return quorumDenied(denied);
+  if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts);
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
   const parts = [
     ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
@@ -263,7 +264,16 @@ function isOfFamily(cluster: string, n: NodeRow): boolean {
   return n.state === 'FOREIGN' && n.cluster === clusterNamed(n.cluster) && familyOf(n.cluster) === familyOf(cluster);
 }
 
-function quorumDenied(denied: readonly NodeRow[]): Finding {
+function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Finding {
+  const alive = sequencers.filter((one) => one.alive);
+  // A node that lets us in shows what the sequencers say, and that settles it.
+  if (alive.length > 0 && alive.every(isLockedOut))
+    return crit(
+      'NO_QUORUM',
+      `neither this command nor a sequencer is let into ${list(idsOf(denied))}: ${alive.map(whyUnable).join('; ')}`,
+      idsOf(denied),
+      [...deniedNext(denied), helpUnready(alive)],
+    );
   return {
     verdict: 'UNKNOWN',
     code: 'NODE_DENIED',
@@ -332,6 +342,10 @@ function nobodyLeads(facts: Facts, target: string, options: SummarizeOptions): F
   const { hold, quorum, sequencers } = facts;
   const noLeader = (why: string, next: string[]): Finding => crit('NO_LEADER', `nobody leads: ${why}`, [], next);
   if (hold !== null) return noLeader(`${hold.by} holds promotion (${hold.reason})`, [`seq resume${target}`]);
+  if (isHeld(facts))
+    return noLeader(`a hold is left on ${list(facts.heldOn)}, and the other nodes are too few`, [
+      `seq resume${target}`,
+    ]);
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
   if (holders.length > 0)
     return noLeader(
@@ -562,15 +576,20 @@ function pendingFindings({ pending, configured, quorum }: Facts, target: string)
   if (pending === null) return [];
   const { height, nodes, epoch, mayBeCommitted } = pending;
   const reason =
-    `height ${height} is pending: ${nodes.length} of ${configured} hold it under epoch ${epoch}` +
+    `height ${height} ${mayBeCommitted && nodes.length < quorum ? 'may be' : 'is'} pending: ` +
+    `${nodes.length} of ${configured} hold it under epoch ${epoch}` +
     (nodes.length >= quorum
-      ? ', from before the present members were noted: the next leader writes it again under its own epoch'
+      ? ', from before the last recovery, re-admission or resize: the next leader writes it again under its own epoch'
       : `, ${quorum} are needed${mayBeCommitted ? '; a node that did not answer may hold it too' : ''}`);
   return [warning('PENDING_BLOCK', reason, nodes, `seq stream inspect --from ${height} --to ${height}${target}`)];
 }
 
-function holdFindings({ hold, leader }: Facts, target: string): Finding[] {
-  if (hold === null || leader === null) return [];
+function holdFindings({ hold, heldOn, leader }: Facts, target: string): Finding[] {
+  if (heldOn.length === 0 || leader === null) return [];
+  if (hold === null) {
+    const left = `a hold is left on ${list(heldOn)}: a node with a hold votes for no successor if ${leader.id} fails`;
+    return [warning('HELD', left, [], `seq resume${target}`)];
+  }
   const reason =
     `${hold.by} holds promotion for ${Math.ceil(hold.ttlMs / 1000)} s more (${hold.reason}): nobody ` +
     `takes over if ${leader.id} fails`;

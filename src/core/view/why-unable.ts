@@ -22,9 +22,14 @@ export function lastSeen({ id, seenMs, lastWord }: AbsentSequencer): string {
 export const IF_IT_RUNS =
   'a sequencer that runs already is paused, cut off or locked out (password, certificates): its log says which';
 
+/** It says that it cannot lead because nodes do not let it in. */
+export function isLockedOut({ ready, why }: SequencerRow): boolean {
+  return !ready && (/\bNO(AUTH|PERM)\b/.test(why) || isTlsFailure(why));
+}
+
 /** What helps sequencers that run and say that they are not ready. */
 export function helpUnready(unready: readonly SequencerRow[]): string {
-  const lockedOut = unready.filter(({ why }) => /\bNO(AUTH|PERM)\b/.test(why) || isTlsFailure(why));
+  const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0
     ? `give ${ids} the user, password and certificates that this command uses: SIGHUP reads their files again`

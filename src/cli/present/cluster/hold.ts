@@ -32,6 +32,10 @@ export function holdResult(done: HoldDone, dryRun: boolean, target: string, comm
 
 export function resumeResult(done: HoldDone, dryRun: boolean, command: string): Result {
   const { before, after, leader, nodes, warnings } = done;
+  const rest = `the rest of a hold, on ${done.heldOn.join(', ')}`;
+  const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;
+  const missed = nodes.filter(({ outcome }) => outcome !== 'accepted').map(({ id }) => id);
+  const again = missed.length === 0 ? [] : [`a hold may be left on ${missed.join(', ')}: resume again when it is back`];
   return {
     data: { released: before, hold: after, leader, nodes, dryRun },
     warnings,
@@ -39,7 +43,7 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: string): 
       [
         dryRun ? 'would end' : 'hold',
         before === null
-          ? 'there was none'
+          ? none
           : dryRun
             ? `the hold by ${before.by} (${before.reason})`
             : after === null
@@ -47,6 +51,6 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: string): 
               : `set again by ${after.by}`,
       ],
     ],
-    next: dryRun ? [command] : [],
+    next: dryRun ? [command] : again,
   };
 }

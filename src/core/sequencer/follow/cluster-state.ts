@@ -73,7 +73,7 @@ export class ClusterState {
 
   private say(node: string, state: SeenNodeState, why: string): void {
     const text = `${state} ${why}`;
-    if (this.said.get(node) === text) return;
+    if (why === NOT_ASKED || this.said.get(node) === text) return;
     this.said.set(node, text);
     this.changes += 1;
     this.emit({ type: 'node', node, state, why });
