@@ -1,5 +1,6 @@
 // Bundles test/sim/run.ts (the shipped engine on simulated ports) and runs it in one process. Stack traces of a failing
 // run name source lines.
+// `--lanes` takes test/sim/lanes/run.ts instead: a fleet of processes with many lanes.
 // `--break NAME` bundles it with one rule of the engine broken. The simulation must then find an anomaly
 // (test/sim/broken.mjs lists the rules).
 import { spawn } from 'node:child_process';
@@ -40,7 +41,7 @@ const plugin = {
 const dir = mkdtempSync(join(tmpdir(), 'seq-sim-'));
 const outfile = join(dir, 'sim.mjs');
 await build({
-  entryPoints: [join(root, 'test/sim/run.ts')],
+  entryPoints: [join(root, args.includes('--lanes') ? 'test/sim/lanes/run.ts' : 'test/sim/run.ts')],
   outfile,
   bundle: true,
   platform: 'node',
@@ -50,9 +51,21 @@ await build({
   sourcemap: 'inline',
   plugins: [plugin],
 });
-const child = spawn(process.execPath, ['--enable-source-maps', '--stack-trace-limit=20', outfile, ...args], {
-  stdio: 'inherit',
-});
+// Nearly everything that a seed makes is garbage at its end: a large young generation saves copying it.
+const child = spawn(
+  process.execPath,
+  [
+    '--enable-source-maps',
+    '--stack-trace-limit=20',
+    '--min-semi-space-size=64',
+    '--max-semi-space-size=64',
+    outfile,
+    ...args,
+  ],
+  {
+    stdio: 'inherit',
+  },
+);
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
   process.on(signal, () => {
     child.kill(signal);

@@ -163,6 +163,22 @@ export const broken = [
     args: ['--members', '--memory', '--seed', '3'],
     by: 'one-block-per-height',
   },
+  {
+    name: 'lane-moved-without-rest',
+    file: 'fleet/placement.ts',
+    from: 'REST_LEASES = 3',
+    to: 'REST_LEASES = 0',
+    args: ['--lanes', '--seeds', '50'],
+    by: 'moves',
+  },
+  {
+    name: 'lane-never-balanced',
+    file: 'fleet/placement.ts',
+    from: 'if (!agreed) return false;',
+    to: 'return false;',
+    args: ['--lanes', '--seeds', '50'],
+    by: 'liveness',
+  },
   // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
   {
     name: 'unadmitted-nodes-counted',

@@ -1,0 +1,19 @@
+// Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
+// is the search, and broken.test.ts shows that it finds a broken rule.
+import { expect, test } from 'vitest';
+import { drawFleet } from './plan.js';
+import { runFleet } from './world.js';
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'npm run sim -- --lanes --seed %i → no anomaly',
+  async (seed) => {
+    const { lanes } = await runFleet(drawFleet(seed));
+    expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+  },
+  120_000,
+);
+
+test('lanes: one seed twice → one history', async () => {
+  const story = async () => JSON.stringify(await runFleet(drawFleet(1)));
+  expect(await story()).toBe(await story());
+}, 120_000);

@@ -1,0 +1,75 @@
+// What is a run with many lanes made of? Servers, processes, lanes, and faults with their times, all drawn from a seed.
+import { DEFAULT_TIMING, type Timing } from '../../../src/core/config.js';
+import { Prng } from '../random.js';
+
+const KINDS = [
+  'kill',
+  'drain',
+  'pause',
+  'cut',
+  'isolate',
+  'silent',
+  'restart',
+  'noise',
+  'disk',
+  'pin',
+  'lane-disk',
+  'lane-lost',
+] as const;
+
+/** Each kind takes the targets that it needs. They are indices. */
+export interface FleetFault {
+  kind: (typeof KINDS)[number];
+  at: number;
+  forMs: number;
+  process: number;
+  node: number;
+  lane: number;
+}
+
+export interface FleetPlan {
+  seed: number;
+  nodes: number;
+  timing: Timing;
+  retainBlocks: number;
+  processes: { id: string; capacity: number; startAt: number }[];
+  /** `thinkMs`: the mean pause of its client. null: it has none, and rests. */
+  lanes: { name: string; addedAt: number; thinkMs: number | null }[];
+  faults: FleetFault[];
+  healAt: number;
+  /** For so long the run goes on when all is in order. No lane may move then. */
+  calmMs: number;
+}
+
+export function drawFleet(seed: number): FleetPlan {
+  const prng = new Prng(seed, 'fleet');
+  const timing = { ...DEFAULT_TIMING, ...prng.pick([{}, { ttlMs: 1500, blockTimeMs: 500 }]) };
+  const { ttlMs } = timing;
+  const healAt = prng.int(2 * ttlMs, 6 * ttlMs);
+  const sometimesLate = (): number => prng.int(0, prng.chance(0.2) ? healAt : 300);
+  const nodes = prng.chance(0.1) ? 5 : 3;
+  const processes = [...'abcd'.slice(0, prng.pick([2, 2, 3, 3, 3, 4]))].map((letter) => ({
+    id: `seq-${letter}`,
+    capacity: prng.pick([1, 1, 3]),
+    startAt: sometimesLate(),
+  }));
+  // Small fleets are likelier: a seed costs in proportion to its lanes. The names decide the placement.
+  const lanes = Array.from({ length: 2 + Math.floor(19 * prng.unit() ** 4) }, (_, i) => ({
+    name: `l${i}-${prng.hex(1)}`,
+    addedAt: sometimesLate(),
+    thinkMs: i === 0 || prng.chance(0.3) ? prng.pick([300, 1000, 3000]) : null,
+  }));
+  const faults = Array.from({ length: prng.int(1, 7) }, () => ({
+    kind: prng.pick(KINDS),
+    at: prng.int(0, healAt - 1),
+    forMs: prng.int(10, prng.pick([300, ttlMs, 3 * ttlMs])),
+    process: prng.int(0, processes.length - 1),
+    node: prng.int(0, nodes - 1),
+    lane: prng.int(0, lanes.length - 1),
+  })).sort((a, b) => a.at - b.at);
+  // Some strike into the hand-overs or takeovers that the fault before them has set off.
+  for (const [i, fault] of faults.entries())
+    if (i > 0 && prng.chance(0.3)) fault.at = Math.min(fault.at, faults[i - 1]!.at + prng.int(0, 15));
+  const calmMs = prng.chance(0.15) ? 5 * ttlMs : 0;
+  return { seed, nodes, timing, retainBlocks: prng.pick([10, 100]), processes, lanes, faults, healAt, calmMs };
+}

@@ -1,0 +1,119 @@
+// How does a run with many lanes go? Processes, lanes, clients and faults start. Then everything is healed, and the run
+// waits until each lane is in order and led where it belongs. Each lane's history goes through all checkers.
+import { PROCESS_LANE } from '../../../src/core/fleet-share.js';
+import { placementOrder } from '../../../src/core/fleet/placement.js';
+import { check } from '../checkers/index.js';
+import { Client, Reader } from '../clients.js';
+import type { Anomaly, History } from '../history.js';
+import { Prng } from '../random.js';
+import { SimClock } from '../sim-clock.js';
+import { finalState, missing, textOf } from '../world.js';
+import { startFault } from './faults.js';
+import { makeLane } from './lane.js';
+import { moves } from './moves.js';
+import type { FleetPlan } from './plan.js';
+import { FleetHost, REGISTRY_POLL_MS, type SimFleet } from './process.js';
+
+const CHECK_MS = 200;
+
+export interface FleetResult {
+  lanes: { name: string; history: History; anomalies: Anomaly[] }[];
+  simulatedMs: number;
+}
+
+export async function runFleet(plan: FleetPlan): Promise<FleetResult> {
+  const fleet = makeFleet(plan);
+  const { clock } = fleet;
+  const onError = (error: unknown): void => fleet.trouble('?', textOf(error));
+  clock.onError = onError;
+  process.on('unhandledRejection', onError);
+  try {
+    for (const [at, { startAt }] of plan.processes.entries()) clock.after(startAt, () => fleet.processes[at]!.start());
+    const clients = plan.lanes.map((_, at) => useLane(fleet, at));
+    for (const fault of plan.faults)
+      clock.after(fault.at, () => clock.after(Math.min(fault.forMs, plan.healAt - fault.at), startFault(fleet, fault)));
+    await clock.runUntil(plan.healAt);
+    fleet.note('everything is healed');
+    for (const client of clients.flat()) client.stopped = true;
+    const steadyAt = await settle(fleet, clients);
+    await clock.runUntil(clock.now() + plan.calmMs);
+    await new Promise((resolve) => setImmediate(resolve)); // unhandled rejections are reported now
+    const lanes = fleet.lanes.map(({ name, nodes, wire: { history } }, at) => {
+      finalState(history, nodes, seatsOf(fleet, at));
+      return { name, history, anomalies: [...check(history), ...moves(history, plan.timing.ttlMs, steadyAt)] };
+    });
+    return { lanes, simulatedMs: clock.now() };
+  } finally {
+    process.off('unhandledRejection', onError);
+  }
+}
+
+function makeFleet(plan: FleetPlan): SimFleet {
+  const clock = new SimClock();
+  const shared = makeLane(PROCESS_LANE, plan, clock, null);
+  const lanes = plan.lanes.map(({ name }) => makeLane(name, plan, clock, shared));
+  const fleet: SimFleet = {
+    ...{ plan, clock, shared, lanes, processes: [], registry: new Map() },
+    note: (text) => lanes.forEach(({ wire }) => wire.history.entries.push({ is: 'fault', t: clock.now(), text })),
+    trouble: (who, text) =>
+      lanes[0]!.wire.history.entries.push({ is: 'trouble', t: clock.now(), who, kind: 'bug', text }),
+  };
+  fleet.processes = plan.processes.map((_, at) => new FleetHost(fleet, at));
+  return fleet;
+}
+
+const seatsOf = ({ processes }: SimFleet, lane: number) => processes.map(({ seats }) => seats[lane]!);
+
+/** Lists the lane at its time. A lane that does not rest gets a client and a reader then. */
+function useLane(fleet: SimFleet, at: number): Client[] {
+  const { clock, plan } = fleet;
+  const { name, addedAt, thinkMs } = plan.lanes[at]!;
+  const entry = { name, version: 1, state: 'open', writer: '0', by: 'sim', atMs: 0 } as const;
+  clock.after(addedAt, () => (fleet.registry = new Map(fleet.registry).set(name, entry)));
+  if (thinkMs === null) return [];
+  let calls = 0;
+  const { history } = fleet.lanes[at]!.wire;
+  const setting = { clock, history, processes: seatsOf(fleet, at), nextCall: () => ++calls };
+  const client = new Client(name, setting, new Prng(plan.seed, `client ${at}`), { thinkMs, resend: true });
+  const reader = new Reader('t1', setting, new Prng(plan.seed, `reader ${at}`));
+  for (const one of [client, reader]) clock.after(addedAt, () => one.start());
+  return [client];
+}
+
+/** Runs until all lanes are in order at one moment, or the bound has passed. Returns when the fleet was steady. */
+async function settle(fleet: SimFleet, clients: readonly Client[][]): Promise<number> {
+  const { clock, plan, lanes } = fleet;
+  const end = plan.healAt + fleet.shared.wire.history.boundMs;
+  const until = async (holds: () => boolean): Promise<void> => {
+    while (!holds() && clock.now() < end) await clock.runUntil(clock.now() + CHECK_MS);
+  };
+  // A drain, and a sync that a slow disk has begun, outlast the healing.
+  await clock.runUntil(clock.now() + CHECK_MS);
+  await until(() =>
+    fleet.processes.every(
+      ({ stays, seats }) => stays && seats.every(({ up, store }) => up && store.syncedHeight() === store.head().height),
+    ),
+  );
+  await clock.runUntil(clock.now() + REGISTRY_POLL_MS + plan.timing.ttlMs);
+  const steadyAt = clock.now();
+  const open = (at: number): string =>
+    missing(lanes[at]!.nodes, seatsOf(fleet, at), clients[at]!, plan.retainBlocks, []) || unsettled(fleet, at);
+  await until(() => lanes.every((_, at) => open(at) === ''));
+  for (const [at, { wire }] of lanes.entries()) {
+    wire.history.missing = open(at);
+    if (wire.history.missing === '') wire.history.convergedAt = clock.now();
+  }
+  return steadyAt;
+}
+
+/** What a lane of a fleet still lacks when it is in order as a cluster, or ''. */
+function unsettled(fleet: SimFleet, at: number): string {
+  const { name } = fleet.lanes[at]!;
+  const all = fleet.plan.processes.map((one) => ({ ...one, priority: 0, draining: false, runs: () => true }));
+  const first = placementOrder(name, all, fleet.registry.get(name)?.place?.on)[0]!;
+  const leader = seatsOf(fleet, at).find(({ sequencer }) => sequencer?.status().role === 'leader')!;
+  // No further block comes that would bring a follower of a resting lane up.
+  const behind = seatsOf(fleet, at).find(({ store }) => store.head().height < leader.store.head().height);
+  if (behind) return `${behind.id} lacks the newest block`;
+  return leader.id === first.id ? '' : `${leader.id} leads, and ${first.id} comes first`;
+}
