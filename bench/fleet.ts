@@ -11,7 +11,7 @@ import { runSeq } from './support/program.js';
 
 const IDS = ['seq-a', 'seq-b', 'seq-c'];
 const CLIENTS = 16;
-/** For 10,000 lanes. With the default, three processes and three servers would need more than two cores. */
+/** For 10,000 lanes, which one process leads. Three processes with the default lease would need more than two cores. */
 const LONG_LEASE = ['--ttl', '15s', '--block-time', '5s'];
 
 const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void>> = {
@@ -46,7 +46,7 @@ export const bench: Bench = {
 
 async function withFleet(on: Measuring, lanes: number, use: (fleet: RunningFleet) => Promise<void>): Promise<void> {
   const at = Date.now();
-  const fleet = await RunningFleet.start(lanes, IDS, lanes > 1000 ? LONG_LEASE : []);
+  const fleet = await (lanes > 1000 ? RunningFleet.start(lanes, ['seq-a'], LONG_LEASE) : RunningFleet.start(lanes, IDS, []));
   on.say(`${lanes} lanes made, started and balanced in ${Math.round((Date.now() - at) / 1000)} s`);
   await use(fleet).finally(() => fleet.stop());
 }

@@ -22,7 +22,7 @@ export interface LogLine {
   url?: string;
 }
 
-const LIMIT_MS = 180_000;
+const LIMIT_MS = 300_000;
 
 export async function until(what: string, holds: () => Promise<boolean> | boolean, everyMs = 250): Promise<void> {
   for (const endAt = Date.now() + LIMIT_MS; !(await holds()); await setTimeout(everyMs))
@@ -51,7 +51,7 @@ export class RunningFleet {
     const file = join(fleet.dir, 'lanes');
     writeFileSync(file, lanes.join('\n'));
     for (const command of [
-      ['cluster', 'init', '--producer', 'batch'],
+      ['cluster', 'init'],
       ['lane', 'add', '--from-file', file],
     ])
       await runSeq([...command, ...fleet.flags, '--node-timeout', '2s', '--timeout', '3m'], { limitMs: LIMIT_MS });
