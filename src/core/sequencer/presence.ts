@@ -13,6 +13,8 @@ import { recordChange } from '../nodes/audit-record.js';
 
 /** A new role is announced this much later, so that the announcement does not delay the first block of a term. */
 const SOON_MS = 30;
+/** In a fleet it waits for that block, which would be news again. */
+const FLEET_SOON_MS = 150;
 /** In a fleet, a record without news is written again after this long. It lives by the record of its process. */
 const REWRITE_MS = 90_000;
 /** How often a quiet lane checks for news that nobody has told it of. */
@@ -106,7 +108,8 @@ export class Presences {
   announceSoon(): void {
     this.idle = false;
     this.cancel();
-    if (!this.stopped) this.cancel = this.options.clock.after(SOON_MS, () => this.announceNow());
+    if (!this.stopped)
+      this.cancel = this.options.clock.after(this.options.fleet ? FLEET_SOON_MS : SOON_MS, () => this.announceNow());
   }
 
   /** Writes a last record, which expires soon. A failure stays in it, and goes into the audit stream. */

@@ -23,7 +23,7 @@ import { DiskWatch } from './disk-watch.js';
 import { DamageReports } from './lead/damage-reports.js';
 import { CommitPipeline } from './commit-pipeline.js';
 import { linkPace } from './follow/link-pace.js';
-import { Follower } from './follow/follower.js';
+import { BYSTANDER_MS, Follower } from './follow/follower.js';
 import { fatalError, leavesLastWord } from './fatal-error.js';
 import { handOver } from './in-fleet/hand-over.js';
 import { LeaderSearch } from './in-fleet/leader-search.js';
@@ -804,13 +804,13 @@ export class Sequencer implements SequencerApi {
     // A lost election retries soon. A failed producer waits one block time, and it gives the lease back before it
     // waits.
     // In a fleet, a lane that was handed over may be handed back at any time.
-    const waits = everLed && !(this.options.fleet && end.code === 'REQUESTED');
-    const pauseMs = waits ? timing.blockTimeMs : timing.retryMs + random.unit() * timing.retryJitterMs;
+    const handed = this.options.fleet !== undefined && end.code === 'REQUESTED';
+    const pauseMs = everLed && !handed ? timing.blockTimeMs : timing.retryMs + random.unit() * timing.retryJitterMs;
     this.notBefore = clock.now() + pauseMs;
     if (this.backoff.note(end, store.head().height > from, clock.now()))
       emit({ type: 'alarm', code: 'RETRY_BACKOFF', reason: this.backoff.why(clock.now()) });
     // At the clock's next turn this promise has settled.
-    clock.after(0, () => {
+    clock.after(handed && this.successorWaiters.size === 0 ? BYSTANDER_MS : 0, () => {
       if (this.stopping || this.role !== 'follower') return;
       this.follower.start();
       this.follower.probeAfter(Math.max(0, this.notBefore - clock.now()));

@@ -41,9 +41,9 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   duplicate(other: Presence): void;
 }
 
-/** A turn is this much of a lease. It grows by so many lags, up to a lease: the first in rank is as busy as this one. */
-const LAGS_A_TURN = 8;
 const TURNS_A_LEASE = 12;
+/** The wait for a turn grows by so many lags, up to a lease: the first in rank is as busy as this process. */
+const LAGS_A_TURN = 8;
 const DRAIN_POLL_MS = 50;
 /** The last record stays long enough for `seq lane drain --wait` to read it. */
 const LAST_RECORD_MS = 30_000;

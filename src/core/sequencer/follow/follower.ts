@@ -20,7 +20,7 @@ const EVE_MS = 5;
 /** In a fleet, one read of a tail waits this long for a block. */
 const RESTING_TAIL_MS = 600_000;
 /** In a fleet, who is not next probes this long after a lock went. One probe then shows the successor, too. */
-const BYSTANDER_MS = 40;
+export const BYSTANDER_MS = 40;
 
 export interface FollowerOptions {
   nodes: readonly NodePort[];
@@ -109,7 +109,7 @@ export class Follower {
     this.source = new PayloadSource(() => options.head().height);
     const { fleet } = options;
     const wake = (freeAt: number, changed: boolean): void => {
-      this.armLease(freeAt + 1 + this.turnMs());
+      this.armLease(freeAt + 1 + (fleet?.urgent() ? 0 : this.turnMs()));
       if (changed) this.probeNow('routine');
     };
     this.watch = fleet && new LeaseWatch({ ...options, ...fleet, wake });

@@ -16,7 +16,7 @@ export interface HandOverOptions extends Members {
 
 /** The lane is kept for the successor for this much of a lease. If it has just died, the others wait that long. */
 const KEPT_SHARE = 1 / 3;
-const FIRST_READ_MS = 6;
+const FIRST_READ_MS = 12;
 
 /** To the first of `candidates` that could lead. `patient`: not while a node is being admitted or the members change. */
 export async function handOver(
