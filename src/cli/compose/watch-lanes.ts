@@ -18,6 +18,7 @@ import { tellWritten, type RegistryTurns } from './keep-lanes.js';
 /** How often the registry is read. A large one less often: it is read from every node, and a change asks for it. */
 const REGISTRY_MS = 2000;
 const REGISTRY_MS_A_LANE = 10;
+const MOST_REGISTRY_MS = 20_000;
 /** The default lane is held when so many readings in a row have shown nobody who runs it. */
 const UNATTENDED_READINGS = 3;
 
@@ -56,7 +57,8 @@ export async function watchLanes(options: WatchLanesOptions): Promise<void> {
     if (read && set.size === 0 && !told)
       log.line('warn', 'no open lane fits the pattern yet: it waits', { event: 'lanes' });
     if (read) told = set.size === 0;
-    await turns.next(Math.max(REGISTRY_MS, set.size * REGISTRY_MS_A_LANE), whole, signal);
+    const everyMs = Math.min(MOST_REGISTRY_MS, Math.max(REGISTRY_MS, set.size * REGISTRY_MS_A_LANE));
+    await turns.next(defaultLane.undecided ? REGISTRY_MS : everyMs, whole, signal);
   }
 }
 
@@ -64,6 +66,11 @@ export async function watchLanes(options: WatchLanesOptions): Promise<void> {
 class DefaultLane {
   private unattended = 0;
   private held = false;
+
+  /** Nobody runs it, and the next readings decide. */
+  get undecided(): boolean {
+    return this.unattended > 0 && this.unattended < UNATTENDED_READINGS;
+  }
 
   isToBeHeld(views: readonly NodeView[]): boolean {
     const others = views.flatMap(({ sequencers }) =>
