@@ -55,7 +55,6 @@ export const LONG = {
   'test/integration/lanes-registry.test.ts': LEASES,
   'test/integration/lanes-run.test.ts': LEASES,
   'test/integration/lanes-steer.test.ts': COMMANDS,
-  'test/integration/lanes-views.test.ts': COMMANDS,
   'test/integration/lanes.test.ts': COMMANDS,
   'test/integration/membership-readers.test.ts': COMMANDS,
   'test/integration/membership.test.ts': LEASES,

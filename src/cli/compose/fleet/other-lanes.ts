@@ -6,17 +6,19 @@ import type { Fleet } from './read-lanes.js';
 /** `seq status` gives the other lanes this long. */
 const SURVEY_MS = 5000;
 
-/** All lanes, where `cluster` is the default lane of a cluster with open lanes. Null otherwise. */
+/** All lanes, where `cluster` is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
 export async function otherLanes(cluster: Cluster, signal: AbortSignal): Promise<Fleet | null> {
   const { identity, nodes, nodeTimeoutMs } = cluster;
   // A bundle holds one lane.
   if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
   // Most clusters have no lanes: one round trip says so, and nothing more is loaded.
   const replies = await Promise.all(nodes.map((node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)));
-  const without = replies.filter((reply) => reply.outcome === 'accepted' && reply.value.entries.length === 0);
-  if (without.length === nodes.length) return null;
+  const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
+  if (counts.every((count) => count === 0)) return null;
   const fleet = await (await import('./read-lanes.js')).Fleet.open(cluster, '*', signal);
-  return (await fleet.reader.list()).entries.some(({ state }) => state === 'open') ? fleet : null;
+  const { entries, doubt } = await fleet.reader.list();
+  const mayHaveLanes = doubt !== null && counts.some(Boolean);
+  return mayHaveLanes || entries.some(({ state }) => state === 'open') ? fleet : null;
 }
 
 /** Adds the state of the other lanes to a status that is OK. */

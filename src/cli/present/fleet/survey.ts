@@ -62,7 +62,7 @@ export function besideLanes(status: Result, survey: FleetSurvey | null, target: 
   ]);
   facts.push(['lanes', reason]);
   if (verdict === 'OK') return { ...status, data, facts };
-  const how = counts === null ? reason : countsText(counts);
+  const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
   const but = `the default lane only; the other lanes are ${verdict} (${how})`;
   const next = [`seq status --lanes '*' ${target}`.trim()];
   return { ...status, data: { ...data, reason: but, next }, facts, next, verdict: { ...status.verdict!, reason: but } };

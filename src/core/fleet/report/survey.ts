@@ -44,7 +44,7 @@ export interface FleetSurvey {
   nodes: NodeShare[];
   /** How many more nodes the weakest open lane may lose. Null without an open lane. */
   margin: number | null;
-  /** Why no node may be restarted now, of one lane. '' when every open lane allows it. */
+  /** Why no node may be restarted now. '' when the list of lanes and every open lane allow it. */
   restartUnsafe: string;
   silent: LaneList['silent'];
 }
@@ -61,7 +61,7 @@ const HEADS_AT_ONCE = 128;
 
 /** `rateMs`: measures each lane's rate over about this time, or over the time of the reading if that is longer. */
 export async function surveyFleet(reader: LaneReader, list: LaneList, rateMs = 0): Promise<FleetSurvey> {
-  const tally = new Tally();
+  const tally = new Tally(list.silent[0] ? `not now: ${list.silent[0].node} does not show the list of lanes` : '');
   const heads: Head[] = [];
   const lanes = await reader.each(list.entries, (lane) => {
     const row = rowOf(lane);
@@ -137,7 +137,8 @@ class Tally {
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private margin: number | null = null;
-  private restartUnsafe = '';
+
+  constructor(private restartUnsafe: string) {}
 
   add(name: string, view: ClusterView): void {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
