@@ -274,7 +274,7 @@ async function takeAll() {
 
 /** A thousand lanes: one that no process runs, and one under a hold. */
 async function takeFleet() {
-  seq('lab', 'down');
+  if (!onlyFleet) seq('lab', 'down');
   seq('lab', 'up', '--lanes', '999');
   seq('context', 'use', 'lab');
   seq('lane', 'balance', '--timeout', '2m');

@@ -128,7 +128,8 @@ test('a server hangs → a hundred lanes wait two limits in all; it answers agai
     await clock.advance(1000);
     expect(await answeredAt).toBe(limit);
   }
-  for (let lane = 0; lane < 98; lane += 1) expect(await ask()).toEqual({ outcome: 'unknown' });
+  for (let lane = 0; lane < 98; lane += 1)
+    expect(await ask()).toEqual({ outcome: 'unknown', cause: 'no answer, twice' });
   outcome = 'accepted';
   await clock.advance(1000);
   expect(await ask()).toEqual({ outcome: 'accepted' });

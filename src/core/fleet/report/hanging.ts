@@ -4,6 +4,7 @@ import type { Clock, NodePort } from '../../ports.js';
 import type { NodeCall, NodeReply } from '../../protocol/types.js';
 
 interface Silence {
+  /** It says `twice`, so no reader of a lane waits for a second try of its own. */
   reply: NodeReply<never>;
   twice: boolean;
   /** A call is finding out whether it is back. */
@@ -37,7 +38,8 @@ export class HangingServers {
     const waited = this.clock.now() - startedAt >= limitMs / 2;
     if (reply.outcome !== 'unknown') this.silences.delete(url);
     else if (waited && before !== undefined) before.twice = true;
-    else if (waited && !this.silences.has(url)) this.silences.set(url, { reply, twice: false, asking: false });
+    else if (waited && !this.silences.has(url))
+      this.silences.set(url, { reply: { ...reply, cause: 'no answer, twice' }, twice: false, asking: false });
     return reply;
   }
 }
