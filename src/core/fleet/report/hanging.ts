@@ -2,6 +2,7 @@
 // two limits pass, one after the other, is not waited for until it answers again.
 import type { Clock, NodePort } from '../../ports.js';
 import type { NodeCall, NodeReply } from '../../protocol/types.js';
+import { isLate } from '../../view/inspect.js';
 
 interface Silence {
   /** It says `twice`, so no reader of a lane waits for a second try of its own. */
@@ -34,8 +35,9 @@ export class HangingServers {
     if (before !== undefined) before.asking = true;
     const reply = await asked;
     if (before !== undefined) before.asking = false;
-    // A server that refuses the connection costs no time, so it is asked every time.
-    const waited = this.clock.now() - startedAt >= limitMs / 2;
+    // A server that refuses the connection costs no time, so it is asked every time. A late reply that the
+    // connection repeats at once does cost time: the reader pauses before its second try.
+    const waited = isLate(reply) || this.clock.now() - startedAt >= limitMs / 2;
     if (reply.outcome !== 'unknown') this.silences.delete(url);
     else if (waited && before !== undefined) before.twice = true;
     else if (waited && !this.silences.has(url))
