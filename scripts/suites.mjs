@@ -51,7 +51,6 @@ export const LONG = {
   'test/integration/hung-disk.test.ts': LEASES,
   'test/integration/lab-processes.test.ts': COMBINATIONS,
   'test/integration/lab.test.ts': COMMANDS,
-  'test/integration/lanes-members.test.ts': LEASES,
   'test/integration/lanes-registry.test.ts': LEASES,
   'test/integration/lanes-run.test.ts': LEASES,
   'test/integration/lanes-steer.test.ts': COMMANDS,

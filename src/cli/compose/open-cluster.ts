@@ -245,6 +245,10 @@ class Opening {
         const reply = await this.port(entry).call({ script: 'inspect' }, settings.nodeTimeoutMs);
         views.set(entry.address.id, reply);
       };
+      // The listed nodes were opened again under the cluster's name. They connect meanwhile, which saves a round trip.
+      for (const entry of round === 0 ? listed : [])
+        if (views.get(entry.address.id)?.outcome === 'accepted')
+          void this.port(entry).call({ script: 'inspect', brief: true }, settings.nodeTimeoutMs);
       await Promise.all(added.map(ask));
       configuration = newest(configuration, configurationAmong(this.answers(), settings.cluster)) ?? configuration;
     }

@@ -1,0 +1,93 @@
+// One change in many lanes: which lanes are changed, in which order, and what is said when some are not. And where the
+// members of a lane are found. Real servers: test/long/lanes-members.test.ts.
+import { describe, expect, test } from 'vitest';
+import { EXIT, SeqError } from '../../src/core/errors.js';
+import { changeEveryLane, type EveryLaneOptions } from '../../src/core/fleet/members/every-lane.js';
+import { findLane, type LaneAccess } from '../../src/core/fleet/members/find-lane.js';
+import { systemClock } from '../../src/core/nodes/system-clock.js';
+import type { NodePort } from '../../src/core/ports.js';
+
+/** The default lane has r1, r2 and r3 at the addresses 1, 2 and 3. An address without a view is silent. */
+function accessTo(views: Record<string, object>): LaneAccess {
+  return {
+    nodes: ['1', '2', '3'].map((url) => ({ id: `r${url}`, url })),
+    limitMs: 60_000,
+    clock: systemClock,
+    openLaneNode: async (_, { id, url }) => {
+      const reply = views[url] ? { outcome: 'accepted', value: { node: id, ...views[url] } } : { outcome: 'unknown' };
+      return { call: async () => reply, close: async () => undefined } as unknown as NodePort;
+    },
+  };
+}
+
+describe('the members of a lane', () => {
+  const empty = { admission: 'pristine', cluster: '', config: '' };
+  const knows = (version: number, members: string) => ({
+    ...{ admission: 'admitted', cluster: 'c.1', incarnation: 'm', pending: '', runId: 'x', admittedRunId: 'x' },
+    config: `${version}.0 dedup-ms=1 dedup-items=1 max-block=1024 | ${members}`,
+  });
+  const retired = (view: object) => ({ ...view, admission: 'foreign', cluster: 'retired:c.1' });
+  const behind = knows(1, 'r1=m@1 r2=m@2 r3=m@old');
+  const moved = knows(3, 'r1=m@4#1.0 r2=m@5#2.0 r3=m@6#3.0');
+
+  test.each<[string, Record<string, object>, string]>([
+    ['nobody knows it', { 1: empty, 2: empty }, '1 2 3'],
+    ['it has fewer members', { 1: knows(1, 'r1=m@1 r2=m@2'), 3: empty }, '1 2'],
+    ['it has more, and those are silent', { 1: knows(1, 'r1=m@1 r2=m@2 r3=m@3 r4=m@4') }, '1 2 3 4'],
+    ['the default lane has left a server of it', { 1: behind, 3: empty, old: behind }, '1 2 old'],
+    ['it has left every server', { 3: retired(knows(2, 'r1=m@4#1.0 r2=m@5#2.0 r3=m@3')), 4: moved, 6: moved }, '4 5 6'],
+  ])('find lane: %s', async (_, views, urls) => {
+    const { members } = await findLane(accessTo(views), 'a');
+    expect(members.map(({ url }) => url).join(' ')).toBe(urls);
+  });
+});
+
+describe('a change of every lane', () => {
+  const noLeader = new SeqError({
+    code: 'NO_LEADER',
+    exit: EXIT.precondition,
+    message: '',
+    why: '',
+    changed: 'nothing',
+    next: [],
+  });
+
+  /** A lane's name says how it fares. Returns what happened, in order; `-` is the default lane. */
+  async function story(names: string[], more: Partial<EveryLaneOptions>): Promise<string> {
+    const told: string[] = [];
+    await changeEveryLane({
+      ...{ access: accessTo({}), names, leavesLanes: false, dryRun: false, again: '', step: () => undefined },
+      signal: new AbortController().signal,
+      wanted: (lane) => !lane.endsWith('unwanted'),
+      confirm: async () => void told.push('asked'),
+      change: {
+        plan: async ({ lane }) =>
+          lane === 'refused' ? Promise.reject(noLeader) : lane.startsWith('done') ? null : { text: '' },
+        make: async ({ lane }) => {
+          if (lane === 'fails') throw noLeader;
+          told.push(lane || '-');
+          return [];
+        },
+      },
+      ...more,
+    }).catch((error: SeqError) => told.push(error.code));
+    return told.join(' ');
+  }
+
+  test.each<[string[], Partial<EveryLaneOptions>, string]>([
+    [['a', 'b'], {}, 'asked a b -'],
+    [['a', 'b'], { dryRun: true }, ''],
+    [['done', 'b', 'done-unwanted'], {}, 'asked b -'],
+    [['a', 'unwanted'], {}, 'asked a'],
+    [['a', 'unwanted'], { leavesLanes: true }, 'asked a -'],
+    [['refused', 'b'], {}, 'asked b PARTIAL'],
+    [['fails', 'b'], {}, 'asked b PARTIAL'],
+    [['refused', 'done'], {}, 'NO_LEADER'],
+  ])('every lane: %j %j → %s', async (names, more, expected) => {
+    expect(await story(names, more)).toBe(expected);
+  });
+
+  test('every lane: a hundred fail → the rest is not begun', async () => {
+    expect(await story([...new Array<string>(100).fill('fails'), 'b'], {})).toBe('asked NO_LEADER');
+  });
+});
