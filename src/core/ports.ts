@@ -66,8 +66,8 @@ export interface NodePort {
   readonly reading?: NodeReading;
   /** The newest operator records (`seq:ops:audit`), newest first. When a port cannot read them, history omits them. */
   readAudit?(limit: number, limitMs: number): Promise<NodeReply<Record<string, string>[]>>;
-  /** The names of the lanes that have keys on this server, listed or not. */
-  scanLanes?(limitMs: number): Promise<NodeReply<string[]>>;
+  /** The names of the lanes that have keys on this server, listed or not; and its list, whether that counts or not. */
+  scanLanes?(limitMs: number): Promise<NodeReply<LanesScanned>>;
   /** Entries that were superseded or set aside on this node (`seq:block:orphans`), newest first, without payloads. */
   readOrphans?(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>>;
   /** One orphan with its payload, by its id in that stream. Its hash is checked. */
@@ -94,6 +94,11 @@ export interface NodePort {
   /** Grows each time the connection is lost. Data that was read before may be stale. */
   readonly connectionGeneration: number;
   close(): Promise<void>;
+}
+
+export interface LanesScanned {
+  names: string[];
+  listed: { name: string; text: string }[];
 }
 
 /** What the reads of a node's stream have shown of the link to it. */

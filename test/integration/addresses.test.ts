@@ -223,6 +223,14 @@ test('two servers are cut off, and empty ones or copies are listed in their plac
     for (const key of await from.keys('*')) await to.restore(key, 0, (await from.dumpBuffer(key))!);
   expect(await recoveryOf(others)).toBe('OLD_SERVER_SILENT');
   expect(await recoveryOf(others, '--old-server-is-gone', 'r2,r3')).toBe('planned');
+  // The word is wrong: a sequencer still reaches the old servers.
+  const a = await start('a', { r1, r2, r3 });
+  await leads(a);
+  await until(
+    'the leader to be heard',
+    async () => (await recoveryOf(others, '--old-server-is-gone', 'r2,r3')) === 'STILL_LED' || undefined,
+  );
+  await end(a);
   // Another name of the agreed server needs no word.
   for (const link of [agreed.r2, agreed.r3]) link.heal();
   for (const server of [r2, r3]) await client(server).flushall();

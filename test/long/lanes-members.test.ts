@@ -96,6 +96,9 @@ test(
           b: 'left',
           '': 'left',
         });
+        const second = ['node', 'replace', '--on', 'r2', '--to', (await redis()).url, '--dry-run'];
+        for (const flag of ['--lane', '--lanes'])
+          expect((await seq(nodes, ...second, flag, 'a')).error?.code).toBe('LANE_OUT_OF_REACH');
         expect((await seq(nodes, ...replace, '--dry-run')).error).toMatchObject({
           code: 'LANES_LEFT',
           message: expect.stringMatching(/of lane b$/),

@@ -3,7 +3,9 @@
 import { describe, expect, test } from 'vitest';
 import { EXIT, SeqError } from '../../src/core/errors.js';
 import { changeEveryLane, type EveryLaneOptions } from '../../src/core/fleet/members/every-lane.js';
-import { findLane, type LaneAccess } from '../../src/core/fleet/members/find-lane.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../src/core/fleet/members/find-lane.js';
+import { lanesHeld } from '../../src/core/fleet/members/lanes-held.js';
+import { requireWithinReach } from '../../src/core/fleet/members/within-reach.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { NodePort } from '../../src/core/ports.js';
 
@@ -90,4 +92,34 @@ describe('a change of every lane', () => {
   test('every lane: a hundred fail → the rest is not begun', async () => {
     expect(await story([...new Array<string>(100).fill('fails'), 'b'], {})).toBe('asked NO_LEADER');
   });
+});
+
+test.each<[string, string, string | null, boolean]>([
+  ['1 2 3', 'r1', 'x', true],
+  ['x 2 3', 'r2', 'y', false],
+  ['x 2 3', 'r1', 'y', true],
+  ['1 2 3 x', 'r5', 'y', true],
+  ['1 2 x y', 'r1', null, false],
+  ['x y z', 'r1', '1', true],
+])('within reach: the default lane is on 1 2 3, a lane on %s; %s goes to %s → %s', (urls, id, url, allowed) => {
+  const on = (lane: string, at: string) => {
+    const members = at.split(' ').map((one, i) => ({ id: `r${i + 1}`, url: one, reply: { outcome: 'unknown' } }));
+    return { lane, cluster: 'c.1', members } as FoundLane;
+  };
+  const check = expect(() => requireWithinReach(on('a', urls), on('', '1 2 3'), { id, url }));
+  if (allowed) check.not.toThrow();
+  else check.toThrow(expect.objectContaining({ code: 'LANE_OUT_OF_REACH' }));
+});
+
+test('lanes held: a store still has a lane that was removed → it is left out, and no lane with keys is', async () => {
+  const removed = ['gone', 'keys'].map((name) => ({ name, text: '3 removed aa at=1 by=x' }));
+  const nodes = [removed, [], []].map((listed) => {
+    return {
+      scanLanes: async () => ({ outcome: 'accepted', value: { names: ['keys'], listed } }),
+    } as unknown as NodePort;
+  });
+  expect(await lanesHeld({ nodes, limitMs: 1, clock: systemClock }, '', ['', 'gone', 'stored'])).toEqual([
+    'keys',
+    'stored',
+  ]);
 });

@@ -109,10 +109,25 @@ export const OPERATOR = {
       '--leave-lanes changes the default lane all the same: keep the server, and move the lanes before the next change',
     ],
   },
+  LANE_OUT_OF_REACH: {
+    meaning:
+      'After this change a quorum of the lane would share no server with the default lane, through which it is found.',
+    causes: ['a second node of this lane is moved, and the other lanes have not followed the first'],
+    todo: [
+      "make each change in all lanes before the next one: --lanes '*'",
+      '--leave-lanes makes the change all the same',
+    ],
+  },
   LANES_UNKNOWN: {
     meaning: 'Fewer than a quorum of nodes told which lanes have keys on them.',
     causes: ['nodes do not answer', 'the user lacks the right +scan'],
     todo: ['seq status', 'seq doctor --acl', 'where the servers hold the default lane alone, add --leave-lanes'],
+  },
+  STILL_LED: {
+    meaning:
+      'A recovery was asked for, but a quorum has just confirmed a leader. A recovery would make a second chain.',
+    causes: ['the listed servers were restored from before they were replaced', 'the nodes are not reached from here'],
+    todo: ['name the nodes that the leader uses: its log has their addresses'],
   },
   OLD_SERVER_SILENT: {
     meaning:

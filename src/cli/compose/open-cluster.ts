@@ -84,6 +84,8 @@ export interface OpenOptions {
   /** `as-listed`: for making a cluster of exactly these nodes. */
   members?: 'of-the-cluster' | 'as-listed';
   signal?: AbortSignal;
+  /** False (`--listed-addresses`): a node that is silent at its listed address is sought only if it was moved. */
+  seeksNodes?: boolean;
   /** Absent (a sequencer, the lab): one round of questions, and any result is accepted. */
   purpose?: Purpose;
 }
@@ -117,6 +119,7 @@ class Opening {
   constructor(
     readonly settings: ClusterSettings,
     public identity: ClusterIdentity,
+    private readonly seeksNodes = true,
   ) {}
 
   /** Opens the entries under the present identity. Closes connections that were open. */
@@ -198,6 +201,7 @@ class Opening {
     const { cluster } = this.identity;
     const listed = this.views.get(id) ?? null;
     if (showsMemory(listed, member, cluster)) return entry;
+    if (!this.seeksNodes && listed?.outcome === 'unknown' && member.since === undefined) return entry;
     const address = await addressOf({ id, url: member.url, ...this.settings.unlisted }, id, env);
     const other: Entry = { address, listed: entry.listed, guessed: false };
     await this.open([other]);
@@ -292,7 +296,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
   const settings = around.clusterSettings();
   const { env } = around.sources;
   const asks = options.identity !== 'as-configured';
-  const opening = new Opening(settings, { cluster: settings.cluster, lane: settings.lane });
+  const opening = new Opening(settings, { cluster: settings.cluster, lane: settings.lane }, options.seeksNodes);
   const listed = await Promise.all(
     settings.nodes.map(async (node, at): Promise<Entry> => {
       const address = await addressOf(node, node.id ?? `n${at + 1}`, env);

@@ -122,6 +122,7 @@ function impossible(
   { code, why, nodes = [] }: Extract<RecoveryDecision, { outcome: 'impossible' }>,
   { command, insteadOf, found, oldGone }: RecoveryRequest,
 ): SeqError {
+  const forks = code === 'OLD_SERVER_SILENT' || code === 'STILL_LED';
   const sought = code === 'NO_QUORUM' ? found.readdressed.map(({ id }) => id) : nodes;
   const unsure = sought.filter((id) => !oldGone.includes(id));
   const word = [
@@ -130,11 +131,11 @@ function impossible(
   ];
   return new SeqError({
     code,
-    exit: code === 'NO_QUORUM' ? EXIT.noQuorum : code === 'OLD_SERVER_SILENT' ? EXIT.safety : EXIT.precondition,
+    exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
     message: why,
     why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
     changed: 'nothing',
-    next: unsure.length > 0 ? word : insteadOf(code),
+    next: unsure.length > 0 ? word : code === 'STILL_LED' ? ['seq explain STILL_LED'] : insteadOf(code),
     retryable: code === 'NO_QUORUM',
   });
 }

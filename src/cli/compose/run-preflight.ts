@@ -38,7 +38,7 @@ export async function waitForCluster(
 ): Promise<{ cluster: Cluster; agreed: AgreedSettings } | null> {
   for (;;) {
     if (signal.aborted) return null;
-    const cluster = await openCluster(around, { signal });
+    const cluster = await openCluster(around, { seeksNodes: settings.seeksNodes, signal });
     const replies = await Promise.all(
       cluster.nodes.map(async (node) => ({
         node,

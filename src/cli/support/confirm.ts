@@ -60,7 +60,7 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
       message: `--confirm ${asking.confirm} is not the digest of what would be done now (${digest.slice(0, TYPED)})`,
       why: 'the plan was made from another state of the cluster, or the digest is mistyped',
       changed: 'nothing',
-      next: [`${asking.command} --dry-run`],
+      next: [`${unconfirmed(asking.command)} --dry-run`],
     });
   }
   const flag = level === 'disruptive' ? '--yes' : `--confirm ${digest.slice(0, TYPED)}`;

@@ -177,6 +177,6 @@ export const EVERY_LANE_FLAGS = {
   }),
   'leave-lanes': Flags.boolean({
     helpGroup: 'CHANGE',
-    description: 'change the default lane although other lanes keep their nodes',
+    description: 'go on although other lanes are left as they are',
   }),
 };

@@ -33,7 +33,7 @@ export default class ClusterRecover extends SeqCommand {
   static override deadline = false;
   static override flags = {
     ...ACT_FLAGS,
-    lanes: EVERY_LANE_FLAGS.lanes,
+    ...EVERY_LANE_FLAGS,
     'old-server-is-gone': Flags.string({
       multiple: true,
       multipleNonGreedy: true,
@@ -98,7 +98,11 @@ export default class ClusterRecover extends SeqCommand {
     };
     const status = `seq status ${target}`.trim();
     if (flags.lanes === undefined) return this.oneLane(request, confirming, status);
-    return this.manyLanes({ ...request, pattern: flags.lanes }, confirming, status);
+    return this.manyLanes(
+      { ...request, pattern: flags.lanes, leavesLanes: Boolean(flags['leave-lanes']) },
+      confirming,
+      status,
+    );
   }
 
   private async manyLanes(request: LanesRecovery, confirming: Confirming, status: string): Promise<Result> {

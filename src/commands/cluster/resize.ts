@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { changeNodeInLanes, requireLastLane } from '../../cli/compose/all-lanes/members.js';
+import { changeNodeInLanes, requireLanesInReach } from '../../cli/compose/all-lanes/members.js';
 import { giveLanes } from '../../cli/compose/lanes.js';
 import { atAddress, openNode, type Cluster } from '../../cli/compose/open-cluster.js';
 import { targetFlags } from '../../cli/compose/target.js';
@@ -43,11 +43,11 @@ export default class ClusterResize extends ChangeCommand {
     if (flags.lanes !== undefined) this.kind = 'lanes.change';
     const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: '' });
     const wanted = await this.wanted(flags.add, flags.remove, cluster);
+    const node =
+      wanted.kind === 'add'
+        ? { kind: wanted.kind, id: wanted.server.id, url: wanted.server.url }
+        : { kind: wanted.kind, id: wanted.id, url: null };
     if (flags.lanes !== undefined) {
-      const node =
-        wanted.kind === 'add'
-          ? { kind: wanted.kind, id: wanted.server.id, url: wanted.server.url }
-          : { kind: wanted.kind, id: wanted.id, url: null };
       return changeNodeInLanes(cluster, node, {
         ...this.lanesOptions(flags, cluster, timeoutMs),
         pattern: flags.lanes,
@@ -58,7 +58,7 @@ export default class ClusterResize extends ChangeCommand {
     const done = await changeMembers({
       ...this.changeOptions(flags, cluster),
       wanted,
-      ...(isLast && wanted.kind === 'remove' ? { mayLeave: () => requireLastLane(cluster, wanted.id, command) } : {}),
+      ...(flags['leave-lanes'] ? {} : { checkLanes: () => requireLanesInReach(cluster, node, command) }),
       limitMs: Math.max(cluster.nodeTimeoutMs, 1000),
       timeoutMs,
       confirm: (plan) =>

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { changeNodeInLanes, requireLastLane } from '../../cli/compose/all-lanes/members.js';
+import { changeNodeInLanes, requireLanesInReach } from '../../cli/compose/all-lanes/members.js';
 import { giveLanes } from '../../cli/compose/lanes.js';
 import { atAddress, openNode } from '../../cli/compose/open-cluster.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -50,9 +50,10 @@ export default class NodeReplace extends ChangeCommand {
       throw usageError('--on names the one node to replace', ['seq node list', 'seq node replace --on ID --to URL']);
     const { url } = parseNodeFlag(flags.to);
     const oldIsGone = Boolean(flags['old-server-is-gone']);
+    const node = { kind: 'replace' as const, id: asked.id, url, oldIsGone };
     if (flags.lanes !== undefined) {
       const request = { ...this.lanesOptions(flags, cluster, timeoutMs), pattern: flags.lanes };
-      return changeNodeInLanes(cluster, { kind: 'replace', id: asked.id, url, oldIsGone }, request);
+      return changeNodeInLanes(cluster, node, request);
     }
     const isLast = cluster.identity.lane === '' && !flags['leave-lanes'];
     const successor = await openNode(
@@ -66,7 +67,7 @@ export default class NodeReplace extends ChangeCommand {
       id: asked.id,
       successor,
       oldIsGone,
-      ...(isLast && asked.url !== url ? { mayLeave: () => requireLastLane(cluster, asked.id, command) } : {}),
+      ...(flags['leave-lanes'] ? {} : { checkLanes: () => requireLanesInReach(cluster, node, command) }),
       limitMs: Math.max(cluster.nodeTimeoutMs, 1000),
       timeoutMs,
       confirm: (plan) =>

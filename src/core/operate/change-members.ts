@@ -72,7 +72,7 @@ export async function changeMembers(options: ChangeMembersOptions): Promise<Chan
   const { clock, limitMs, timeoutMs } = options;
   options.step('probing every node');
   const plan = await planChange(options);
-  await options.mayLeave?.();
+  await options.checkLanes?.();
   if (options.dryRun) return { plan, made: null, warnings: [] };
   if (!plan.done) await options.confirm(plan);
   const startedAt = clock.now();

@@ -64,7 +64,7 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
   const { id, clock, limitMs, target, timeoutMs } = options;
   options.step('looking at every node and at the new server');
   const plan = await planReplace(options);
-  await options.mayLeave?.();
+  await options.checkLanes?.();
   if (options.dryRun) return { plan, admitted: null, warnings: [] };
   await options.confirm(plan);
   const startedAt = clock.now();

@@ -154,6 +154,8 @@ async function storeEvidence(
   if (answer.answered && answer.status.lane !== lane) return null;
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
   const { id, cluster, height, hash } = answer.status;
+  if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
+    return { id, url, cluster, chain: null, why: 'it leads', leads: true };
   if (height === 0) return { id, url, cluster, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
   const from = Math.max(1, Math.min(lowest ?? height, height) - STORE_DEPTH);
   try {
@@ -177,6 +179,13 @@ async function storeEvidence(
       why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}`,
     };
   }
+}
+
+/** A leader answers only after a quorum of its own nodes has confirmed its term. */
+async function confirmsHead(url: string, access: { token?: string }, signal: AbortSignal): Promise<boolean> {
+  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, maxReplyBytes: 65_536 };
+  const answer = await httpCall({ url, path: '/v1/head', ...access, ...limits, signal });
+  return answer.outcome === 'answered' && answer.status === 200;
 }
 
 function headOf(store: StoreAtHand): number {

@@ -59,6 +59,8 @@ export interface StoreEvidence {
   cluster: string;
   chain: Chain | null;
   why: string;
+  /** A quorum has just confirmed that its sequencer leads. */
+  leads?: boolean;
 }
 
 export interface Evidence {
@@ -108,7 +110,8 @@ export type RecoveryDecision =
     }
   | {
       outcome: 'impossible';
-      code: 'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM' | 'OLD_SERVER_SILENT';
+      code:
+        'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM' | 'OLD_SERVER_SILENT' | 'STILL_LED';
       why: string;
       /** With OLD_SERVER_SILENT: the nodes that need the operator's word. */
       nodes?: string[];
@@ -142,7 +145,7 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   if (moved !== null) return moved;
   const rest = notNeeded(scene);
   if (rest !== null) return rest;
-  const missing = nothingToDecide(scene);
+  const missing = stillLed(scene) ?? nothingToDecide(scene);
   if (missing !== null) return missing;
   const chosen = chooseChain(scene.ours, scene.stores);
   if (chosen === null)
@@ -182,6 +185,15 @@ function movedNode({ nodes, ours, oldGone }: Scene): Impossible | null {
     `${elsewhere.id} was moved to ${elsewhere.to}: what is at ${elsewhere.url} is not that node; ` +
       'name it by its new address',
   );
+}
+
+/** The chain goes on, on other servers than these. No word of an operator makes a second one. */
+function stillLed({ cluster, stores }: Scene): Impossible | null {
+  const leader = stores.find(
+    (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),
+  );
+  if (leader === undefined) return null;
+  return impossible('STILL_LED', `${leader.id} (${leader.url}) leads on a quorum that is not seen from here`);
 }
 
 /** The marks must reach a quorum of the servers that counted. */

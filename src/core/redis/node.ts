@@ -500,7 +500,7 @@ export class RedisNode implements NodePort {
     }));
   }
 
-  scanLanes(limitMs: number): Promise<NodeReply<string[]>> {
+  scanLanes(limitMs: number): ReturnType<typeof scanLanes> {
     return scanLanes(this.bulk, limitMs);
   }
 

@@ -1,9 +1,10 @@
 // `node replace` and `cluster resize` where the servers hold many lanes: with `--lanes` in all of them, and without it
-// the check that the default lane leaves none behind.
+// the check that no lane is left behind.
 import { changeEveryLane, type LaneChange, type LaneOutcome } from '../../../core/fleet/members/every-lane.js';
-import { findLane, openFound, type NodeAt } from '../../../core/fleet/members/find-lane.js';
+import { findLane, openFound, type FoundLane, type NodeAt } from '../../../core/fleet/members/find-lane.js';
 import { replaceInLanes, resizeInLanes, type SharedOptions } from '../../../core/fleet/members/lane-changes.js';
 import { lanesHeld, refuseLanesLeft } from '../../../core/fleet/members/lanes-held.js';
+import { requireWithinReach } from '../../../core/fleet/members/within-reach.js';
 import { everyLaneLines, everyLaneResult } from '../../present/cluster/every-lane.js';
 import type { Result } from '../../present/result.js';
 import { unconfirmed, type Change } from '../../support/confirm.js';
@@ -24,10 +25,19 @@ export interface LanesRequest extends Omit<SharedOptions, 'openLaneNode'> {
   confirm(change: Change): Promise<void>;
 }
 
-/** Throws LANES_LEFT or LANES_UNKNOWN unless the default lane is the last one that counts the server of node `id`. */
-export async function requireLastLane(cluster: Cluster, id: string, command: string): Promise<void> {
+/** For a change of one lane. Throws unless every lane can still be found through the default lane afterwards. */
+export async function requireLanesInReach(cluster: Cluster, node: NodeChange, command: string): Promise<void> {
+  const { lane } = cluster.identity;
+  if (lane === '') return requireLastLane(cluster, node, command);
+  const access = await laneAccess(cluster);
+  requireWithinReach(await findLane(access, lane), await findLane(access, ''), node);
+}
+
+/** Throws LANES_LEFT or LANES_UNKNOWN unless the default lane is the last one that counts the server it leaves. */
+async function requireLastLane(cluster: Cluster, node: NodeChange, command: string): Promise<void> {
+  if (node.kind === 'add' || !cluster.nodes.some(({ id, url }) => id === node.id && url !== node.url)) return;
   const all = / --lanes[ =]/.test(command) ? '' : " --lanes '*'";
-  await refuseLanesLeft(await laneAccess(cluster), id, {
+  await refuseLanesLeft(await laneAccess(cluster), node.id, {
     target: targetFlags(cluster.settings, cluster.nodes),
     next: [`${unconfirmed(command)}${all} --dry-run`, 'seq explain LANES_LEFT'],
   });
@@ -45,7 +55,7 @@ export async function changeNodeInLanes(cluster: Cluster, node: NodeChange, requ
   const digest = node.kind === 'replace' ? digestOf(what, cluster.identity.cluster, names.filter(wanted)) : null;
   const done = await changeEveryLane({
     ...{ ...request, access, names, wanted, again: command },
-    change: changeOf(cluster, node, { ...request, ...access }),
+    change: changeOf(cluster, node, { ...request, ...access }, await findLane(access, '')),
     confirm: (plan) =>
       request.confirm({
         ...(digest === null ? { level: 'disruptive' } : { level: 'decides-data', digest }),
@@ -61,16 +71,24 @@ export async function changeNodeInLanes(cluster: Cluster, node: NodeChange, requ
   return everyLaneResult(done, { change: what, digest, dryRun, next });
 }
 
-function changeOf(cluster: Cluster, node: NodeChange, shared: SharedOptions & LanesRequest): LaneChange {
+function changeOf(
+  cluster: Cluster,
+  node: NodeChange,
+  shared: SharedOptions & LanesRequest,
+  home: FoundLane,
+): LaneChange {
   const change =
     node.kind === 'replace' ? replaceInLanes(shared, node, node.oldIsGone) : resizeInLanes(shared, node.id, node.url);
-  const leavesServer = node.kind !== 'add' && cluster.nodes.some(({ id, url }) => id === node.id && url !== node.url);
+  if (shared.leavesLanes) return change;
   return {
-    ...change,
+    plan: async (found) => {
+      const plan = await change.plan(found);
+      if (plan !== null) requireWithinReach(found, home, node);
+      return plan;
+    },
     make: async (found, plan) => {
       // A lane may have been added since the plan was made.
-      if (found.lane === '' && leavesServer && !shared.leavesLanes)
-        await requireLastLane(cluster, node.id, shared.command);
+      if (found.lane === '') await requireLastLane(cluster, node, shared.command);
       return change.make(found, plan);
     },
   };

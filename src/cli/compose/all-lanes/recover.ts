@@ -35,6 +35,8 @@ export interface LanesRecovery extends RecoveryRequest {
   found: Cluster;
   pattern: string;
   dryRun: boolean;
+  /** The default lane and the list come back although other lanes do not. */
+  leavesLanes?: boolean;
 }
 
 /** `confirming.yes` confirms only a plan without doubts. Throws as `changeEveryLane` does. */
@@ -42,7 +44,7 @@ export async function recoverLanes(
   request: LanesRecovery,
   confirming: Confirming,
 ): Promise<EveryLaneDone & { digest: string }> {
-  const { found: cluster, pattern, dryRun } = request;
+  const { found: cluster, pattern, dryRun, leavesLanes = false } = request;
   const target = targetFlags(cluster.settings, cluster.nodes);
   const access = await laneAccess(cluster);
   // Lanes are sought where the operator lists a node whose agreed server is gone.
@@ -55,14 +57,14 @@ export async function recoverLanes(
   const at = { ...access, nodes };
   const stores = await openStores(request);
   const stored = stores.flatMap(({ folder }) => folder.lanes);
-  const names = [...new Set([...(await lanesHeld(at, target)), ...stored])].filter((name) => name !== '').sort();
+  const names = await lanesHeld(at, target, stored);
   const done = await changeEveryLane({
-    ...{ ...request, access: at, names, leavesLanes: false, again: `${unconfirmed(request.command)} --dry-run` },
+    ...{ ...request, access: at, names, leavesLanes, again: `${unconfirmed(request.command)} --dry-run` },
     wanted: wantedAmong(names, pattern, target),
     change: recoverInLanes(at, request, stores, confirming),
     confirm: (plan) => confirmAll(plan, confirming),
+    finish: () => relist(at, names, confirming.operator),
   });
-  if (!dryRun && !done.lanes.some(({ state }) => state === 'left')) await relist(at, names, confirming.operator);
   return { ...done, digest: digestOfAll(done.lanes) };
 }
 

@@ -43,6 +43,8 @@ export interface EveryLaneOptions {
   dryRun: boolean;
   /** Throws when the operator does not agree. */
   confirm(plan: readonly LaneOutcome[]): Promise<void>;
+  /** What follows once the default lane is done and waits for no other lane. A second run repeats it. */
+  finish?(): Promise<void>;
   /** The command that goes on after a break. */
   again: string;
   signal: AbortSignal;
@@ -61,17 +63,20 @@ export async function changeEveryLane(options: EveryLaneOptions): Promise<EveryL
   step(`planning ${names.length} lanes and the default lane`);
   const lanes = await inTurns([...names, ''], LANES_AT_ONCE, (lane) => planLane(options, lane));
   const home = lanes.at(-1)!;
+  const awaited = (): LaneOutcome[] =>
+    options.leavesLanes ? [] : lanes.slice(0, -1).filter(({ state }) => state === 'left' || state === 'refused');
   const holdBack = (): void => {
-    const open = lanes.filter((one) => one !== home && (one.state === 'left' || one.state === 'refused'));
-    if (open.length > 0 && home.state === 'planned' && !options.leavesLanes)
-      Object.assign(home, { state: 'left', text: `it goes last, after ${laneNamesText(open)}` });
+    if (home.state === 'planned' && awaited().length > 0)
+      Object.assign(home, { state: 'left', text: `it goes last, after ${laneNamesText(awaited())}` });
   };
   holdBack();
   const planned = lanes.filter(({ state }) => state === 'planned');
-  if (planned.length === 0) refuseUnfinished(lanes, options.again);
+  if (options.dryRun) {
+    if (planned.length === 0) refuseUnfinished(lanes, options.again);
+    return { lanes, warnings: [] };
+  }
+  if (planned.length > 0) await options.confirm(lanes);
   const warnings = new Set<string>();
-  if (options.dryRun || planned.length === 0) return { lanes, warnings: [] };
-  await options.confirm(lanes);
   let [ended, failed] = [0, 0];
   const make = async (one: LaneOutcome): Promise<void> => {
     signal.throwIfAborted();
@@ -90,6 +95,7 @@ export async function changeEveryLane(options: EveryLaneOptions): Promise<EveryL
   await inTurns(lanes.slice(0, -1), LANES_AT_ONCE, make);
   holdBack();
   await make(home);
+  if (home.state !== 'refused' && awaited().length === 0) await options.finish?.();
   refuseUnfinished(lanes, options.again);
   return { lanes, warnings: [...warnings] };
 }

@@ -7,22 +7,20 @@ import { isOfRemovedLane } from '../../generation.js';
 import { describeReply } from '../../protocol/describe.js';
 import { serverOf } from '../../protocol/types.js';
 import { namesText } from '../add-lanes.js';
+import { entriesOf, judgeLanes, mergeLanes } from '../entries.js';
 import { inTurns } from '../lane-nodes.js';
-import { surveyRegistry, type RegistryNodes } from '../registry.js';
+import type { RegistryNodes } from '../registry.js';
 import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess } from './find-lane.js';
 
 export const LANES_AT_ONCE = 32;
 
 /**
  * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.
- * Throws LANES_UNKNOWN when fewer than q nodes tell their keys.
+ * `stored`: lanes that stores hold. Removed lanes are left out. Throws LANES_UNKNOWN unless q nodes answer.
  */
-export async function lanesHeld(at: RegistryNodes, target: string): Promise<string[]> {
+export async function lanesHeld(at: RegistryNodes, target: string, stored: readonly string[] = []): Promise<string[]> {
   const { nodes, limitMs } = at;
-  const [registry, replies] = await Promise.all([
-    surveyRegistry(at),
-    Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs))),
-  ]);
+  const replies = await Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs)));
   const told = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
   if (told.length < quorumOf(nodes.length)) {
     const silent = replies.flatMap((reply, i) =>
@@ -41,8 +39,12 @@ export async function lanesHeld(at: RegistryNodes, target: string): Promise<stri
       retryable: !denied,
     });
   }
-  const names = new Set([...told.flat(), ...registry.possible.keys()]);
-  return [...names].filter((name) => registry.lanes.get(name)?.state !== 'removed').sort();
+  // The lists are read as they stand: after a power cut none of them counts. One node's word hides no lane with keys.
+  const lists = told.map((one) => entriesOf(one.listed));
+  const [listed, agreed] = [mergeLanes(lists), judgeLanes(lists, nodes.length).lanes];
+  const others = [...listed.keys(), ...stored].filter((name) => name !== '' && listed.get(name)?.state !== 'removed');
+  const withKeys = told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed');
+  return [...new Set([...withKeys, ...others])].sort();
 }
 
 /** A quorum of its nodes has given it up. */
