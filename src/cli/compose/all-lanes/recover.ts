@@ -44,7 +44,7 @@ export async function recoverLanes(
   request: LanesRecovery,
   confirming: Confirming,
 ): Promise<EveryLaneDone & { digest: string }> {
-  const { found: cluster, pattern, dryRun, leavesLanes = false } = request;
+  const { found: cluster, pattern, leavesLanes = false } = request;
   const target = targetFlags(cluster.settings, cluster.nodes);
   const access = await laneAccess(cluster);
   // Lanes are sought where the operator lists a node whose agreed server is gone.
