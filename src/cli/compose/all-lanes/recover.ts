@@ -1,5 +1,6 @@
 // `cluster recover --lanes`, and a kept lab with lanes: the recovery of one lane (../recovery.ts) in each lane that
 // needs it. When every lane has a quorum again, the nodes are given the list of lanes back.
+import { setMaxListeners } from 'node:events';
 import { EXIT, SeqError } from '../../../core/errors.js';
 import { relistLanes } from '../../../core/fleet/members/relist-lanes.js';
 import {
@@ -45,6 +46,8 @@ export async function recoverLanes(
   confirming: Confirming,
 ): Promise<EveryLaneDone & { digest: string }> {
   const { found: cluster, pattern, leavesLanes = false } = request;
+  // Each question to a sequencer listens to it, in many lanes at once.
+  setMaxListeners(0, request.signal);
   const target = targetFlags(cluster.settings, cluster.nodes);
   const access = await laneAccess(cluster);
   // Lanes are sought where the operator lists a node whose agreed server is gone.
