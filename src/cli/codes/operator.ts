@@ -132,7 +132,8 @@ export const OPERATOR = {
   OLD_SERVER_SILENT: {
     meaning:
       'A server that counted as a node does not answer, and another one is to take its place. A replacement cannot ' +
-      'retire it. A recovery cannot end its generation, so old servers that are only cut off would go on with the chain.',
+      'retire it. A recovery cannot end its generation, so old servers that are only cut off ' +
+      'would go on with the chain.',
     causes: [
       'it is switched off or cut off',
       'the list names an empty server or a copy',

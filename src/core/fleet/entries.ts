@@ -22,8 +22,10 @@ export interface LaneEntry {
 }
 
 /** As lua/note_lanes.lua takes it. Later versions of seq may add words behind these. */
-const ENTRY =
-  /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14}) by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: [ -~]*)?$/;
+const ENTRY = new RegExp(
+  /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
+    / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: [ -~]*)?$/.source,
+);
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
 

@@ -32,7 +32,11 @@ export function showsMemory(shown: Shown, member: Member, cluster: string): bool
  * Names may be swapped: the address of one node leads to the server of another. Returns the index of the answer that
  * shows this member's intact memory although it was asked as another node, or −1.
  */
-export function shownAsOther(member: Member, cluster: string, answers: readonly (NodeReply<NodeView> | null)[]): number {
+export function shownAsOther(
+  member: Member,
+  cluster: string,
+  answers: readonly (NodeReply<NodeView> | null)[],
+): number {
   return answers.findIndex((answer) => {
     if (answer?.outcome !== 'accepted' || answer.value.admission !== 'foreign') return false;
     const { node, incarnation, runId, admittedRunId } = answer.value;

@@ -42,7 +42,9 @@ export class FleetRun {
     });
   }
 
-  /** Resolves when a drain is over. A signal begins one and limits it to --drain-timeout. An operator's has no limit. */
+  /**
+   * Resolves when a drain is over. A signal begins one and limits it to --drain-timeout. An operator's has no limit.
+   */
   async drained(signal: AbortSignal): Promise<void> {
     const { asked, over, settings, log } = this;
     await Promise.race([aborted(signal), aborted(asked.signal)]);

@@ -63,7 +63,10 @@ export function isSameServer(one: AskedNode, other: AskedNode): boolean {
   return one.url === other.url || (a !== '' && a === b);
 }
 
-/** Throws LANES_LEFT while a lane counts the server that the default lane has for node `id`. `next`: what to do then. */
+/**
+ * Throws LANES_LEFT while a lane counts the server that the default lane has for node `id`. `next`: what to do
+ * then.
+ */
 export async function refuseLanesLeft(
   at: LaneAccess & RegistryNodes,
   id: string,
@@ -80,7 +83,9 @@ export async function refuseLanesLeft(
   throw new SeqError({
     code: 'LANES_LEFT',
     exit: EXIT.safety,
-    message: `${server.url} is still a node of ${left.length === 1 ? 'lane' : `${left.length} lanes:`} ${namesText(left)}`,
+    message:
+      `${server.url} is still a node of ` +
+      `${left.length === 1 ? 'lane' : `${left.length} lanes:`} ${namesText(left)}`,
     why: 'lanes are found through the nodes of the default lane, so the default lane leaves a server last',
     changed: 'nothing',
     next,

@@ -10,7 +10,10 @@ import { findLane, type AskedNode, type FoundLane, type LaneAccess } from './fin
 
 type Options = LaneAccess & { cluster: string; command: string };
 
-/** Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: somebody could lead it again. */
+/**
+ * Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: somebody could lead it
+ * again.
+ */
 export async function retireLane(options: Options, lane: string): Promise<string[]> {
   const found = await findLane(options, lane);
   const { members } = found;

@@ -27,7 +27,9 @@ export function requireWithinReach(
   throw new SeqError({
     code: 'LANE_OUT_OF_REACH',
     exit: EXIT.safety,
-    message: `${away(after).sort().join(', ')} would be a quorum of the lane on servers that the default lane does not have`,
+    message:
+      `${away(after).sort().join(', ')} would be a quorum of the lane on servers ` +
+      `that the default lane does not have`,
     why: 'a lane is found through the servers of the default lane',
     changed: 'nothing',
     next: ["first make the lane's earlier change in all lanes, with --lanes '*'", 'seq explain LANE_OUT_OF_REACH'],

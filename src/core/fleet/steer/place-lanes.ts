@@ -195,8 +195,13 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
     throw new SeqError({
       code: 'LANES_NOT_MOVED',
       exit: wrote ? EXIT.partial : EXIT.tryAgain,
-      message: `${open.size} of ${moves.length} lanes were not seen to move within ${timeoutMs} ms: ${namesText([...open.keys()])}`,
-      why: `${unready === '' ? `${to} has not committed in ${first.lane} yet` : `${to} cannot lead ${first.lane}: ${unready}`}; the fleet goes on trying`,
+      message:
+        `${open.size} of ${moves.length} lanes were not seen to move within ${timeoutMs} ms: ` +
+        `${namesText([...open.keys()])}`,
+      why:
+        (unready === ''
+          ? `${to} has not committed in ${first.lane} yet`
+          : `${to} cannot lead ${first.lane}: ${unready}`) + '; the fleet goes on trying',
       changed: wrote ? 'some' : 'nothing',
       next: [commandIn(options, `seq status --lane ${first.lane}`), options.command],
       retryable: true,
