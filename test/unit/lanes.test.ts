@@ -30,7 +30,7 @@ describe('an entry', () => {
   });
 
   test('lanes: words of a later version behind it → still read', () => {
-    expect(parseEntry({ name: 'a', text: `${entryText(entry('a', 1))} pin=seq-a` })).toEqual(entry('a', 1));
+    expect(parseEntry({ name: 'a', text: `${entryText(entry('a', 1))} later=seq-a` })).toEqual(entry('a', 1));
   });
 
   test('lanes: an operator name with other characters → no character that ends the entry', () => {
