@@ -57,6 +57,7 @@ export default class Chaos extends SeqCommand {
     ttl: durationFlag({ description: 'lease (500ms; with --lanes 3s)' }),
     tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
     producer: Flags.option({
+      helpValue: 'batch|exec',
       options: ['batch', 'exec'] as const,
       description: 'exec: a child of each sequencer makes the blocks (batch)',
     })(),

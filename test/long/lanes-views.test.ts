@@ -111,7 +111,7 @@ test('watch → the worst lane first; Enter opens a lane, Esc comes back, q rest
 
 test('lab demo → a process is killed, and every lane has its lines', async () => {
   expect(await seq('lab demo lines --lanes 3')).toMatchObject({ code: 0, items: 9, lost: 0, differing: [] });
-  await says('status --lanes tile-*', { reasonCode: 'NO_STANDBY', sequencers: having({ alive: true, leads: 3 }) });
+  await says('status --lanes tile-*', { reasonCode: 'NO_STANDBY', sequencers: having({ alive: true, led: 3 }) });
 });
 
 test('a changed block in one lane → verify and plan find that lane, and its next command repairs it', async () => {

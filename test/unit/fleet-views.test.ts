@@ -38,7 +38,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): F
   }));
   return {
     ...{ lanes, whole: judgeWhole(lanes, null), margin: 1, restartUnsafe: '', silent: [] },
-    sequencers: [...'abcdefg'].map((end) => ({ id: `seq-${end}`, leads: count >> 3, standby: 0, alive: end !== 'g' })),
+    sequencers: [...'abcdefg'].map((end) => ({ id: `seq-${end}`, led: count >> 3, standby: 0, alive: end !== 'g' })),
     nodes: [1, 2, 3, 4, 5].map((at) => ({ id: `r${at}`, states: at < 5 ? { OK: count } : { OK: count, OUT: 1 } })),
   };
 }

@@ -28,7 +28,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     [
       'cluster',
       `${report.nodes} nodes, ${report.sequencers} sequencers, ttl ${report.ttlMs} ms` +
-        `${report.tls ? ', TLS' : ''}${report.producer === 'exec' ? ', exec children' : ''}`,
+        `${report.tls ? ', TLS' : ''}${report.exec ? ', exec children' : ''}`,
     ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
@@ -107,7 +107,7 @@ function again(report: ChaosReport): string {
     `--ttl ${report.ttlMs}ms --node-timeout ${report.nodeTimeoutMs}ms`,
     ...(report.lanes > 0 ? [`--lanes ${report.lanes}`] : []),
     ...(report.tls ? ['--tls'] : []),
-    ...(report.producer === 'exec' ? ['--producer exec'] : []),
+    ...(report.exec ? ['--producer exec'] : []),
     ...(faults === FAULTS.map(({ name }) => name).join(',') ? [] : [`--faults ${faults || 'none'}`]),
   ].join(' ');
 }

@@ -23,7 +23,7 @@ export interface ChaosReport {
   ttlMs: number;
   nodeTimeoutMs: number;
   tls: boolean;
-  producer: 'batch' | 'exec';
+  exec: boolean;
   /** 0: the default lane alone. */
   lanes: number;
   rounds: number;

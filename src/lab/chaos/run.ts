@@ -519,9 +519,10 @@ class Run {
     for (const pipe of this.setting.logPipes.values()) pipe.copy();
     const alarms = await readLogs(cluster, lanes);
     const histories = await readHistories(cluster, lanes, this.clusterName, options.openStore);
-    const { seed, nodes, sequencers, ttlMs, nodeTimeoutMs, tls, producer } = options;
+    const { seed, nodes, sequencers, ttlMs, nodeTimeoutMs, tls } = options;
     return {
-      ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls, producer },
+      ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls },
+      exec: options.producer === 'exec',
       lanes: options.lanes,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],

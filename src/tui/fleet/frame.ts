@@ -102,7 +102,7 @@ function stepText(step: string | undefined): string {
 export function fleetWords(reading: Reading | null, theme: Theme): string[] {
   if (reading === null) return ['?  the nodes were not read yet'];
   const { whole, sequencers } = reading.survey;
-  const shares = sequencers.flatMap(({ id, leads }) => (leads > 0 ? [`${id} ${leads}`] : []));
+  const shares = sequencers.flatMap(({ id, led }) => (led > 0 ? [`${id} ${led}`] : []));
   return [
     `${paint(theme, badgeTone(whole.verdict), whole.verdict)}  ${clean(whole.reason)}`,
     clean(`leaders: ${shares.join(', ') || 'none is known'}`),

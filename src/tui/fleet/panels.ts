@@ -35,13 +35,13 @@ export function sequencerBox({ survey, moves }: Reading, room: Room): string[] {
   ];
   const barWidth = Math.max(0, room.width - name - 2 * digits - 21);
   // One that is gone and leads nothing is history.
-  const rank = ({ alive, leads }: (typeof sequencers)[number]): number => (alive ? 1 : leads > 0 ? 0 : 2);
+  const rank = ({ alive, led }: (typeof sequencers)[number]): number => (alive ? 1 : led > 0 ? 0 : 2);
   const rows = sequencers
     .toSorted((a, b) => rank(a) - rank(b))
-    .map(({ id, alive, leads, standby }): Span[] => [
-      { text: `${fit(id, name)} leads ${String(leads).padStart(digits)} ` },
-      { text: bar(room.theme, leads / lanes.length, barWidth), tone: alive ? 'accent' : 'dim' },
-      alive ? { text: ` standby ${standby}`, tone: 'dim' } : { text: ' GONE', tone: leads > 0 ? 'crit' : 'warn' },
+    .map(({ id, alive, led, standby }): Span[] => [
+      { text: `${fit(id, name)} led ${String(led).padStart(digits)} ` },
+      { text: bar(room.theme, led / lanes.length, barWidth), tone: alive ? 'accent' : 'dim' },
+      alive ? { text: ` standby ${standby}`, tone: 'dim' } : { text: ' GONE', tone: led > 0 ? 'crit' : 'warn' },
     ]);
   return listBox('SEQUENCERS', rows, room, moves === 0 ? [] : [`${moves} ${moves === 1 ? 'move' : 'moves'} seen`]);
 }

@@ -31,7 +31,7 @@ export function fleetStatusResult(survey: FleetSurvey, brief: boolean): Result {
     columns: [
       { key: 'sequencer' },
       { key: 'state' },
-      { key: 'leads', align: 'right' },
+      { key: 'led', align: 'right' },
       { key: 'standby', align: 'right' },
     ],
     rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),

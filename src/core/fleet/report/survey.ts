@@ -23,7 +23,7 @@ export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | '
 /** In how many lanes a sequencer has each role. */
 export interface Share {
   id: string;
-  leads: number;
+  led: number;
   /** It could take these over. */
   standby: number;
   /** False: it announces itself in no lane any more. */
@@ -144,7 +144,7 @@ class Tally {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
     const { safe, why } = restartSafety(view);
     if (!safe) this.restartUnsafe ||= `${name}: ${why}`;
-    if (view.leader !== null) this.share(view.leader.id).leads += 1;
+    if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id } of view.absent) this.share(id);
     for (const { id, alive, ready, role } of view.sequencers) {
       const share = this.share(id);
@@ -169,7 +169,7 @@ class Tally {
   }
 
   private share(id: string): Share {
-    const share = this.sequencers.get(id) ?? { id, leads: 0, standby: 0, alive: false };
+    const share = this.sequencers.get(id) ?? { id, led: 0, standby: 0, alive: false };
     this.sequencers.set(id, share);
     return share;
   }
