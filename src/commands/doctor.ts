@@ -56,10 +56,10 @@ export default class Doctor extends SeqCommand {
     const cluster = fleet?.cluster ?? (flags.acl ? await this.clusterIfNamed() : await this.cluster());
     if (cluster === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? ''));
     this.step('checking every node');
-    // Each node is asked two questions, one after the other. A node that hangs must leave time to report the others.
+    // A node gets two tries and a checkup, one after the other. One that hangs must leave time for the report.
     const limitMs = Math.min(
       Math.max(2000, 10 * cluster.nodeTimeoutMs),
-      0.35 * (await this.setting('timeout', asDuration, 10_000)).value,
+      0.25 * (await this.setting('timeout', asDuration, 10_000)).value,
     );
     const target = targetFlags(cluster.settings, cluster.nodes);
     const { view: judged, probes } = await inspectWithProbes({
@@ -128,7 +128,8 @@ async function withCheckup(
   { limitMs, here }: { limitMs: number; here: boolean },
 ): Promise<CheckedNode> {
   const view = (probes.find(({ id }) => id === node.id) as NodeProbe).reply;
-  const checkup = await checkNode(node, limitMs);
+  const checkup =
+    view.outcome === 'unknown' && view.cause.startsWith('no answer') ? view : await checkNode(node, limitMs);
   const local = here && checkup.outcome === 'accepted';
   const diskFreeBytes = local ? await nodeFreeBytes(node.url, checkup.value.config?.['dir']) : null;
   return { id: node.id, url: node.url, view, checkup, diskFreeBytes };

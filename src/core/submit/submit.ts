@@ -701,7 +701,7 @@ class Submission {
     if (performance.now() - this.#progressAt < giveUpMs) return;
     const done = this.#done.items - this.#resumed;
     const next = [
-      ...(problem.includes(TRUST_IT) ? ['--http-ca FILE'] : []),
+      ...(problem.includes(TRUST_IT) ? ['the same command with --http-ca FILE'] : []),
       `the same command with --resume: it goes on after ${this.#nameOf(this.#done.items)}`,
       ...this.#statusLine(),
     ];
