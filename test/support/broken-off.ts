@@ -33,13 +33,18 @@ class Breaking {
 
   /**
    * Runs the command until the moment of the row and ends it there. An interrupted command must never say that nothing
-   * changed.
+   * changed. `goOn` reaches the nodes at the addresses that the command was given.
    */
-  async breakOff(args: readonly string[], dryRun: readonly string[] | null = null): Promise<void> {
+  async breakOff(
+    args: readonly string[],
+    dryRun: readonly string[] | null = null,
+    goOn?: (same: Breaking) => Promise<void>,
+  ): Promise<void> {
     const struck = await strike(home, args, this.nodes, this.row.at, this.signal, {
       nth: this.row.nth,
       before: this.row.before,
       dryRun,
+      afterwards: goOn && ((proxies) => goOn(new Breaking(this.row, this.signal, proxies))),
     });
     expect(struck.at, `${args.join(' ')} ended by itself: ${struck.stdout} ${struck.stderr}`).not.toBe('');
     if (this.signal === 'SIGKILL') {
@@ -252,9 +257,12 @@ const recover: Scene = (row, signal) =>
       for (const [at, server] of servers.entries()) await server.restart({ wipe: at === 2 });
       const sure = ['--accept-possible-loss'];
       const plan = await b.seq(['cluster', 'recover', '--dry-run']);
-      await b.breakOff(['cluster', 'recover', ...sure, '--confirm', plan.data['digest'] as unknown as string]);
-      const done = await b.confirmed(['cluster', 'recover', ...sure]);
-      expect([done.code, done.error]).toEqual([0, null]);
+      const args = ['cluster', 'recover', ...sure, '--confirm', plan.data['digest'] as unknown as string];
+      // The first run notes its addresses as the members'. At other addresses the servers could be copies.
+      await b.breakOff(args, null, async (same) => {
+        const done = await same.confirmed(['cluster', 'recover', ...sure]);
+        expect([done.code, done.error]).toEqual([0, null]);
+      });
       expect(await identicalHead(b)).toBe(`${head.height} ${head.hash}`);
       await b.locksEnd();
       expect((await b.seq(['status'])).data).toMatchObject({

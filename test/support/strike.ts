@@ -14,6 +14,14 @@ export interface Struck extends Ran {
   at: string;
 }
 
+interface StrikeOptions {
+  nth?: number;
+  before?: boolean;
+  dryRun?: readonly string[] | null;
+  /** Runs when the command has ended. The proxies are still there, and pass everything on. */
+  afterwards?: (proxies: { id: string; port: number }[]) => Promise<void>;
+}
+
 /**
  * Runs `seq ARGS --node …`, with the digest of a dry run if there is one. Ends it with the signal when the `nth` call
  * of that script has run on one node only. `before`: ends it when the call is about to be sent, so that it runs on no
@@ -25,11 +33,7 @@ export async function strike(
   nodes: readonly { id: string; port: number }[],
   script: ScriptName,
   signal: NodeJS.Signals,
-  {
-    nth = 1,
-    before = false,
-    dryRun = null,
-  }: { nth?: number; before?: boolean; dryRun?: readonly string[] | null } = {},
+  { nth = 1, before = false, dryRun = null, afterwards }: StrikeOptions = {},
 ): Promise<Struck> {
   const { sha } = scriptText(script);
   let struck: (id: string) => void = () => undefined;
@@ -38,6 +42,7 @@ export async function strike(
   });
   let first = '';
   let calls = 0;
+  let over = false;
   const sockets = new Set<Socket>();
   const servers = await Promise.all(
     nodes.map(async ({ id, port }) => {
@@ -54,7 +59,7 @@ export async function strike(
           from.on('close', () => to.destroy());
         }
         client.on('data', (chunk) => {
-          if (chunk.includes(sha)) {
+          if (!over && chunk.includes(sha)) {
             if (first === '' && (calls += 1) >= nth) first = id;
             if (first !== '') asked = true;
           }
@@ -74,11 +79,11 @@ export async function strike(
       await new Promise<void>((resolve) => {
         server.listen(0, '127.0.0.1', resolve);
       });
-      return { id, server, url: `redis://127.0.0.1:${(server.address() as AddressInfo).port}` };
+      return { id, server, port: (server.address() as AddressInfo).port };
     }),
   );
   const startedAt = performance.now();
-  const flags = servers.flatMap(({ id, url }) => ['--node', `${id}=${url}`]);
+  const flags = servers.flatMap(({ id, port }) => ['--node', `${id}=redis://127.0.0.1:${port}`]);
   // A plan may depend on the addresses, so the dry run uses the same proxies.
   const planned =
     dryRun === null
@@ -110,11 +115,14 @@ export async function strike(
     child.kill(signal);
   });
   try {
-    return await new Promise((resolve) =>
+    const ended = await new Promise<Struck>((resolve) =>
       child.on('close', (code, by) =>
         resolve({ code, signal: by, stdout, stderr, ms: performance.now() - startedAt, at }),
       ),
     );
+    over = true;
+    await afterwards?.(servers);
+    return ended;
   } finally {
     clearTimeout(timer);
     for (const { server } of servers) server.close();

@@ -11,6 +11,7 @@ import { bootstrap } from '../../core/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
 import { openNode, type Cluster } from './open-cluster.js';
 import type { RunSettings } from './run-settings.js';
+import { familyOf } from '../../core/generation.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -32,12 +33,7 @@ export async function firstBootstrap(
 ): Promise<void> {
   const name = cluster.identity.cluster || `${systemRandom.hex(8)}.1`;
   await cluster.close();
-  await refuseOldChain(
-    settings,
-    cluster.identity.cluster === '',
-    name.slice(0, name.lastIndexOf('.')),
-    cluster.identity.lane,
-  );
+  await refuseOldChain(settings, cluster.identity.cluster === '', familyOf(name), cluster.identity.lane);
   log.line('info', `the nodes are empty: watching ${WATCH_MS} ms for sequencers of an older chain`, {});
   await pause(systemClock, WATCH_MS, signal);
   if (signal.aborted) return;

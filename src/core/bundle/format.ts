@@ -77,7 +77,6 @@ export interface BundleEnd {
 }
 
 // --- forms
-// ---------------------------------------------------------------------------------------------------------------------
 
 const whole = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const signed = z.number().int().min(-2).max(Number.MAX_SAFE_INTEGER);
@@ -305,7 +304,6 @@ export function asLine(line: unknown, nodes: number): BundleLine {
 }
 
 // --- errors
-// --------------------------------------------------------------------------------------------------------------------
 
 export type BundleCode = 'NOT_A_BUNDLE' | 'BUNDLE_VERSION' | 'BUNDLE_DAMAGED' | 'BUNDLE_TOO_LARGE';
 

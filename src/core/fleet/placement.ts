@@ -22,10 +22,7 @@ export function placementOrder<C extends Candidate>(lane: string, all: readonly 
     .map(({ one }) => one);
 }
 
-/**
- * Exponentially distributed, with the capacity as its rate. So each has the least draw in proportion to its
- * capacity.
- */
+/** Exponential, with the capacity as its rate. So each has the least draw in proportion to its capacity. */
 function drawOf(lane: string, { id, capacity }: Candidate): number {
   const hash = createHash('sha256').update(`seq/placement/1\0${lane}\0${id}`).digest();
   return -Math.log1p(-hash.readUIntBE(0, 6) / 2 ** 48) / capacity;

@@ -115,7 +115,6 @@ async function successionOrRefusal(
 }
 
 // --- sending
-// -------------------------------------------------------------------------------------------------------------------
 
 interface Sent {
   landed: number;
@@ -241,7 +240,6 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
 }
 
 // --- what became of it
-// ---------------------------------------------------------------------------------------------------------
 
 async function settle(
   options: StepdownOptions,

@@ -203,8 +203,8 @@ function tooManyStandIns({ ours, quorum, oldGone }: Scene): Impossible | null {
     .map((node) => ({ id: node.id, why: whyStandIn(node, configuration) }))
     .filter(({ id, why }) => why !== '' && !oldGone.includes(id));
   if (ours.length - unsure.length >= quorum) return null;
-  const why =
-    `${unsure.map((one) => one.why).join('; ')}: if the old servers still run, ` + `a recovery makes a second chain`;
+  const reasons = unsure.map((one) => one.why).join('; ');
+  const why = `${reasons}: if the old servers still run, a recovery makes a second chain`;
   return { ...impossible('OLD_SERVER_SILENT', why), nodes: unsure.map(({ id }) => id) };
 }
 

@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { genesisHash } from '../chain/block.js';
 import { InvariantError } from '../errors.js';
 import { BY_PROCESS } from '../fleet-share.js';
+import { familyOf } from '../generation.js';
 import type { ClusterIdentity } from '../ports.js';
 import { whyStray } from '../protocol/configuration.js';
 import type {
@@ -75,8 +76,7 @@ function blockFields(block: Block, entryEpoch: number): Argument[] {
 
 /** The parent of block 1 depends on the cluster, not on its generation: a recovered cluster continues the chain. */
 function genesisOf(identity: ClusterIdentity): string {
-  const dot = identity.cluster.lastIndexOf('.');
-  return genesisHash(dot < 0 ? identity.cluster : identity.cluster.slice(0, dot), identity.lane);
+  return genesisHash(familyOf(identity.cluster), identity.lane);
 }
 
 function parseHead(values: unknown[]): HeadFacts {

@@ -64,7 +64,6 @@ export async function repairByTerm(
 }
 
 // --- the terms
-// -------------------------------------------------------------------------------------------------------------
 
 /** Runs terms until one ends for another reason than a node with a higher epoch. */
 async function runTerms(work: Work, first: Candidacy): Promise<{ driver: TermDriver; end: TermEnd; owner: string }> {
@@ -191,7 +190,6 @@ async function nextCandidacy(last: Candidacy, options: RepairTermOptions): Promi
 }
 
 // --- what became of it
-// -------------------------------------------------------------------------------------------------------------
 
 function refuseLost(end: TermEnd, { options: { target } }: Work): void {
   if (end.code !== 'PROMOTION_LOST' && end.code !== 'CLAIM_LOST' && end.code !== 'CHOICE_OVERTAKEN') return;

@@ -462,7 +462,6 @@ export class Sequencer implements SequencerApi {
   }
 
   // --- what others see
-  // -----------------------------------------------------------------------------------------------------------
 
   status(): SequencerStatus {
     const { id, identity, store, clock, inbox } = this.options;
@@ -572,7 +571,6 @@ export class Sequencer implements SequencerApi {
   }
 
   // --- following
-  // -----------------------------------------------------------------------------------------------------------------
 
   private followed(block: Block, epoch: Epoch): Promise<void> | undefined {
     this.anomalies = 0;
@@ -791,7 +789,6 @@ export class Sequencer implements SequencerApi {
   }
 
   // --- a term
-  // ------------------------------------------------------------------------------------------------------------------
 
   /** One leadership, and what follows it. However it ended, this is a warm follower again. */
   private async leadOnce(votes: { node: number; epoch: Epoch }[]): Promise<void> {
@@ -831,7 +828,6 @@ export class Sequencer implements SequencerApi {
   }
 
   // --- housekeeping
-  // --------------------------------------------------------------------------------------------------------------
 
   private chain() {
     return localChain(

@@ -7,6 +7,7 @@ import { only, type Anomaly, type ChainBlock, type Entry, type History } from '.
 import type { Lane } from './lane.js';
 import { readLogFacts } from './logs.js';
 import { readNode, readStore, type OpenStore } from './outcome.js';
+import { familyOf } from '../../core/generation.js';
 
 export interface FaultCount {
   fault: string;
@@ -96,7 +97,7 @@ export async function readHistories(
   for (const [at, lane] of lanes.entries()) {
     const stores = [...stored].map(([who, chains]) => ({ who, blocks: chains[at]! }));
     histories.push({
-      genesis: genesisHash(clusterName.slice(0, clusterName.lastIndexOf('.')), lane.name),
+      genesis: genesisHash(familyOf(clusterName), lane.name),
       entries: lane.record.entries,
       chain: stores.reduce((a, b) => (b.blocks.length > a.blocks.length ? b : a)).blocks,
       stores,

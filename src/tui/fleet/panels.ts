@@ -39,7 +39,7 @@ export function sequencerBox({ survey, moves }: Reading, room: Room): string[] {
   const rows = sequencers
     .toSorted((a, b) => rank(a) - rank(b))
     .map(({ id, alive, led, standby }): Span[] => [
-      { text: `${fit(id, name)} led ${String(led).padStart(digits)} ` },
+      { text: `${fit(id, name)} leads ${String(led).padStart(digits)} ` },
       { text: bar(room.theme, led / lanes.length, barWidth), tone: alive ? 'accent' : 'dim' },
       alive ? { text: ` standby ${standby}`, tone: 'dim' } : { text: ' GONE', tone: led > 0 ? 'crit' : 'warn' },
     ]);

@@ -123,8 +123,8 @@ function refuseUnfinished(lanes: readonly LaneOutcome[], again: string): void {
   const first = refused[0]?.error;
   if (first === undefined) return;
   const others = refused.length === 1 ? '' : ` (also refused: ${laneNamesText(refused.slice(1))})`;
-  const message =
-    `${refused[0]!.lane === '' ? 'the default lane' : `lane ${refused[0]!.lane}`}: ` + `${first.message}${others}`;
+  const where = refused[0]!.lane === '' ? 'the default lane' : `lane ${refused[0]!.lane}`;
+  const message = `${where}: ${first.message}${others}`;
   const { code, exit, why, changed, next, retryable } = first;
   if (!lanes.some(({ state, error }) => state === 'changed' || (error && error.changed !== 'nothing')))
     throw new SeqError({ code, exit, message, why, changed, next, retryable, cause: first });

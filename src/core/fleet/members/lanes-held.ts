@@ -63,10 +63,7 @@ export function isSameServer(one: AskedNode, other: AskedNode): boolean {
   return one.url === other.url || (a !== '' && a === b);
 }
 
-/**
- * Throws LANES_LEFT while a lane counts the server that the default lane has for node `id`. `next`: what to do
- * then.
- */
+/** Throws LANES_LEFT, with `next`, while a lane counts the server that the default lane has for node `id`. */
 export async function refuseLanesLeft(
   at: LaneAccess & RegistryNodes,
   id: string,

@@ -10,10 +10,7 @@ import { findLane, type AskedNode, type FoundLane, type LaneAccess } from './fin
 
 type Options = LaneAccess & { cluster: string; command: string };
 
-/**
- * Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: somebody could lead it
- * again.
- */
+/** Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: it could be led again. */
 export async function retireLane(options: Options, lane: string): Promise<string[]> {
   const found = await findLane(options, lane);
   const { members } = found;

@@ -1,7 +1,6 @@
 // The script calls of many lanes over one connection. Calls of one script that are made in the same turn of the event
-// loop go as one call (lua/each_lane.lua): renewals, probes, promotions, claims, small
-// blocks. Each lane gets the answer
-// that it would have got alone. Nothing is resent.
+// loop go as one call (lua/each_lane.lua): renewals, probes, promotions, claims, small blocks. Each lane gets the
+// answer that it would have got alone. Nothing is resent.
 import type { ScriptName } from '../../protocol/types.js';
 import type { Answer, Connection } from '../connection.js';
 import { list, parseErrorReply, readOrUnknown, text, UnreadableReply } from '../replies.js';

@@ -1,6 +1,5 @@
-// How a follower in a fleet watches a lane whose leader is well (docs/PROTOCOL.md section
-// 7). A probe each poll would be
-// all that a thousand lanes do. So it reads the lease alone, at the last beat before the lease could end, and probes
+// How a follower in a fleet watches a lane whose leader is well (docs/PROTOCOL.md section 7). A probe each poll would
+// be all that a thousand lanes do. So it reads the lease alone, at the last beat before the lease could end, and probes
 // only when that shows something new. Nobody promotes on what is read here.
 import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
 import {

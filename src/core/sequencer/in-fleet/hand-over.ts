@@ -18,10 +18,7 @@ export interface HandOverOptions extends Members {
 const KEPT_SHARE = 1 / 3;
 const FIRST_READ_MS = 12;
 
-/**
- * To the first of `candidates` that could lead. `patient`: not while a node is being admitted or the members
- * change.
- */
+/** To the first of `candidates` that could lead. `patient`: not while a node is admitted or the members change. */
 export async function handOver(
   options: HandOverOptions,
   candidates: readonly string[],
