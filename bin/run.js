@@ -22,11 +22,25 @@ if (isForCoreutils(argv)) {
   if (misused) process.exitCode = 1;
 } else {
   keepCompiled();
+  await nameHomeAndShell();
   const { main } = await built();
   // Only `false` means a signal: an older build of dist/ returns nothing.
   if ((await main({ argv, root, end: (code) => process.exit(code) })) === false) endBySignal();
   // All output has left the process. A socket to a node that hangs must not keep the process alive.
   process.exit();
+}
+
+/**
+ * Without these two, oclif asks the user database, already while it is loaded. That throws for a user id that is not in
+ * the database, as in most containers.
+ */
+async function nameHomeAndShell() {
+  process.env.SHELL ??= '/bin/sh';
+  try {
+    process.env.HOME ??= (await import('node:os')).homedir();
+  } catch {
+    process.env.HOME = '/nonexistent';
+  }
 }
 
 /** A clone has no dist/ before its first build. Then a sentence says so, as the five parts of every error. */

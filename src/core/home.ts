@@ -26,7 +26,7 @@ function homeOf(env: NodeJS.ProcessEnv, variable: string, below: string): string
 }
 
 /** From the user database. A user that is not in it has no home. */
-export function homeOfUser(): string {
+function homeOfUser(): string {
   try {
     const { homedir } = userInfo();
     return isAbsolute(homedir) ? homedir : NOWHERE;

@@ -4,7 +4,6 @@ import { Config } from '@oclif/core';
 import { EXIT, type SeqError } from '../../core/errors.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
-import { homeOfUser } from '../../core/home.js';
 import { masked } from '../../core/log/redact.js';
 import { disabledShortcuts } from '../../core/shortcuts.js';
 import { toSeqError, usageError } from '../support/failure.js';
@@ -33,9 +32,6 @@ export interface Launch {
 export async function main({ argv, root, end }: Launch): Promise<boolean> {
   watchStreams();
   listenForSignals(end);
-  // Without these two, oclif asks the user database, and throws for a user id that is not in it, as in most containers.
-  process.env['SHELL'] ??= '/bin/sh';
-  process.env['HOME'] ??= homeOfUser();
   try {
     await start(argv, root);
   } catch (thrown) {
