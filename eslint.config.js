@@ -47,6 +47,7 @@ export default tseslint.config(
       'no-var': 'error',
       'prefer-const': 'error',
       'no-fallthrough': 'error',
+      'max-params': ['error', 5],
     },
   },
   {

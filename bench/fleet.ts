@@ -46,7 +46,9 @@ export const bench: Bench = {
 
 async function withFleet(on: Measuring, lanes: number, use: (fleet: RunningFleet) => Promise<void>): Promise<void> {
   const at = Date.now();
-  const fleet = await (lanes > 1000 ? RunningFleet.start(lanes, ['seq-a'], LONG_LEASE) : RunningFleet.start(lanes, IDS, []));
+  const fleet = await (lanes > 1000
+    ? RunningFleet.start(lanes, ['seq-a'], LONG_LEASE)
+    : RunningFleet.start(lanes, IDS, []));
   on.say(`${lanes} lanes made, started and balanced in ${Math.round((Date.now() - at) / 1000)} s`);
   await use(fleet).finally(() => fleet.stop());
 }

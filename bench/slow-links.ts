@@ -22,7 +22,7 @@ async function behindLink(mbPerS: number, measure: (pair: Pair) => Promise<void>
   const cluster = await PrivateCluster.start({
     eager: true,
     proxies: true,
-    runArgs: [...runArgs, '--listed-addresses'],
+    runArgs,
   });
   try {
     const leader = await cluster.waitForLeader();

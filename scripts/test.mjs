@@ -255,6 +255,8 @@ if (onlyLong || all) {
   // Runs file by file, so that the time limit leaves out as little as possible. The files of test/long run alone on the
   // machine.
   const shared = long.filter(({ suite }) => suite.ci !== false);
+  // The files of cli take minutes each. Begun just before the limit, one of them would end long after it.
+  shared.sort((a, b) => Number(b.suite.name === 'cli') - Number(a.suite.name === 'cli'));
   await Promise.all([takeFrom(shared), takeFrom(shared)]);
   await takeFrom(long.filter(({ suite }) => suite.ci === false));
 }

@@ -34,6 +34,8 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   directory?: string;
   /** A proxy per (sequencer, node), and one per node at the address that the configuration has. */
   proxies?: boolean;
+  /** A sequencer whose own proxy fails may go around it, by the address that the configuration has. */
+  detours?: boolean;
   /** Further arguments of every `seq run`. */
   runArgs?: string[];
   /** Further lines of every redis.conf. */
@@ -223,7 +225,10 @@ export class PrivateCluster {
             place,
             places: this.places,
             settings: this.settings,
-            extraArgs: withFlags(this.options.runArgs ?? [], this.edited.get(name)?.args ?? []),
+            extraArgs: withFlags(this.options.runArgs ?? [], [
+              ...(this.options.proxies && !this.options.detours ? ['--listed-addresses'] : []),
+              ...(this.edited.get(name)?.args ?? []),
+            ]),
             nodeUrl: (sequencer, node) =>
               this.edited.get(sequencer)?.nodes?.[node.name] ?? this.wayTo(node.name, sequencer),
             env: { ...this.options.env, ...this.edited.get(name)?.env },

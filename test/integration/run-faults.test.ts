@@ -21,7 +21,7 @@ beforeAll(async () => {
     blockTimeMs: 100,
     proxies: true,
     // The faults are those of the listed addresses.
-    runArgs: ['--log-level', 'debug', '--node-timeout', '150ms', '--listed-addresses'],
+    runArgs: ['--log-level', 'debug', '--node-timeout', '150ms'],
   });
   await lab.waitForLeader();
 });

@@ -18,7 +18,7 @@ beforeAll(async () => {
     blockTimeMs: 400,
     eager: true,
     proxies: true,
-    runArgs: ['--retain-blocks', '1000', '--node-timeout', '500ms', '--listed-addresses'],
+    runArgs: ['--retain-blocks', '1000', '--node-timeout', '500ms'],
   });
 });
 afterAll(async () => lab?.close());

@@ -133,7 +133,7 @@ export interface ChainBlock {
   /** In a block of examples/journal.mjs: its digest over the blocks that it had applied. */
   after?: string;
 }
-export interface FinalStore {
+interface FinalStore {
   who: string;
   blocks: { height: Height; hash: Hash; parent: Hash }[];
 }

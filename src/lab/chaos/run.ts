@@ -98,6 +98,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       eager: new Prng(seed, 'eager').chance(0.5),
       ...(options.lanes > 0 && { lanes: options.lanes }),
       proxies: true,
+      detours: true,
       runArgs: runArgsOf(options),
       tls: options.tls,
       env: credentials.env,
