@@ -78,7 +78,7 @@ local request = ask(request_key, 'HGETALL') or {}
 local ids = ask(sequencers_key, 'ZRANGE', 0, -1, 'WITHSCORES') or {}
 if denied then return denied end
 
-local info = {}
+local info, save_failed = {}, false
 local server, replication = redis.pcall('INFO', 'server'), redis.pcall('INFO', 'replication')
 if type(server) == 'table' then return server end
 if type(replication) == 'table' then return replication end
@@ -90,7 +90,19 @@ for section, fields in pairs(brief == '1' and {} or INFO_FIELDS) do
     if value then
       info[#info + 1] = field
       info[#info + 1] = value
+      save_failed = save_failed or value == 'err'
     end
+  end
+end
+
+-- INFO shows that a server may refuse writes, but not whether it does. Only such a server is asked, with a write that
+-- can change nothing: no key bears the bare prefix of presence records.
+if save_failed or (brief ~= '1' and string.find(replication, 'min_slaves_good_slaves', 1, true)) then
+  local tried = redis.pcall('PEXPIRE', sequencer_key, 1)
+  local word = type(tried) == 'table' and string.match(tried.err, '^%u+')
+  if word == 'NOREPLICAS' or word == 'MISCONF' then
+    info[#info + 1] = 'write_refusal'
+    info[#info + 1] = word
   end
 end
 

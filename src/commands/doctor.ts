@@ -94,14 +94,20 @@ export default class Doctor extends SeqCommand {
     const findings = found.map((one) => ({ ...one, fix: aimed(complete(one.fix), { ...flags, nodes: flags.node }) }));
     const [worst] = findings;
     const verdict: DoctorData['verdict'] = worst === undefined || worst.severity === 'INFO' ? 'OK' : worst.severity;
+    const asJudged = verdict === judged.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
     const data = { verdict, findings, nodes: factsOf(checked), nodesChecked, aclRules: rules };
     return {
       ...doctorResult(data, cluster.asked.length),
       verdict: {
         verdict,
-        reason: worst === undefined || verdict === 'OK' ? 'no finding that needs a change' : whatIsWrong(worst),
-        reasonCode: verdict === 'OK' ? 'OK' : verdict === judged.verdict ? judged.reasonCode : 'FINDINGS',
+        reason:
+          worst === undefined || verdict === 'OK'
+            ? 'no finding that needs a change'
+            : asJudged
+              ? judged.reason
+              : whatIsWrong(worst),
+        reasonCode: verdict === 'OK' ? 'OK' : asJudged ? judged.reasonCode : 'FINDINGS',
       },
       warnings: fleet === null && verdict === 'OK' ? await otherLanesWarning(cluster, this.signal) : [],
       next: nextOf(

@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
-import { shellWord } from '../cli/support/meant.js';
+import { shellWord } from '../core/steps.js';
 import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { Result } from '../cli/present/result.js';

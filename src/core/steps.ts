@@ -2,7 +2,7 @@
 // are taken. The shell shows a command that runs as it stands as `next`, and everything else as `advice`. Pure.
 
 /** The programs that steps name. A step that begins with another word is a sentence. */
-const PROGRAM = /^(?:REDISCLI_AUTH=\S* )?(?:seq|redis-cli|openssl|curl|ls|less|head|mkdir|chmod|ss|ps|iconv) /;
+const PROGRAM = /^(?:REDISCLI_AUTH=\S* )?(?:seq|redis-cli|openssl|curl|ls|less|head|mkdir|mv|chmod|ss|ps|iconv) /;
 /** Punctuation of a sentence that only begins like a command. */
 const PROSE = /[,:;] | \(|…/;
 /** The words that help and messages use for a value that only the reader knows. */
@@ -29,4 +29,9 @@ export function splitSteps(steps: readonly string[]): { next: string[]; advice?:
 /** The steps of an error or a finding, with at least one command among them. */
 export function withCommand({ code, next }: { code: string; next: readonly string[] }): string[] {
   return next.some(isCommand) ? [...next] : [...next, `seq explain ${code}`];
+}
+
+/** A word as a shell reads it. */
+export function shellWord(word: string): string {
+  return /^[\w@%+=:,./-]*$/.test(word) && word !== '' ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

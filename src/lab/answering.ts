@@ -34,7 +34,10 @@ export async function waitUntilAnswering(
         message: `${place.name} ended while it was starting`,
         why,
         changed: 'nothing',
-        next: [...steps, `seq lab logs ${place.name}`, 'seq lab status'],
+        next:
+          steps.length > 0
+            ? [...steps, `seq lab start ${place.name}`]
+            : [`seq lab logs ${place.name}`, 'seq lab status'],
       });
     },
   );

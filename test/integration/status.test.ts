@@ -8,6 +8,7 @@ import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schema.js';
+import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 /** Longer than a busy machine takes to start every command of a case. A server that answers is not waited for. */
@@ -188,6 +189,9 @@ describe('status: real servers', () => {
 
   test('one node emptied, one silent → every verb brings the silent one back before it speaks of a recovery', async () => {
     await writer.bootstrap();
+    writer.config = configurationText(
+      firstConfiguration(writer.nodes.map(({ id, url }) => ({ id, url, memory: 'aabb' }))),
+    );
     await writer.lead();
     await writer.write();
     await servers[1]!.restart();

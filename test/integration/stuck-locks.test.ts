@@ -1,6 +1,7 @@
 // Locks that no lease explains: a server's clock stepped back, or somebody wrote them (docs/PROTOCOL.md section 4, "A
 // stuck lock"). Real servers. Every verb says that nobody can lead, one command frees the locks, and whoever held them
-// can do nothing with what it believed.
+// can do nothing with what it believed. Servers that take no writes stop a cluster as quietly.
+import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Redis } from 'ioredis';
 import { freeLocks, type FreeLocksOptions } from '../../src/core/operate/free-locks.js';
@@ -10,6 +11,7 @@ import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schema.js';
+import { inspectCluster } from '../../src/core/view/inspect.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const HOUR = 3_600_000;
@@ -38,9 +40,10 @@ afterEach(async () => {
   await Promise.all(servers.map((server) => server.stop()));
 });
 
+const flags = () => [...servers.flatMap((server, i) => ['--node', `r${i + 1}=${server.url}`]), '--node-timeout', '1s'];
+
 async function seq(...args: string[]) {
-  const flags = servers.flatMap((server, i) => ['--node', `r${i + 1}=${server.url}`]);
-  const ran = await runSeq([...args, ...flags, '--node-timeout', '1s', '-o', 'json']);
+  const ran = await runSeq([...args, ...flags(), '-o', 'json']);
   const document = JSON.parse(ran.stdout);
   if (document.ok) expect(schemaProblems(document)).toBe('');
   return { code: ran.code, data: document.data, error: document.error };
@@ -50,7 +53,64 @@ async function seq(...args: string[]) {
 const stretch = (...at: number[]) => Promise.all(at.map((i) => clients[i]!.pexpire('seq:leader:lock', HOUR)));
 const owners = () => Promise.all(clients.map((client) => client.get('seq:leader:lock')));
 
+const REFUSALS: [word: string, cause: (at: number) => Promise<unknown>, remedy: string][] = [
+  ['NOREPLICAS', (at) => clients[at]!.config('SET', 'min-replicas-to-write', '1'), 'min-replicas-to-write 0'],
+  ['MISCONF', failSnapshot, 'seq explain MISCONF'],
+];
+
+async function failSnapshot(at: number): Promise<void> {
+  await clients[at]!.config('SET', 'save', '3600 1000000');
+  rmSync(servers[at]!.dir, { recursive: true });
+  await clients[at]!.bgsave();
+  await expect.poll(() => clients[at]!.info('persistence')).toContain('rdb_last_bgsave_status:err');
+}
+
+describe('servers that answer and take no writes', () => {
+  test.each(REFUSALS)(
+    '%s → one is no margin, two are no quorum, for every verb',
+    async (word, cause, remedy) => {
+      const said = { reason: expect.stringContaining(word) };
+      await cause(0);
+      expect((await seq('status')).data).toMatchObject({
+        ...said,
+        reasonCode: 'NODE_REFUSED',
+        restart: { safe: false },
+      });
+      expect((await seq('check', 'quorum')).data.reason).toContain('2 of 3 nodes can vote');
+      await cause(1);
+      for (const verb of ['status', 'check all', 'check quorum', 'epoch show', 'repair plan'])
+        expect((await seq(...verb.split(' '))).data, verb).toMatchObject({
+          ...said,
+          verdict: 'CRIT',
+          reasonCode: 'NO_QUORUM',
+        });
+      expect((await seq('status')).data.next[0]).toContain(remedy);
+    },
+    120_000,
+  );
+
+  test('a failed snapshot, seen over a connection that was open before → the same', async () => {
+    await failSnapshot(0);
+    const view = await inspectCluster({ nodes, limitMs: 5000, clock: systemClock });
+    expect(view).toMatchObject({ reasonCode: 'NODE_REFUSED', margin: 0, reason: expect.stringContaining('MISCONF') });
+  }, 120_000);
+
+  test('a failed snapshot on a server that writes all the same → it votes', async () => {
+    await clients[0]!.config('SET', 'stop-writes-on-bgsave-error', 'no');
+    await failSnapshot(0);
+    expect((await seq('check', 'quorum')).data.reason).toContain('3 of 3 nodes can vote');
+  }, 120_000);
+});
+
 describe('stuck locks', () => {
+  test('beside a hold → both remedies are named, and nobody is told to wait before the hold is gone', async () => {
+    await seq('hold', '--for', '10m', '--reason', 'maintenance');
+    await stretch(0, 1, 2);
+    expect((await seq('status')).data.next[1]).toMatch(/^seq resume /);
+    const { stdout } = await runSeq(['stepdown', '--revoke', '--yes', ...flags(), '-o', 'plain']);
+    expect(/^next\t(.+)/m.exec(stdout)?.[1]).toMatch(/^seq resume /);
+  }, 120_000);
+
   test('the leader is dead, and its locks outlive every lease → every verb says so, and one command frees them', async () => {
     await stretch(0, 1, 2);
     const said = {

@@ -314,9 +314,13 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
 test.each([
   ['! ! !', 'UNKNOWN NODE_DENIED', 'r1, r2 and r3 refuse us (NOAUTH: Authentication required.): whether a quorum can vote is not known'], // prettier-ignore
   ['x9@3 ! ?', 'UNKNOWN NODE_DENIED', 'r2 refuses us (NOAUTH: Authentication required.): whether a quorum can vote is not known'], // prettier-ignore
-  ['! ? ?', 'CRIT NO_QUORUM', '0 of 3 nodes can vote, 2 are needed: r2 and r3 did not answer; r1 refused to answer'],
+  [
+    '! ? ?',
+    'CRIT NO_QUORUM',
+    '0 of 3 nodes can vote, 2 are needed: r2 and r3 did not answer; r1 refused to answer (NOAUTH)',
+  ],
   // A server that loads its data refuses everybody.
-  ['L L x9@3', 'CRIT NO_QUORUM', '1 of 3 nodes can vote, 2 are needed: r1 and r2 refused to answer'],
+  ['L L x9@3', 'CRIT NO_QUORUM', '1 of 3 nodes can vote, 2 are needed: r1 and r2 refused to answer (LOADING)'],
 ])('inspect: %s, nodes that refuse → %s', (words, expected, reason) => {
   const { view } = show(words);
   expect([`${view.verdict} ${view.reasonCode}`, view.reason]).toEqual([expected, reason]);

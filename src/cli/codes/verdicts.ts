@@ -130,7 +130,7 @@ export const VERDICTS = {
   },
   NODE_REFUSED: {
     meaning: 'A node answers and refuses.',
-    causes: ['loading, read-only, out of memory, permissions'],
+    causes: ['loading, read-only, out of memory, permissions', 'it takes no writes: a full disk, missing replicas'],
     todo: ['seq explain WORD for the word it says'],
   },
   NODE_NOT_ADMITTED: {

@@ -2,7 +2,8 @@
 import type { SeqError } from '../../core/errors.js';
 import { masked } from '../../core/log/redact.js';
 import { usageError } from '../support/failure.js';
-import { nearFlags, neededFlag, shellWord, type KnownFlags } from '../support/meant.js';
+import { nearFlags, neededFlag, type KnownFlags } from '../support/meant.js';
+import { shellWord } from '../../core/steps.js';
 
 export interface Refused {
   /** The command, with spaces. */

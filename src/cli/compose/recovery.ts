@@ -14,6 +14,7 @@ import { EXIT, SeqError } from '../../core/errors.js';
 import { confirmChange, unconfirmed, type Asking } from '../support/confirm.js';
 import type { Cluster } from './open-cluster.js';
 import { planLines } from '../present/cluster/recover.js';
+import { reachCommand } from '../../core/view/reach-command.js';
 
 export interface RecoveryRequest {
   found: Pick<Cluster, 'identity' | 'nodeTimeoutMs' | 'reopen'> & {
@@ -87,7 +88,7 @@ export async function probeLane(request: RecoveryRequest, stores: readonly OpenS
     signal: request.signal,
   });
   const decision = decideRecovery({ ...evidence, oldGone }, now);
-  if (decision.outcome === 'impossible') throw impossible(decision, request);
+  if (decision.outcome === 'impossible') throw impossible(decision, request, evidence);
   const cluster = decision.outcome === 'plan' ? decision.plan.cluster : decision.cluster;
   return {
     now,
@@ -121,11 +122,16 @@ async function listedInstead({ found, oldGone }: RecoveryRequest, limitMs: numbe
 function impossible(
   { code, why, nodes = [] }: Extract<RecoveryDecision, { outcome: 'impossible' }>,
   { command, insteadOf, found, oldGone }: RecoveryRequest,
+  evidence: Gathered,
 ): SeqError {
   const forks = code === 'OLD_SERVER_SILENT' || code === 'STILL_LED';
   const sought = code === 'NO_QUORUM' ? found.readdressed.map(({ id }) => id) : nodes;
   const unsure = sought.filter((id) => !oldGone.includes(id));
   const word = [
+    // A silent node that comes back may make the operator's word needless.
+    ...evidence.nodes.flatMap((node) =>
+      node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
+    ),
     `bring back the old servers of ${unsure.join(', ')}, or stop them for good`,
     `${unconfirmed(command)} --old-server-is-gone ${unsure.join(',')} --dry-run`,
   ];

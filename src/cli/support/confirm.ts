@@ -5,7 +5,7 @@
 // for another plan's digest).
 import { createInterface } from 'node:readline';
 import { EXIT, SeqError } from '../../core/errors.js';
-import { shellWord } from './meant.js';
+import { shellWord } from '../../core/steps.js';
 import { withoutSecrets } from './node-url.js';
 import { terminalWrap } from './terminal-wrap.js';
 

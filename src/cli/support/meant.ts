@@ -2,6 +2,7 @@
 // Pure. Nothing is run on a guess: the line is only shown.
 import { masked } from '../../core/log/redact.js';
 import { suggest } from './suggest.js';
+import { shellWord } from '../../core/steps.js';
 
 interface KnownFlag {
   char?: string | undefined;
@@ -41,11 +42,6 @@ export function commandFirst(
     }
   }
   return null;
-}
-
-/** A word as a shell reads it. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]*$/.test(word) && word !== '' ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 /** `--contxt` → [`--context`]. A flag of the program that this command does not have is left out. */

@@ -1,7 +1,7 @@
 // Completes the commands of `next`, so that each runs as it stands: it names the same cluster and lane as the command
 // that shows it. Pure. Whoever writes a `next` line need not know how the cluster was named.
 import { withoutSecrets } from './node-url.js';
-import { shellWord } from './meant.js';
+import { shellWord } from '../../core/steps.js';
 
 /** How the present command line names its cluster. What it does not name comes from the same settings next time. */
 export interface Target {

@@ -1,6 +1,6 @@
 // Completes a `redis-cli -u URL …` line of `next`, so that it reaches the node as seq does: TLS, user, password, unix
 // socket, Sentinel. Pure. No password ever stands on a command line: redis-cli reads REDISCLI_AUTH, or asks.
-import { shellWord } from './meant.js';
+import { shellWord } from '../../core/steps.js';
 
 /** How seq reaches a node. Passwords are references, never values. */
 export interface NodeAccess {

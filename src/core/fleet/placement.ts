@@ -43,7 +43,7 @@ export interface Misplaced {
 }
 
 /** A lane stays with a new leader for at least so many leases. */
-export const REST_LEASES = 3;
+const REST_LEASES = 3;
 const MOST_DOUBLINGS = 6;
 
 /** Whether the leader hands the lane over now. A lane that keeps coming back rests twice as long each time. */

@@ -11,6 +11,7 @@ import { sequencerOf, type Epoch, type Owner } from '../protocol/types.js';
 import type { ClusterView, NodeRow } from '../view/cluster-view.js';
 import { inspectCluster } from '../view/inspect.js';
 import { leaseTiming } from '../view/lease.js';
+import { isHeld } from '../view/standstill.js';
 
 interface StuckLock {
   node: string;
@@ -101,7 +102,8 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
     limitMs,
   );
   failUnlessAll(changes, options);
-  return { plan, nodes: changes, warnings: warning === '' ? [] : [warning], next: nextOf(options, plan) };
+  const next = [...(isHeld(after) ? [commandIn(options, 'seq resume')] : []), ...nextOf(options, plan)];
+  return { plan, nodes: changes, warnings: warning === '' ? [] : [warning], next };
 }
 
 function readView({ nodes, limitMs, clock, expectedCluster, target }: FreeLocksOptions): Promise<ClusterView> {

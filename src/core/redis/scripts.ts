@@ -28,7 +28,7 @@ import { hintChannelOf } from './keys.js';
 import { eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../last-word.js';
 
-export type Argument = string | Buffer;
+type Argument = string | Buffer;
 type Call<S extends ScriptName> = Extract<NodeCall, { script: S }>;
 
 export interface ScriptContext {

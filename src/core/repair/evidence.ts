@@ -129,7 +129,7 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
       o.reply.outcome !== 'accepted'
         ? describeReply(o.reply)
         : scan.unread.has(o.id) || now === null
-          ? 'it stopped answering while it was read'
+          ? 'its stream could not be read to the end'
           : '';
     const seen = why === '' ? now : null;
     const lacks =

@@ -9,7 +9,7 @@ import { EXIT, SeqError } from '../errors.js';
 import { NO_TERM_MADE_IT } from '../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../view/cluster-view.js';
-import { saidByAll, standstill } from '../view/standstill.js';
+import { isHeld, saidByAll, standstill } from '../view/standstill.js';
 import { mark, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
@@ -416,11 +416,16 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       retryable: false,
     };
   }
-  if (view.hold !== null)
+  const stands = standstill(view);
+  if (stands?.code === 'NO_QUORUM')
+    return { by: 'nobody', code: 'NO_QUORUM', why: stands.reason, next: stands.next, retryable: false };
+  if (view.hold !== null || isHeld(view))
     return {
       by: 'nobody',
       code: 'HELD',
-      why: `promotions are on hold by ${view.hold.by}: ${view.hold.reason}`,
+      why: view.hold
+        ? `promotions are on hold by ${view.hold.by}: ${view.hold.reason}`
+        : `a hold is left on ${view.heldOn.join(', ')}`,
       next: [`seq resume ${target}`.trim()],
       retryable: false,
     };

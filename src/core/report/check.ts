@@ -8,6 +8,7 @@ import { epochsOf } from '../view/epochs.js';
 import { saidByAll, VERDICT_RANK } from '../view/standstill.js';
 import type { Stray } from '../stream/strays.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
+import { canVote } from '../view/write-refusal.js';
 
 export interface Seen {
   view: ClusterView;
@@ -90,7 +91,7 @@ const metric = (name: string, value: number, more: Partial<Metric> = {}): Metric
 });
 
 function votersOf(view: ClusterView): number {
-  return view.nodes.filter((n) => n.admitted).length;
+  return view.nodes.filter(canVote).length;
 }
 
 /** The view's finding with one of these codes, unchanged. */
@@ -146,7 +147,7 @@ function quorum(seen: Seen, limits: Thresholds): Answer {
   const bad = noQuorum(seen);
   if (bad !== null) return { ...bad, metrics };
   // A node with a stuck lock votes for nobody.
-  const stuck = view.nodes.filter((n) => n.admitted && n.lockStuck !== '').map((n) => n.id);
+  const stuck = view.nodes.filter((n) => canVote(n) && n.lockStuck !== '').map((n) => n.id);
   const text =
     `${votersOf(view) - stuck.length} of ${view.configured} nodes can vote, ${view.quorum} are needed: ` +
     (view.margin < 0

@@ -122,7 +122,7 @@ function ofMemory({ info }: Facts, options: DoctorOptions, set: SetCommand): Rem
   if (limit > 0 && limit < need * MIB) {
     const what =
       `maxmemory ${Math.floor(limit / MIB)} MiB; the retained range, orphans and one block more need ` +
-      `about ${need} MiB`;
+      `about ${need} MiB at the limit of --retain-bytes`;
     found.push(remark('WARN', 'memory', what, set('maxmemory', `${need}mb`)));
   }
   return found;

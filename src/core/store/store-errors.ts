@@ -1,5 +1,6 @@
 // What can be wrong with a store directory, as errors that an operator can act on. A refused store is not changed.
 import { EXIT, SeqError } from '../errors.js';
+import { shellWord } from '../steps.js';
 
 export function unreadable(dir: string, why: string, cause?: unknown): SeqError {
   return new SeqError({
@@ -11,7 +12,8 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
     cause,
     next: causeOf(cause)?.next(dir) ?? [
       'check that the directory is the right one and may be read and written by this user',
-      `move it aside (mv ${dir} ${dir}.damaged) and start again: the chain is fetched from the nodes and a peer`,
+      'if so, move it aside and start again: the chain is fetched from the nodes and a peer',
+      `mv ${shellWord(dir)} ${shellWord(`${dir}.damaged`)}`,
     ],
   });
 }
@@ -37,7 +39,10 @@ export function cannotBeMade(dir: string, cause: unknown): SeqError {
     why: cause instanceof Error ? cause.message : String(cause),
     changed: 'nothing',
     cause,
-    next: causeOf(cause)?.next(dir) ?? [`mkdir -p ${dir}`, 'point --store to a directory that this user may write to'],
+    next: causeOf(cause)?.next(dir) ?? [
+      `mkdir -p ${shellWord(dir)}`,
+      'point --store to a directory that this user may write to',
+    ],
   });
 }
 

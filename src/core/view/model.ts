@@ -22,6 +22,7 @@ import { leaseTiming, whyStuck } from './lease.js';
 import { absentSequencers, mergePresence, type SequencerRow } from './presence.js';
 import { proveCommitted, type Committed, type Conflict, type Pending } from './proof.js';
 import { judge } from './verdict.js';
+import { canVote, whyNoWrites } from './write-refusal.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);
@@ -67,7 +68,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       sequencers,
     }),
   );
-  const healthy = rows.filter((r) => r.admitted && (r.lag ?? 0) === 0 && r.lockStuck === '').length;
+  const healthy = rows.filter((r) => canVote(r) && (r.lag ?? 0) === 0 && r.lockStuck === '').length;
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
   const facts = {
@@ -288,7 +289,7 @@ function nodeRow(
   if (view.admission === 'pristine') return { ...row, state: 'EMPTY', note: said('it holds no key of this chain') };
   if (!admitted) return { ...row, state: 'OUT', note: said(notAdmitted(view, leader)) };
   const disputed = conflicts.some((one) => one.height === view.head && one.nodes.includes(o.id));
-  const wrong = said(admittedNote(view, row, committed, disputed, leader));
+  const wrong = said(whyNoWrites(view) || admittedNote(view, row, committed, disputed, leader));
   // A healthy node that was busy for a moment: told, and no alarm.
   const late = o.firstTry === undefined ? '' : `answered at the second try (${o.firstTry})`;
   return { ...row, state: wrong === '' ? 'OK' : 'WARN', note: [wrong, late].filter(Boolean).join('; ') };

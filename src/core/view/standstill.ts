@@ -2,6 +2,7 @@
 // question is: a stream, an epoch or a plan that is in order is no good news while nobody can lead. Pure.
 import type { ClusterView, Finding, ReasonCode, Verdict } from './cluster-view.js';
 import { canLead } from './why-unable.js';
+import { canVote } from './write-refusal.js';
 
 /** Of two verdicts the higher one is said. */
 export const VERDICT_RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
@@ -44,7 +45,7 @@ export function andYet(what: string, { code, verdict, reason }: Finding): string
 
 /** Holds leave too few of the nodes that answer to elect anybody. One may be enough while another node is lost. */
 export function isHeld({ nodes, heldOn, quorum }: Pick<ClusterView, 'nodes' | 'heldOn' | 'quorum'>): boolean {
-  const free = nodes.filter(({ id, admitted, lockStuck }) => admitted && lockStuck === '' && !heldOn.includes(id));
+  const free = nodes.filter((row) => canVote(row) && row.lockStuck === '' && !heldOn.includes(row.id));
   return heldOn.length > 0 && free.length < quorum;
 }
 

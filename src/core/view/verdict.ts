@@ -18,6 +18,7 @@ import type { SequencerRow } from './presence.js';
 import { withCommand } from '../steps.js';
 import { beforeStart, canLead, helpUnready, IF_IT_RUNS, isLockedOut, lastSeen, whyUnable } from './why-unable.js';
 import { isHeld } from './standstill.js';
+import { canVote, letWrite, whyNoWrites } from './write-refusal.js';
 
 type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
   clusters: { id: string; cluster: string }[];
@@ -217,7 +218,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
   const { configured, quorum } = facts;
   const nodes = members(facts);
   const admitted = nodes.filter((n) => n.admitted);
-  if (admitted.length >= quorum) return null;
+  if (admitted.length >= quorum) return tooFewWrite(facts, options);
   const silent = nodes.filter(isSilent);
   const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
@@ -225,8 +226,10 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
   const parts = [
     ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
-      const ids = idsOf(silent.filter((n) => n.state === state));
-      return ids.length === 0 ? [] : [`${list(ids)} ${state === 'DOWN' ? 'did not answer' : 'refused to answer'}`];
+      const some = silent.filter((n) => n.state === state);
+      const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
+      const did = state === 'DOWN' ? 'did not answer' : `refused to answer (${words})`;
+      return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
     }),
     ...(out.length > 0 ? [`${list(idsOf(out))} ${out.length === 1 ? 'is' : 'are'} not admitted`] : []),
   ];
@@ -247,6 +250,22 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
     idsOf([...silent, ...out]),
     enoughWithSilent ? silent.map((n) => letIn(n, options)) : [`seq cluster recover --dry-run${target}`],
   );
+}
+
+/** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
+function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
+  const { configured, quorum } = facts;
+  const nodes = members(facts);
+  const voters = nodes.filter(canVote).length;
+  if (voters >= quorum) return null;
+  const denied = nodes.filter(locksUsOut);
+  if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
+  const others = nodes.filter((n) => !canVote(n));
+  const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
+  return crit('NO_QUORUM', `${voters} of ${configured} nodes can vote, ${quorum} are needed: ${notes}`, idsOf(others), [
+    ...others.filter((n) => n.admitted).flatMap(letWrite),
+    ...others.filter(isSilent).map((n) => letIn(n, options)),
+  ]);
 }
 
 /** The command that undoes what somebody wrote into the record of this node. '' when nothing is seen of that. */
@@ -272,7 +291,7 @@ function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Findin
       'NO_QUORUM',
       `neither this command nor a sequencer is let into ${list(idsOf(denied))}: ${alive.map(whyUnable).join('; ')}`,
       idsOf(denied),
-      [...deniedNext(denied), helpUnready(alive)],
+      deniedNext(denied),
     );
   return {
     verdict: 'UNKNOWN',
@@ -334,7 +353,7 @@ function stuckLocks(facts: Facts, target: string): Finding | null {
     `nobody can lead: ${list([...new Set(stuck.map((n) => n.lockStuck))])} (on ${list(idsOf(stuck))}), ` +
       'so nobody renews it and nobody may take it',
     idsOf(stuck),
-    [`seq stepdown --revoke${target}`],
+    [`seq stepdown --revoke${target}`, ...(facts.heldOn.length > 0 ? [`seq resume${target}`] : [])],
   );
 }
 
@@ -491,6 +510,9 @@ function nodeFindings(facts: Facts, target: string, options: SummarizeOptions): 
     const warn = (code: ReasonCode, reason: string, next: string): Finding[] => [
       { verdict: 'WARN', code, reason, nodes: [n.id], next: [next] },
     ];
+    // No admission and no repair reaches it before that.
+    if (whyNoWrites(n) !== '' && n.state !== 'FOREIGN' && n.state !== 'STRANGER')
+      return [{ ...warning('NODE_REFUSED', `${n.id}: ${whyNoWrites(n)}`, [n.id], ''), next: letWrite(n) }];
     switch (n.state) {
       case 'OK':
         return [];

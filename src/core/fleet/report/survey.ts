@@ -21,7 +21,7 @@ export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | '
 }
 
 /** In how many lanes a sequencer has each role. */
-export interface Share {
+interface Share {
   id: string;
   led: number;
   /** It could take these over. */
