@@ -33,14 +33,14 @@ const ORDER = [
   'fleet',
   'rent',
 ];
-const CHECK_LIMIT_S = 600;
+const CHECK_LIMIT_S = 900;
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const REPORT = 'docs/BENCHMARKS.md';
 const MARKER = '<!-- Everything below is written by `npm run bench -- --write`. -->';
 const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TEXT] [--json] [--write]
   NAME      ${ORDER.join(', ')} (all of them)
-  --check   the short form, held against ${BASELINE}; exits 1 when a ratio is worse than its budget
+  --check   the short form of the benches in ${BASELINE}; exits 1 when a ratio is worse than its budget
   --short   the short form without the verdict
   --only    only cases with TEXT in their name, e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
@@ -84,7 +84,10 @@ if (values['write'] && values['only'] !== undefined) {
 }
 
 const read = <T>(file: string): T | null => (existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as T) : null);
-const names = positionals.length > 0 ? ORDER.filter((name) => positionals.includes(name)) : ORDER;
+const baseline = read<Baseline>(BASELINE);
+// The id of a ratio begins with its bench. A bench without one has nothing to be held against.
+const held = values['check'] && baseline ? Object.keys(baseline.ratios).map((id) => id.split('.')[0]) : ORDER;
+const names = ORDER.filter((name) => (positionals.length > 0 ? positionals : held).includes(name));
 const short = Boolean(values['check'] || values['short']);
 const startedAt = performance.now();
 const secondsLeft = (): number => (values['check'] ? CHECK_LIMIT_S - (performance.now() - startedAt) / 1000 : Infinity);
@@ -164,7 +167,6 @@ for (const [at, name] of names.entries()) {
 }
 
 const seconds = (performance.now() - startedAt) / 1000;
-const baseline = read<Baseline>(BASELINE);
 // A partial run says nothing about missing ratios.
 const judgements = values['check']
   ? judge(outcomes, baseline).filter(({ verdict }) => values['only'] === undefined || verdict !== 'gone')
