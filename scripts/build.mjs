@@ -2,6 +2,7 @@
 // a command loads two or three files instead of hundreds.
 // `--check`: builds nothing. Fails when a committed file differs from the commands in dist/.
 // `--bundle-only`: does not touch an existing manifest. Setting up a clone then cannot hide a stale committed manifest.
+// `--plain-spreads`: leaves out shared-shapes.mjs, to measure what it buys.
 // `--dev`: builds into .dev/, for bin/dev.js, and changes no file that git tracks.
 import { spawnSync } from 'node:child_process';
 import {
@@ -25,9 +26,11 @@ import { clientBundle, clientTypes } from './client-package.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
 import { root } from './paths.mjs';
+import { NOTHING, withSharedShapes } from './shared-shapes.mjs';
 
 const check = process.argv.includes('--check');
 const bundleOnly = process.argv.includes('--bundle-only');
+const sharesShapes = !process.argv.includes('--plain-spreads');
 const dev = process.argv.includes('--dev');
 /** The folder that holds package.json; dist/ is built inside it. */
 const home = dev ? join(root, '.dev') : root;
@@ -69,6 +72,7 @@ const BANNER = [
       'import.meta.url.replace(/\\/dist\\/(?:commands|cli|chunks)(?:\\/.*)?$/, ' +
       '`/dist/${file}`);',
   ],
+  [/\bseqNothing\b/, NOTHING],
 ];
 const WHOLE_BANNER = BANNER.map(([, line]) => line).join('\n');
 
@@ -102,7 +106,8 @@ const keepPlaces = {
     esbuild.onLoad({ filter: /\.tsx?$/ }, async ({ path }) => {
       const place = relative(join(root, 'src'), path);
       if (place.startsWith('..')) return undefined;
-      const text = readFileSync(path, 'utf8').replaceAll(
+      const source = readFileSync(path, 'utf8');
+      const text = (sharesShapes ? withSharedShapes(source) : source).replaceAll(
         'import.meta.url',
         `seqPlace(${JSON.stringify(place.replace(/\.tsx?$/, '.js'))})`,
       );
