@@ -52,6 +52,7 @@ export class LaneSet<L extends RunningLane> {
   private listed: Lanes = new Map();
   /** The open lanes that were not considered for a start since the last update. */
   private unstarted = new Set<string>();
+  private runningNow: { name: string; lane: L }[] | null = null;
   private stopping = false;
   private starting = 0;
   private settle!: (error: SeqError) => void;
@@ -71,8 +72,10 @@ export class LaneSet<L extends RunningLane> {
   }
 
   /** Those that run, by name. */
-  running(): { name: string; lane: L }[] {
-    return [...this.slots].flatMap(([name, { running }]) => (running === null ? [] : [{ name, lane: running }]));
+  running(): readonly { name: string; lane: L }[] {
+    return (this.runningNow ??= [...this.slots].flatMap(([name, { running }]) =>
+      running ? [{ name, lane: running }] : [],
+    ));
   }
 
   /** How many of the lanes that are listed as open are wanted here. */
@@ -132,6 +135,7 @@ export class LaneSet<L extends RunningLane> {
     try {
       const lane = await start(name);
       slot.running = lane;
+      this.runningNow = null;
       slot.startedAt = clock.now();
       changed(name, true);
     } catch (error) {
@@ -163,6 +167,7 @@ export class LaneSet<L extends RunningLane> {
       .catch((error: SeqError) => this.settle(error))
       .finally(() => {
         slot.running = null;
+        this.runningNow = null;
         slot.busy = null;
         this.options.changed(name, false);
       });

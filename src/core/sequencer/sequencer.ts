@@ -580,17 +580,18 @@ export class Sequencer implements SequencerApi {
 
   private take(block: Block, epoch: Epoch, by: 'leader' | 'follower', commitMs: number): void {
     this.times.committed(block);
-    this.pipeline.take({ ...block, epoch });
-    this.clusterState.reached(block.height);
+    const { height, hash, parent, timestamp, data } = block;
+    this.pipeline.take({ height, hash, parent, timestamp, data, epoch });
+    this.clusterState.reached(height);
     if (by === 'leader') this.own.committed(commitMs);
     this.options.emit({
       type: 'committed',
-      height: block.height,
-      hash: block.hash,
+      height,
+      hash,
       epoch,
       by,
-      items: itemCountOf(block.data),
-      bytes: block.data.byteLength,
+      items: itemCountOf(data),
+      bytes: data.byteLength,
       commitMs,
     });
   }

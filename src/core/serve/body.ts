@@ -68,7 +68,7 @@ function arrived(request: IncomingMessage, count: (bytes: number) => void): Prom
       reject(error);
     };
     request.on('data', keep);
-    request.once('end', () => resolve(joined(chunks.splice(0))));
+    request.on('end', () => resolve(joined(chunks.splice(0))));
     request.once('error', fail);
     request.once('close', () => {
       if (!request.readableEnded) fail(new Error('the connection was closed'));

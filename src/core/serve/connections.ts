@@ -42,7 +42,7 @@ export function limitConnections(server: Server, most: number, secure: boolean):
   });
   server.on('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
     idle.delete(socket);
-    response.once('close', () => {
+    response.on('close', () => {
       if (open.has(socket)) idle.add(socket);
     });
   });

@@ -24,7 +24,7 @@ const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
 
 /** `/lanes/LANE/v1/submit` is `/v1/lanes/LANE/submit`. */
 export function laneUrl(url: string): string {
-  return url.replace(ADDRESS, '/v1/lanes/$1');
+  return url.startsWith('/lanes/') ? url.replace(ADDRESS, '/v1/lanes/$1') : url;
 }
 
 /** The lane of a request below LANE_PREFIX. Throws 404 for one that does not run here. */

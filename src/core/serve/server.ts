@@ -199,7 +199,7 @@ function onlyLane(api: SequencerApi): LaneDirectory {
 }
 
 function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
-  app.addHook('onResponse', async ({ method, routeOptions }, reply) => {
+  app.addHook('onResponse', ({ method, routeOptions }, reply, done) => {
     // A path that is no route of ours, or a method that nobody knows, must not become a label.
     const route = routeOptions.url ?? 'none';
     metrics.answered({
@@ -208,6 +208,7 @@ function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
       status: reply.raw.statusCode,
       ms: route.endsWith(FEED_ROUTE) && method === 'GET' ? null : reply.elapsedTime,
     });
+    done();
   });
 }
 
@@ -302,15 +303,12 @@ function createApp(
   // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
-  app.addHook('onRequest', async (_request, reply) => void reply.header(ID_HEADER, id));
-  if (asksClients && options.tls?.clientCa !== undefined) app.addHook('onRequest', requireCertificate);
-  const tokens = tokensOf(options);
-  if (tokens !== undefined) app.addHook('onRequest', authorize(tokens));
-  else {
-    app.addHook('onRequest', refuseBrowsers);
-    // A certificate is proof of the name already.
-    if (!options.tls) app.addHook('onRequest', refuseOtherNames);
-  }
+  const guards = guardsOf(options, asksClients);
+  app.addHook('onRequest', (request, reply, done) => {
+    reply.header(ID_HEADER, id);
+    for (const guard of guards) guard(request);
+    done();
+  });
   app.setErrorHandler((error, _request, reply) => {
     sendFailure(reply, error);
   });
@@ -343,6 +341,15 @@ function createApp(
   return app;
 }
 
+/** Who may call? Each of these throws its refusal. */
+function guardsOf(options: HttpServerOptions, asksClients: boolean): ((request: FastifyRequest) => void)[] {
+  const tokens = tokensOf(options);
+  const guards = asksClients && options.tls?.clientCa !== undefined ? [requireCertificate] : [];
+  if (tokens !== undefined) return [...guards, authorize(tokens)];
+  // A certificate is proof of the name already.
+  return [...guards, refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
+}
+
 function sendFailure(reply: FastifyReply, error: unknown): void {
   const failure = failureFrom(error);
   const wait = retryAfter(failure);
@@ -369,7 +376,7 @@ function scopeOf({ method, url }: FastifyRequest): Scope | null {
 
 function authorize(tokens: NonNullable<HttpServerOptions['tokens']>) {
   const digest = (text: string) => createHash('sha256').update(text).digest();
-  return async (request: FastifyRequest): Promise<void> => {
+  return (request: FastifyRequest): void => {
     if (request.url === '/livez') return;
     const given = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];
     // Digests are compared, so the time reveals neither the content nor the length of the token.
@@ -397,7 +404,7 @@ function authorize(tokens: NonNullable<HttpServerOptions['tokens']>) {
   };
 }
 
-async function requireCertificate({ raw }: FastifyRequest): Promise<void> {
+function requireCertificate({ raw }: FastifyRequest): void {
   const { authorized, authorizationError } = raw.socket as TLSSocket;
   if (authorized) return;
   throw new HttpError({
@@ -414,7 +421,7 @@ async function requireCertificate({ raw }: FastifyRequest): Promise<void> {
  * Without a token, loopback is the only protection, and every web page that is open on this machine can reach loopback.
  * Browsers send an Origin, programs do not.
  */
-async function refuseBrowsers(request: FastifyRequest): Promise<void> {
+function refuseBrowsers(request: FastifyRequest): void {
   if (request.method === 'GET' || request.method === 'HEAD' || request.headers.origin === undefined) return;
   throw new HttpError({
     status: 403,
@@ -430,18 +437,11 @@ async function refuseBrowsers(request: FastifyRequest): Promise<void> {
  * Without a token the port is open to this machine alone. A web page can give its own name this machine's address, and
  * then read what the port answers. So only the names of loopback are answered.
  */
-async function refuseOtherNames(request: FastifyRequest): Promise<void> {
+function refuseOtherNames(request: FastifyRequest): void {
   const { host } = request.headers;
-  if (
-    host === undefined ||
-    isLoopback(
-      host
-        .replace(/:\d*$/, '')
-        .replace(/^\[(.*)\]$/, '$1')
-        .toLowerCase(),
-    )
-  )
-    return;
+  if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
+  const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
+  if (isLoopback(name.toLowerCase())) return;
   throw new HttpError({
     status: 403,
     code: 'HOST_REFUSED',

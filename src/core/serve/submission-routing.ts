@@ -33,7 +33,7 @@ export interface Submission {
    */
   hopped: boolean;
   /** Aborted when the caller went away. Created on first use: most submissions are accepted here and never use it. */
-  readonly gone: AbortSignal;
+  caller: Pick<AbortController, 'signal'>;
 }
 
 export type RoutedSubmission =
@@ -146,7 +146,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
         const read = readForwarded(answer, taker.leader, items.length);
         const why = read.word === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
         if (why !== '') {
-          if (!keyed || submission.gone.aborted) throw new HttpError(outcomeUnknown(why, keyed));
+          if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(why, keyed));
           mayBeIn = why;
         } else if (read.word === 'final')
           return { by: 'leader', id: taker.leader.id, answer, repeated: mayBeIn !== '' };
@@ -155,7 +155,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
           refusal = read.refusal;
         }
       } else if (answer.outcome === 'unknown') {
-        if (!keyed || submission.gone.aborted) throw new HttpError(outcomeUnknown(answer.why, keyed));
+        if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(answer.why, keyed));
         mayBeIn = answer.why;
       } else {
         refusal = unavailable('NO_LEADER', `the leader ${taker.leader.id} could not be reached`, answer.why, 500);
@@ -171,7 +171,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
     );
     // It led a moment ago. Whoever takes over may not be seen yet.
     const worth = worthKeeping(status) || passed.name.startsWith(`${status.id}/`);
-    if (now >= keepUntil || !worth || submission.gone.aborted)
+    if (now >= keepUntil || !worth || submission.caller.signal.aborted)
       throw mayBeIn !== '' ? new HttpError(outcomeUnknown(mayBeIn, keyed)) : (refusal ?? nobody(status));
     ({ submitted } = await nextTaker(
       api,
@@ -193,7 +193,7 @@ function skips(passed: { name: string; until: number }, taker: Taker): boolean {
  */
 function nextTaker(
   api: SequencerApi,
-  { items, hopped, gone }: Submission,
+  { items, hopped, caller: { signal: gone } }: Submission,
   passed: { name: string },
   ms: number,
 ): Promise<{ submitted?: Promise<SubmitOutcome[]> }> {
@@ -252,7 +252,8 @@ async function passOn(
 ): Promise<HttpAnswer> {
   const { api, connectMs } = options;
   const [token, tls] = [options.outgoingToken?.(), options.outgoingTls?.()];
-  const { body, headers, gone } = submission;
+  const { body, headers } = submission;
+  const gone = submission.caller.signal;
   const broken = new AbortController();
   let succeeded: NodeJS.Timeout | undefined;
   const stop = api.onLeadership((status) => {

@@ -36,9 +36,13 @@ const SMALL_BODY_BYTES = 64 * 1024;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
   const { apiOf, prefix, bodies, limits, metrics, recent } = options;
+  // Made once for each lane, not for each request.
+  const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string }>();
 
   app.post(`${prefix}/submit`, async (request, reply) => {
     const api = apiOf(request);
+    if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane });
+    const routing = routings.get(api)!;
     if (request.headers['content-encoding'] !== undefined) {
       throw new HttpError({
         status: 415,
@@ -64,22 +68,11 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const gone = () => {
         if (!reply.raw.writableFinished) caller.abort();
       };
-      reply.raw.once('close', gone);
-      const record = recent.begin(api.status().lane, items, hopped);
+      reply.raw.on('close', gone);
+      const record = recent.begin(routing.lane, items, hopped);
       options.submissions.open += 1;
       try {
-        const routed = await routeSubmission(
-          {
-            items,
-            body,
-            headers: passedHeaders(request),
-            hopped,
-            get gone() {
-              return caller.signal;
-            },
-          },
-          { ...options, api },
-        );
+        const routed = await routeSubmission({ items, body, headers: passedHeaders(request), hopped, caller }, routing);
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
         return routed.by === 'self'
           ? answer(reply, items, routed.outcomes, batch, metrics)
@@ -97,7 +90,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
 
 /** Without its parameters; '' when there is none. */
 function typeOf(request: FastifyRequest): string {
-  return request.headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
+  const type = request.headers['content-type'] ?? '';
+  return (type.includes(';') ? type.slice(0, type.indexOf(';')) : type).trim().toLowerCase();
 }
 
 function isNdjson(type: string): boolean {
@@ -136,10 +130,8 @@ function answer(
     const wait = retryAfter(first);
     if (wait !== undefined) reply.header('retry-after', wait);
   }
-  return reply
-    .code(first === undefined ? 200 : committed > 0 ? 207 : first.status)
-    .type(batch ? NDJSON : 'application/json')
-    .send(batch ? text : text.slice(0, -1)) as unknown as string;
+  reply.code(first === undefined ? 200 : committed > 0 ? 207 : first.status).type(batch ? NDJSON : 'application/json');
+  return batch ? text : text.slice(0, -1);
 }
 
 /** A body of unknown length counts as large. */

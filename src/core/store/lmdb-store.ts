@@ -262,13 +262,13 @@ export class LmdbStore implements ChainStore {
       if (receipts.has(key) || this.remembered(key) !== undefined) continue;
       receipts.set(key, { height: block.height, index, epoch: block.epoch, digest });
     }
-    const { data, ...rest } = block;
+    const { data } = block;
     const header = {
-      height: rest.height,
-      hash: rest.hash,
-      parent: rest.parent,
-      timestamp: rest.timestamp,
-      epoch: rest.epoch,
+      height: block.height,
+      hash: block.hash,
+      parent: block.parent,
+      timestamp: block.timestamp,
+      epoch: block.epoch,
       size: data.length,
       keyed: keyed.length,
     };

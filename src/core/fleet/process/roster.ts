@@ -14,6 +14,8 @@ export class Roster {
   private lanes: Lanes = new Map();
   private readonly digests = { members: '', places: '' };
   private readonly orders = new Map<string, string[]>();
+  /** By the views of a lane's last probe. A resting lane asks at every beat. */
+  private bystanding = new WeakMap<readonly NodeView[], boolean>();
   /** When a process last came, went, or began to drain. */
   changedAt = 0;
 
@@ -35,6 +37,7 @@ export class Roster {
 
   /** `members` includes this process. Capacity, priority and pattern of an instance never change. */
   takeMembers(members: readonly FleetMember[], now: number): void {
+    if (members.some((one) => one.draining) || members.length !== this.members.length) this.bystanding = new WeakMap();
     this.members = members;
     const staying = members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
     if (this.note('members', staying)) this.changedAt = now;
@@ -81,8 +84,12 @@ export class Roster {
 
   /** See FleetShare. */
   isBystander(lane: string, views: readonly NodeView[]): boolean {
+    const known = this.bystanding.get(views);
+    if (known !== undefined) return known;
     const ledInFleet = views.every(({ lock }) => lock === null || this.member(sequencerOf(lock.owner)) !== undefined);
-    return ledInFleet && this.turns(lane, views) > 0;
+    const stands = ledInFleet && this.turns(lane, views) > 0;
+    this.bystanding.set(views, stands);
+    return stands;
   }
 
   /** True when it has changed. */
@@ -91,6 +98,7 @@ export class Roster {
     if (digest === this.digests[part]) return false;
     this.digests[part] = digest;
     this.orders.clear();
+    this.bystanding = new WeakMap();
     return true;
   }
 }

@@ -115,7 +115,7 @@ async function measureRates({ options }: LaneReader, heads: readonly Head[], rat
   await pause(clock, Math.max(0, (heads[0]!.at + last.at) / 2 + rateMs - clock.now()), signal);
   await inTurns(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
     if (signal.aborted) return;
-    const reply = await node.call({ script: 'inspect', brief: true }, limitMs);
+    const reply = await node.call({ script: 'read_lease' }, limitMs);
     if (reply.outcome === 'accepted') row.rate = rateOf(reply.value.head - height, clock.now() - at);
   });
 }
