@@ -164,7 +164,7 @@ describe('alerts', () => {
   });
 
   test('alerts: each has a summary, a command that the program takes, a code that is explained, and a page', () => {
-    const headings = [...readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8').matchAll(/^## (.+)$/gm)].map((match) =>
+    const headings = [...readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8').matchAll(/^##? (.+)$/gm)].map((match) =>
       anchorOf(match[1] as string),
     );
     for (const { alert, labels, annotations } of rules) {
@@ -172,8 +172,8 @@ describe('alerts', () => {
       const next = annotations.next.replace('{{ $labels.code }}', 'OOM').replace('{{ . }}', 'orders');
       expect(lineProblem(next.replace(/{{.*?}}/g, '')), alert).toBeNull();
       if (labels.code !== undefined) expect(allCodes().has(labels.code), alert).toBe(true);
-      const page = annotations.runbook_url?.replace('RUNBOOKS.md#', '');
-      if (page !== undefined) expect(headings, alert).toContain(page);
+      const page = annotations.runbook_url.replace('RUNBOOKS.md#', '');
+      expect(headings, alert).toContain(page);
     }
   });
 

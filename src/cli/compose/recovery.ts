@@ -15,6 +15,7 @@ import { confirmChange, unconfirmed, type Asking } from '../support/confirm.js';
 import type { Cluster } from './open-cluster.js';
 import { planLines } from '../present/cluster/recover.js';
 import { reachCommand } from '../../core/view/reach-command.js';
+import { tellAll } from '../../core/nodes/ask-all.js';
 
 export interface RecoveryRequest {
   found: Pick<Cluster, 'identity' | 'nodeTimeoutMs' | 'reopen'> & {
@@ -72,7 +73,7 @@ export async function probeLane(request: RecoveryRequest, stores: readonly OpenS
   const readers = await open('');
   request.step('gathering what every node and store holds');
   // The generation that the nodes are in, even when the context names another.
-  const shown = commonCluster(await Promise.all(readers.map((node) => node.call({ script: 'inspect' }, limitMs))));
+  const shown = commonCluster(await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs)));
   const now =
     found.identity.cluster === '' || familyOf(shown) === familyOf(found.identity.cluster)
       ? shown

@@ -4,6 +4,7 @@
 import { EXIT, SeqError } from '../../core/errors.js';
 import { familyOf, isRetired } from '../../core/generation.js';
 import type { SeqLog } from '../../core/log/log.js';
+import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { refuseUnfit } from '../../core/operate/bootstrap.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
@@ -62,7 +63,7 @@ export async function waitForCluster(
       throw error;
     }
     await cluster.close();
-    await pause(RETRY_MS, signal);
+    await pause(systemClock, RETRY_MS, signal);
   }
 }
 
@@ -235,18 +236,4 @@ function refuseDrift(cluster: Cluster, seen: readonly Seen[], ownId: string): vo
       });
     }
   }
-}
-
-/** Removes its listener afterwards: the wait for a quorum may last for days. */
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = () => {
-      cancel();
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const cancel = systemClock.after(ms, done);
-    signal.addEventListener('abort', done, { once: true });
-    if (signal.aborted) done();
-  });
 }

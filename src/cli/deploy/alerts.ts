@@ -18,7 +18,7 @@ export interface AlertRule {
   expr: string;
   for: string;
   labels: { severity: Severity; code?: string };
-  annotations: { summary: string; runbook_url?: string; next: string };
+  annotations: { summary: string; runbook_url: string; next: string };
 }
 
 const WAIT: Record<Severity, string> = { critical: '15s', warning: '30s' };
@@ -33,7 +33,8 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
   const meaning = (code: string) => codes.get(code)?.meaning ?? code;
   const annotations = (summary: string, page: string | null, next: string) => ({
     summary,
-    ...(page === null ? {} : { runbook_url: `${options.runbooks}#${anchorOf(page)}` }),
+    // The table at the top says what to do where there is no page.
+    runbook_url: `${options.runbooks}#${anchorOf(page ?? 'Runbooks')}`,
     next: withTarget(next, options.target),
   });
   const findings = Object.entries(FINDING_ALERTS as Record<string, FindingAlert>).flatMap(([code, alert]) => {

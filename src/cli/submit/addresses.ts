@@ -1,6 +1,7 @@
 // Where does `seq submit` send? To the addresses named with --http, else to those of the context and those that
 // sequencers announce on the nodes.
 import type { NodePort } from '../../core/ports.js';
+import { tellAll } from '../../core/nodes/ask-all.js';
 
 /** The order does not matter: every address is asked who leads. */
 export async function announcedAddresses(
@@ -8,7 +9,7 @@ export async function announcedAddresses(
   limitMs: number,
   configured: readonly string[],
 ): Promise<{ urls: string[]; nodesAnswered: number }> {
-  const replies = await Promise.all(nodes.map((node) => node.call({ script: 'inspect' }, limitMs)));
+  const replies = await tellAll(nodes, (node) => node.call({ script: 'inspect' }, limitMs));
   const urls = new Set(configured);
   for (const reply of replies) {
     if (reply.outcome !== 'accepted') continue;

@@ -21,7 +21,7 @@ export function askAll<P, T>(
   return Promise.all(asked.map((one, index) => bounded(call(one, index), limitMs, clock)));
 }
 
-/** Like askAll, but with no limit except the ports' own deadlines. For what the sequencer itself does to its nodes. */
+/** Like askAll, but with no limit except the ports' own deadlines. */
 export function tellAll<P, R>(told: readonly P[], call: (one: P, index: number) => Promise<R>): Promise<R[]> {
   return Promise.all(told.map(call));
 }

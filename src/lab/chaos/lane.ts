@@ -4,6 +4,7 @@ import type { NodePort } from '../../core/ports.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import { askStatus } from './readers.js';
 import type { Recorder } from './recorder.js';
+import { tellAll } from '../../core/nodes/ask-all.js';
 
 export class Lane {
   /** Where each sequencer answers for this lane. */
@@ -29,7 +30,7 @@ export class Lane {
 
   /** A sentence for each node that is not admitted, or lacks the height. */
   async nodesBelow(height: number): Promise<string[]> {
-    const replies = await Promise.all(this.nodes.map((node) => node.call({ script: 'inspect' }, 1000)));
+    const replies = await tellAll(this.nodes, (node) => node.call({ script: 'inspect' }, 1000));
     return replies.flatMap((reply, at) => {
       const { id } = this.nodes[at]!;
       if (reply.outcome !== 'accepted') return [`${id} did not answer`];

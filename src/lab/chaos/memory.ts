@@ -6,6 +6,7 @@ import { surveyRegistry } from '../../core/fleet/registry.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { NodePort } from '../../core/ports.js';
 import { memoryNamed, newest } from '../../core/protocol/configuration.js';
+import { tellAll } from '../../core/nodes/ask-all.js';
 
 const PROBE_EVERY_MS = 100;
 
@@ -83,7 +84,7 @@ export class Memory {
 
   /** A node that was admitted, but whose place another server took meanwhile, has a memory that does not count. */
   private async counts(id: string, lane: readonly NodePort[]): Promise<boolean> {
-    const replies = await Promise.all(lane.map((node) => node.call({ script: 'inspect' }, this.limitMs)));
+    const replies = await tellAll(lane, (node) => node.call({ script: 'inspect' }, this.limitMs));
     const views = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value : null));
     // A node that has its old memory back knows an old configuration only. The others must say which one is newest.
     if (lane.some((node, at) => views[at] === null && !this.losses.has(node.id))) return false;

@@ -2,6 +2,7 @@
 import type { Result } from '../../present/result.js';
 import type { Cluster } from '../open-cluster.js';
 import type { Fleet } from './read-lanes.js';
+import { tellAll } from '../../../core/nodes/ask-all.js';
 
 /** `seq status` gives the other lanes this long. */
 const SURVEY_MS = 5000;
@@ -12,7 +13,7 @@ export async function otherLanes(cluster: Cluster, signal: AbortSignal): Promise
   // A bundle holds one lane.
   if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
   // Most clusters have no lanes: one round trip says so, and nothing more is loaded.
-  const replies = await Promise.all(nodes.map((node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)));
+  const replies = await tellAll(nodes, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs));
   const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
   if (counts.every((count) => count === 0)) return null;
   const fleet = await (await import('./read-lanes.js')).Fleet.open(cluster, '*', signal);
