@@ -1,0 +1,92 @@
+// What does not stop the cluster and still needs an operator? Pure.
+import { producerText } from '../../protocol/producers.js';
+import { wrongClockText } from '../../nodes/node-clocks.js';
+import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import type { SequencerRow } from '../presence.js';
+import { list, warning, type Facts } from './facts.js';
+import { standbyFindings } from './leader.js';
+
+export function softFindings(facts: Facts, target: string, options: SummarizeOptions): Finding[] {
+  return [
+    ...standbyFindings(facts, target, options),
+    ...pendingFindings(facts, target),
+    ...holdFindings(facts, target),
+    ...facts.sequencers.flatMap((one) => sequencerFindings(one, facts.leader, target)),
+    ...clockFindings(facts, target),
+    ...driftFindings(facts, target),
+  ];
+}
+
+function pendingFindings({ pending, configured, quorum }: Facts, target: string): Finding[] {
+  if (pending === null) return [];
+  const { height, nodes, epoch, mayBeCommitted } = pending;
+  const reason =
+    `height ${height} ${mayBeCommitted && nodes.length < quorum ? 'may be' : 'is'} pending: ` +
+    `${nodes.length} of ${configured} hold it under epoch ${epoch}` +
+    (nodes.length >= quorum
+      ? ', from before the last recovery, re-admission or resize: the next leader writes it again under its own epoch'
+      : `, ${quorum} are needed${mayBeCommitted ? '; a node that did not answer may hold it too' : ''}`);
+  return [warning('PENDING_BLOCK', reason, nodes, `seq stream inspect --from ${height} --to ${height}${target}`)];
+}
+
+function holdFindings({ hold, heldOn, leader }: Facts, target: string): Finding[] {
+  if (heldOn.length === 0 || leader === null) return [];
+  if (hold === null) {
+    const left = `a hold is left on ${list(heldOn)}: a node with a hold votes for no successor if ${leader.id} fails`;
+    return [warning('HELD', left, [], `seq resume${target}`)];
+  }
+  const reason =
+    `${hold.by} holds promotion for ${Math.ceil(hold.ttlMs / 1000)} s more (${hold.reason}): nobody ` +
+    `takes over if ${leader.id} fails`;
+  return [warning('HELD', reason, [], `seq resume${target}`)];
+}
+
+/** What a sequencer says of its retained range and of its store. */
+function sequencerFindings(s: SequencerRow, leader: LeaderRow | null, target: string): Finding[] {
+  const found: Finding[] = [];
+  const behind = `${s.id} is ${s.lag ?? '?'} blocks behind`;
+  const doctor = `seq doctor${target}`;
+  const watch = `seq status --watch${target}`;
+  if (s.retentionWhy !== '' && s.id === leader?.id)
+    found.push(warning('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], doctor));
+  if (s.storeDamaged !== '') {
+    const damaged = `its store is damaged at height ${s.storeDamaged}; no node and no peer had the block yet`;
+    found.push(warning('STORE_DAMAGED', `${s.id}: ${damaged}`, [], doctor));
+  }
+  if (s.margin === 'falling') {
+    found.push(warning('RETENTION_CLOSING', `${behind} and about to fall below what the nodes retain`, [], watch));
+  } else if (s.margin === 'outside') {
+    const lost = 'below what the nodes retain: it needs the feed of another sequencer';
+    found.push(warning('RETENTION_LOST', `${behind}, ${lost}`, [], watch));
+  }
+  return found;
+}
+
+function clockFindings({ clocks }: Facts, target: string): Finding[] {
+  return clocks.map(({ node, sequencer, aheadMs }) =>
+    warning(
+      'CLOCK_OFF',
+      wrongClockText(`the clock of ${node ?? `sequencer ${sequencer}`}`, aheadMs),
+      node === undefined ? [] : [node],
+      `seq doctor${target}`,
+    ),
+  );
+}
+
+function driftFindings({ sequencers }: Facts, target: string): Finding[] {
+  const drift = (what: string, of: (one: SequencerRow) => string, text: (value: string) => string): Finding[] => {
+    const groups = new Map<string, string[]>();
+    for (const s of sequencers) if (of(s) !== '') groups.set(of(s), [...(groups.get(of(s)) ?? []), s.id]);
+    if (groups.size < 2) return [];
+    const running = list([...groups].map(([value, ids]) => `${ids.join(', ')} with ${text(value)}`));
+    return [warning('CONFIG_DRIFT', `the sequencers run with ${what}: ${running}`, [], `seq doctor${target}`)];
+  };
+  return [
+    ...drift(
+      'different lists of nodes',
+      (one) => one.configDigest,
+      (digest) => digest.slice(0, 8),
+    ),
+    ...drift('different producers', (one) => one.producer, producerText),
+  ];
+}
