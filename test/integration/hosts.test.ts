@@ -61,6 +61,25 @@ describe('log', () => {
     await eventually(async () => expect((await statusOf(url))['height']).toBeGreaterThan(Number(height) + 300));
     expect(await one.stop()).toBe(0);
   });
+
+  // Root may open any terminal, so it gives up its capabilities.
+  const plain = process.getuid?.() === 0 ? 'setpriv --bounding-set=-all --inh-caps=-all' : '';
+  test.runIf(process.platform === 'linux').each([
+    ['its own terminal', 'exec'],
+    ['a terminal that it may not open, as after su', `chmod 0 $(tty); exec ${plain}`],
+  ])('run: Ctrl-S on %s → it goes on committing, and SIGTERM ends it', async (_, exec) => {
+    const [port] = await freePorts(1);
+    const url = `http://127.0.0.1:${port}`;
+    const before = ['bash', '-c', `exec script -qec '${exec} '"\${*@Q}" /dev/null`, '-'];
+    const one = start(['--http', `127.0.0.1:${port}`, '--block-time', '20ms'], { before, keyboard: true });
+    await eventually(async () => expect((await statusOf(url))['role']).toBe('leader'));
+    const { pid } = (await (await fetch(`${url}/livez`)).json()) as { pid: number };
+    one.child.stdin!.write('\x13');
+    const { height } = await statusOf(url);
+    await eventually(async () => expect((await statusOf(url))['height']).toBeGreaterThan(Number(height) + 50));
+    process.kill(pid, 'SIGTERM');
+    expect([0, 143]).toContain(await one.ended);
+  });
 });
 
 describe('signals', () => {

@@ -26,6 +26,8 @@ export interface SequencerOptions {
   before?: readonly string[];
   /** false: nobody reads its log until the test calls read(). */
   reads?: boolean;
+  /** true: the test writes to its standard input. */
+  keyboard?: boolean;
   cwd?: string;
 }
 
@@ -34,12 +36,12 @@ export function startSequencer(home: string, args: string[], options: SequencerO
   const child = spawn(program!, rest, {
     env: environment(home, options.env),
     cwd: options.cwd ?? home,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: [options.keyboard ? 'pipe' : 'ignore', 'pipe', 'pipe'],
   });
   let out = '';
   let err = '';
-  if (options.reads !== false) child.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (err += chunk.toString()));
+  if (options.reads !== false) child.stdout!.on('data', (chunk: Buffer) => (out += chunk.toString()));
+  child.stderr!.on('data', (chunk: Buffer) => (err += chunk.toString()));
   const lines = (): Record<string, unknown>[] =>
     out
       .split('\n')

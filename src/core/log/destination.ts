@@ -21,7 +21,14 @@ export interface LogDestination {
 /** `taken`: called when lines are taken again, with the number of those that were left out meanwhile. */
 export function openDestination(fd: number, taken: (lost: number) => void): LogDestination {
   const stream = fd === 1 ? process.stdout : fd === 2 ? process.stderr : null;
-  return stream === null || isFile(fd) ? new FileDestination(fd, taken) : new StreamDestination(stream, taken);
+  return stream === null || isFile(fd) || isSharedTerminal(stream, fd)
+    ? new FileDestination(fd, taken)
+    : new StreamDestination(stream, taken);
+}
+
+/** Node opens a terminal anew for itself. Where it may not (after su or sudo), every write blocks. */
+function isSharedTerminal(stream: { isTTY: boolean; _handle?: { fd: number } }, fd: number): boolean {
+  return stream.isTTY && stream._handle?.fd === fd;
 }
 
 function isFile(fd: number): boolean {
