@@ -186,6 +186,8 @@ export interface ChainStore {
   append(block: CommittedBlock): Promise<void>;
   /** Syncs a write that changes nothing. It measures the disk. A store in memory has none. */
   checkDisk?(): Promise<void>;
+  /** The de-duplication window from the next block on. Keys that have left it do not come back. */
+  keepKeys?(window: { dedupMs: number; dedupItems: number }): void;
   /**
    * The first receipt of this key within the de-duplication window, with the SHA-256 of the item's bytes (hex).
    * 'unproven': what it remembers of this key is damaged, and nobody can say whether the item is in the chain.

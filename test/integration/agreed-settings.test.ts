@@ -76,6 +76,34 @@ test('a window of 24 h, and a hand-over after more than a second → an item is 
   expect(again.height, 'the item is sequenced once').toBe(receipt.height);
 }, 240_000);
 
+test('seq cluster set lengthens the window under running sequencers → both take it without a restart', async () => {
+  const nodes = await threeServers();
+  await initialise(nodes, ['--dedup-window', '1s']);
+  const a = await start('a', nodes);
+  await until('a to lead', () => a.submit('first'));
+  const b = await start('b', nodes);
+  await until('b to be ready', async () => ((await b.get('/readyz')) === undefined ? undefined : true));
+  b.child.kill('SIGSTOP');
+  const set = await runSeq(newHome(), [
+    'cluster',
+    'set',
+    ...flagsOf(nodes),
+    '--node-timeout',
+    '2s',
+    '--dedup-window',
+    '24h',
+    '--yes',
+  ]);
+  expect(set.code, set.stderr).toBe(0);
+  const { height } = await until('the item to be sequenced', () => a.submit('paid once'));
+  await laterThan(height, a);
+  b.child.kill('SIGCONT');
+  expect(await until('an answer of a', () => a.submit('paid once'))).toMatchObject({ height });
+  a.child.kill('SIGTERM');
+  await until('b to lead', b.leads);
+  expect(await until('an answer of b', () => b.submit('paid once'))).toMatchObject({ height });
+}, 240_000);
+
 test('a batch sequencer on a lane of exec → refused by name; adopted once, and exec is refused', async () => {
   const nodes = await threeServers();
   await initialise(nodes, ['--producer', 'exec']);

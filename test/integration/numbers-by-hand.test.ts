@@ -187,6 +187,24 @@ test.each(IN_RECORDS)(
   180_000,
 );
 
+test('an epoch just below the ceiling on two nodes → no block bears it; status names the way back', async () => {
+  const { a, nodes } = await led();
+  const receipt = await until('a receipt', () => a.submit('second'));
+  for (const node of [nodes.r2, nodes.r3]) await client(node).set('seq:epoch:token', Number(CEILING) - 1);
+  await until('a to lose its term', async () => ((await a.leads()) ? undefined : true));
+  expect(new Set(await obeyStatus(nodes)).size).toBe(2);
+  const recover = ['cluster', 'recover', ...flagsOf(nodes), '--node-timeout', '2s', '--accept-possible-loss', '--json'];
+  await until('the recovery', async () => {
+    const { data } = JSON.parse((await runSeq(newHome(), [...recover, '--dry-run'])).stdout) as {
+      data: { digest: string };
+    };
+    return (await runSeq(newHome(), [...recover, '--confirm', data.digest])).code === 0 || undefined;
+  });
+  const b = await start('b', nodes);
+  expect(await until('the key to be known', () => b.submit('second'))).toMatchObject({ height: receipt.height });
+  expect((await view(nodes.r3)).epoch).toBeLessThan(1000);
+}, 180_000);
+
 test('a generation of 7 on two nodes → as after a recovery: the sequencers end, and go on in it', async () => {
   const { a, nodes } = await led();
   const receipt = await until('a receipt', () => a.submit('second'));

@@ -62,6 +62,10 @@ test('an item that came by a follower → its way through both; what is nowhere,
   expect(await trace('order-18')).toMatchObject({ code: 1, verdict: 'WARN', reasonCode: 'ITEM_NOT_SEEN', steps: [] });
 
   follows.child.kill('SIGKILL');
-  expect(await trace('order-18'), 'one does not answer').toMatchObject({ code: 3, reasonCode: 'ITEM_UNKNOWN' });
+  // By address: the nodes announce a dead sequencer for three seconds only.
+  expect(await trace('order-18', '--http', a.url, '--http', b.url), 'one does not answer').toMatchObject({
+    code: 3,
+    reasonCode: 'ITEM_UNKNOWN',
+  });
   expect(await trace('order-17'), 'the other one knows').toMatchObject({ code: 0, reasonCode: 'ITEM_FOUND' });
 }, 180_000);

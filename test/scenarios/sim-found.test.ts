@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { check } from '../sim/checkers/index.js';
 import type { ProcessPlan } from '../sim/scenario.js';
 import { run } from '../sim/world.js';
+import { drawScenario } from '../sim/plan.js';
 
 /** For each lease (ms): block time, limit of a call to a node, and poll interval, all in ms. */
 const TIMINGS = {
@@ -372,6 +373,14 @@ describe('found by simulation', () => {
         { at: 7528, kind: 'wipe', node: 'r3' },
       ],
     });
+    expect(check(history)).toEqual([]);
+  });
+
+  it.each([
+    ['a follower missed the removal of a member and a recovery, and waited for that member for ever', 302000927],
+    ['a recovery took nodes whose streams it could not read for empty, and began at height 0', 302004452],
+  ])('%s', async (_, seed) => {
+    const { history } = await run(drawScenario(seed, { memory: seed % 2 === 1, members: true }));
     expect(check(history)).toEqual([]);
   });
 });

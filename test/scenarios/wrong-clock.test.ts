@@ -50,6 +50,22 @@ describe('a keyed item is sequenced once', () => {
     expect(await submit(cluster, b)).toEqual({ ...first, duplicate: true });
   });
 
+  test('all nodes are 25 h ahead for 2.5 s, and another sequencer takes over meanwhile → it knows the item', async () => {
+    const cluster = new VirtualCluster();
+    const a = cluster.start('a');
+    await cluster.until(() => leads(a), 5000, 'a to lead');
+    const first = await submit(cluster, a);
+    const b = cluster.start('b');
+    await cluster.until(() => b.sequencer.status().ready, 5000, 'b to be ready');
+    cluster.nodeAheadMs.push(DAY_AND_HOUR, DAY_AND_HOUR, DAY_AND_HOUR);
+    await cluster.clock.advance(1000);
+    void a.sequencer.stop('STOPPED', 'the test says so');
+    await cluster.until(() => leads(b), 5000, 'b to lead');
+    await cluster.clock.advance(1500);
+    cluster.nodeAheadMs.fill(0);
+    expect(await submit(cluster, b)).toEqual({ ...first, duplicate: true });
+  });
+
   test.each([
     ['one node is 25 h ahead', [0, DAY_AND_HOUR, 0], ['CLOCK_OFF r2']],
     ['one node is 25 h behind', [-DAY_AND_HOUR, 0, 0], ['CLOCK_OFF r1']],

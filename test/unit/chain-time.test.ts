@@ -79,7 +79,10 @@ describe('the blocks after it', () => {
     const parent = time.next(0, 0);
     hear(time, 1000, 9 * HOUR, 9 * HOUR, 9 * HOUR);
     time.began();
-    expect(time.next(parent, 1000) - START).toBe(9 * HOUR + 1000);
+    expect(time.next(parent, 1000) - START, 'not yet').toBe(1000);
+    hear(time, 62_000, 9 * HOUR, 9 * HOUR, 9 * HOUR);
+    time.began();
+    expect(time.next(parent, 62_000) - START, 'after a minute').toBe(9 * HOUR + 62_000);
   });
 });
 

@@ -56,6 +56,8 @@ describe('an epoch that was written by hand', () => {
     ['one at the end of the numbers', [2 ** 48, 4, 4], [1, 2]],
     ['one just below it', [4, 2 ** 48 - 1, 4], [0, 2]],
     ['a quorum is never made smaller', [4, 2 ** 47, undefined], [0, 1]],
+    ['near the end, and needed for a quorum', [4, 2 ** 48 - 1, undefined], [0]],
+    ['most are near the end', [4, 2 ** 48 - 1, 2 ** 48 - 1], [0]],
     ['most are ahead', [2 ** 47, 4, 2 ** 47], [0, 1, 2]],
   ] as const)('%s → who would vote', (_name, epochs, nodes) => {
     const probe = seen(...epochs.map((epoch) => (epoch === undefined ? undefined : null)));

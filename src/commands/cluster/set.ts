@@ -12,8 +12,8 @@ import { changeMembers } from '../../core/operate/change-members.js';
 export default class ClusterSet extends ChangeCommand {
   static override summary = 'Change the settings that all sequencers share: de-duplication, largest block, producer';
   static override description = [
-    'A quorum of the nodes notes the new values, between two blocks. A sequencer takes them when it starts. So start ' +
-      'every sequencer again afterwards, one after the other.',
+    'A quorum of the nodes notes the new values, between two blocks. Running sequencers take a new window at ' +
+      'once. For another largest block, start every sequencer again afterwards, one after the other.',
     'A shorter window, or fewer keys, means that an item that is sent again later than that is sequenced twice. A ' +
       'smaller largest block must still hold the largest item that clients send.',
     'A sequencer with another producer than the new one ends by itself.',

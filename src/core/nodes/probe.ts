@@ -1,11 +1,12 @@
 // A sequencer's probe of all nodes: which nodes answer, which are free, what do they hold? This is the pre-vote of
 // docs/PROTOCOL.md section 5. Only nodes that *say* that they are admitted and free count. A node without an answer is
 // not "free".
-import { clusterNamed, familyOf, generationOf, isOfRemovedLane } from '../generation.js';
+import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../generation.js';
 import type { Clock, NodePort } from '../ports.js';
 import { memberOf, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
+  isNearEnd,
   MAX_EPOCH_LEAP,
   sequencerOf,
   type CallResult,
@@ -132,6 +133,7 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
         reasons.push(
           `${name} has another memory (${view.incarnation}) than the one that counts (${member.memory || 'none'})`,
         );
+      else if (isNearEnd(view)) reasons.push(`${name} has an epoch that nobody can have reached, ${view.epoch}`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))
         reasons.push(`${name} is held by ${view.lock.owner}`);
       else if (!mine && view.hold) reasons.push(`${name} is on hold by ${view.hold.by}: ${view.hold.reason}`);
@@ -248,7 +250,11 @@ export function recoveredTo(seen: ProbeResult, quorum: number, cluster: string):
     const shown = clusterNamed(reply.value.cluster);
     return familyOf(shown) === familyOf(cluster) && generationOf(shown) > generationOf(cluster) ? [shown] : [];
   });
-  return later.length >= quorum ? (later.sort().at(-1) as string) : null;
+  // A sequencer that was away may count members that left before the recovery. They will never show it.
+  const left = seen.replies.filter(
+    (reply) => reply?.outcome === 'accepted' && isRetired(reply.value) && clusterNamed(reply.value.cluster) === cluster,
+  );
+  return later.length + left.length >= quorum ? (later.sort().at(-1) ?? null) : null;
 }
 
 /** The nodes that have given the lane up (`seq lane rm`), when too few are left for a quorum. [] otherwise. */

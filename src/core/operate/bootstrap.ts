@@ -272,7 +272,8 @@ function findNonce(seen: readonly Seen[], options: BootstrapOptions): string | n
   if (admitted.length === seen.length && admitted.length > 0) {
     throw refuse(
       'ALREADY_INITIALISED',
-      `all ${seen.length} nodes are admitted to cluster ${admitted[0]?.view.cluster}`,
+      `${seen.length === 1 ? `${names(seen)} is` : `all ${seen.length} nodes are`} admitted ` +
+        `to cluster ${admitted[0]?.view.cluster}`,
       'there is nothing left to initialise',
       [`seq status${target}`],
     );

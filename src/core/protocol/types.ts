@@ -17,6 +17,14 @@ export const MAX_NUMBER: number = 2 ** 48;
  */
 export const MAX_EPOCH_LEAP: number = 2 ** 32;
 
+/**
+ * Whether a node's epoch has leapt into the upper half of the numbers. Such a node gives no vote, however few others
+ * answer: once a block bears that epoch, no lower one can follow, and the numbers may run out.
+ */
+export function isNearEnd({ epoch, headEpoch }: { epoch: Epoch | null; headEpoch: Epoch | null }): boolean {
+  return (epoch ?? 0) > Math.max(MAX_NUMBER / 2, (headEpoch ?? 0) + MAX_EPOCH_LEAP);
+}
+
 /** A block's position in the chain: a whole number, 0 … 2^48. */
 export type Height = number & { readonly __flavour?: 'height' };
 /** A term's number on the nodes: a whole number, 0 … 2^48. */

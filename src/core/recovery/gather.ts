@@ -102,16 +102,18 @@ async function nodeEvidence(node: NodePort, { limitMs, clock, readers }: GatherO
   const view = reply.value;
   const read = await readChain(readers.find((reader) => reader.id === node.id) as NodePort, view);
   if (typeof read === 'string') return { ...none, view, why: read };
+  // Blocks that could not be read are not gone. A plan must not take the node for empty, and set them aside.
+  if ('unread' in read) return { ...none, view: view.length === 0 ? view : null, why: read.unread };
   return { ...none, view, chain: read, why: '' };
 }
 
-/** The whole stream with its hashes recomputed, or why it cannot be used. */
-async function readChain(node: NodePort, view: NodeView): Promise<Chain | string> {
+/** The whole stream with its hashes recomputed, or why it cannot be used, or why it could not be read. */
+async function readChain(node: NodePort, view: NodeView): Promise<Chain | string | { unread: string }> {
   let links: Link[] = [];
   let from = 0;
   for (;;) {
     const reply = await node.read({ from, to: Number.MAX_SAFE_INTEGER, limit: PAGE, data: true }, PAGE_MS);
-    if (reply.outcome !== 'accepted') return describeReply(reply);
+    if (reply.outcome !== 'accepted') return { unread: describeReply(reply) };
     const { entries, damaged } = reply.value;
     for (const entry of entries) {
       const last = links.at(-1);

@@ -15,6 +15,7 @@ import {
   type Member,
 } from '../protocol/configuration.js';
 import {
+  isNearEnd,
   recoveryExpectation,
   type Epoch,
   type Hash,
@@ -145,7 +146,7 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   if (moved !== null) return moved;
   const rest = notNeeded(scene);
   if (rest !== null) return rest;
-  const missing = stillLed(scene) ?? nothingToDecide(scene);
+  const missing = stillLed(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
   if (missing !== null) return missing;
   const chosen = chooseChain(scene.ours, scene.stores);
   if (chosen === null)
@@ -194,6 +195,14 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
   );
   if (leader === undefined) return null;
   return impossible('STILL_LED', `${leader.id} (${leader.url}) leads on a quorum that is not seen from here`);
+}
+
+/** The next generation begins above every epoch, and could never come down from this one. */
+function strayEpoch({ ours }: Scene): Impossible | null {
+  const stray = ours.find(({ view }) => isNearEnd({ epoch: reached(view.epoch), headEpoch: view.headEpoch }));
+  if (stray === undefined) return null;
+  const why = `no term has reached the epoch ${stray.view.epoch} of ${stray.id}: delete its epoch key first`;
+  return impossible('NO_QUORUM', why);
 }
 
 /** The marks must reach a quorum of the servers that counted. */

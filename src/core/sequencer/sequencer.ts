@@ -13,6 +13,7 @@ import type { CommittedBlock, Item, NodePort, SequencerApi, SequencerStatus, Sub
 import type { LedgerAnomaly } from '../protocol/ledger.js';
 import { stepdownCode } from '../protocol/term-codes.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
+import { AgreedWindow } from './agreed-window.js';
 import { ClockWatch } from './clock-watch.js';
 import { ChainTime, timesOf, type HeardTime } from './lead/chain-time.js';
 import { BlockFeed } from './block-feed.js';
@@ -98,6 +99,7 @@ export class Sequencer implements SequencerApi {
   private awaitingSuccessor = false;
   private readonly backoff: RetryBackoff;
   private readonly membership: Membership;
+  private readonly window: AgreedWindow;
   private readonly addresses: NodeAddresses;
   private readonly retention: Retention;
   private readonly damage: DamageReports;
@@ -138,6 +140,7 @@ export class Sequencer implements SequencerApi {
     this.times = new RecentBlockTimes(() => clock.wall(), options.fleet && FLEET_BLOCK_TIMES);
     this.failure = new Promise((resolve) => (this.settleFailure = resolve));
     // A part that needs a later one is given a function, which is called only when all of them are there.
+    this.window = new AgreedWindow(store);
     this.membership = this.makeMembership();
     this.addresses = this.makeAddresses();
     this.chainTime = new ChainTime(() => this.membership.quorum);
@@ -179,6 +182,7 @@ export class Sequencer implements SequencerApi {
         this.follower.restart();
         this.presences.announceSoon();
       },
+      took: (configuration) => this.window.agreed(configuration),
       opened: (id) => this.memberOpened(id),
     });
   }
@@ -292,6 +296,7 @@ export class Sequencer implements SequencerApi {
       head: () => store.head(),
       apply: (block, epoch) => this.followed(block, epoch),
       onProbe: (seen, at) => this.probed(seen, at),
+      onConfiguration: (configuration) => this.window.shown(configuration),
       onAnomaly: (anomaly) => this.anomaly(anomaly),
       onDamaged: (node, incarnation, why) => this.damage.found(node, incarnation, why),
       onCut: (node, why) => this.options.emit({ type: 'alarm', code: 'READS_CUT', node: nodes[node]!.id, reason: why }),

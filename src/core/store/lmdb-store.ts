@@ -100,8 +100,8 @@ interface Pending {
 
 export class LmdbStore implements ChainStore {
   private readonly genesis: string;
-  private readonly keepItems: number;
-  private readonly keepMs: number;
+  private keepItems: number;
+  private keepMs: number;
   private readonly floors: RetainedFloor;
   /** Blocks that are appended but not synced yet, by height in order and by item key. */
   private readonly pending = new Map<Height, Pending>();
@@ -291,6 +291,11 @@ export class LmdbStore implements ChainStore {
     } catch (error) {
       throw writeFailed(this.options.dir, await commitReason(error));
     }
+  }
+
+  keepKeys({ dedupMs, dedupItems }: { dedupMs: number; dedupItems: number }): void {
+    this.keepMs = dedupMs;
+    this.keepItems = dedupItems;
   }
 
   receipt(key: string): Remembered {

@@ -6,6 +6,7 @@ import { quorumOf } from '../config.js';
 import { isOfRemovedLane } from '../generation.js';
 import { shownBy } from '../protocol/copies.js';
 import {
+  isNearEnd,
   MAX_EPOCH_LEAP,
   sequencerOf,
   type EntriesRead,
@@ -145,7 +146,8 @@ function findLeader(
     byOwner.set(view.lock.owner, [...(byOwner.get(view.lock.owner) ?? []), { id, view, pttlMs: view.lock.pttlMs }]);
   }
   for (const [owner, held] of byOwner) {
-    const epoch = Math.max(...held.map((h) => h.view.epoch));
+    // One node's epoch may have been raised under the lock. The leader goes on with the others.
+    const epoch = held.map((h) => h.view.epoch).sort((a, b) => b - a)[quorum - 1] ?? 0;
     const holding = held.filter((h) => h.view.epoch === epoch);
     if (holding.length < quorum) continue;
     const ttls = holding.map((h) => h.pttlMs).sort((a, b) => b - a);
@@ -336,6 +338,7 @@ function admittedNote(
       `no term has reached its epoch ${view.epoch} (the leader's is ${leader.epoch}): somebody wrote it by hand; ` +
       'delete its epoch key, and the leader re-admits it'
     );
+  if (isNearEnd(view)) return `no term has reached its epoch ${view.epoch}: somebody wrote it by hand`;
   const lag = row.lag ?? 0;
   const { diverged } = row;
   if (diverged !== null)

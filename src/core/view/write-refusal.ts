@@ -1,5 +1,6 @@
 // Does a server that answers every question take writes, too? One whose disk is full, or whose replicas are missing,
 // shows all that it holds and votes for nothing. `inspect` finds that out (docs/PROTOCOL.md section 9). Pure.
+import { isNearEnd } from '../protocol/types.js';
 import type { NodeRow } from './cluster-view.js';
 
 type Shown = Pick<NodeRow, 'info'>;
@@ -14,8 +15,8 @@ export function whyNoWrites({ info: { write_refusal: word } }: Shown): string {
   return word === undefined ? '' : `it refuses every write (${word}): ${CAUSES[word] ?? 'see its log'}`;
 }
 
-export function canVote(row: Shown & Pick<NodeRow, 'admitted'>): boolean {
-  return row.admitted && whyNoWrites(row) === '';
+export function canVote(row: NodeRow): boolean {
+  return row.admitted && whyNoWrites(row) === '' && !isNearEnd(row);
 }
 
 /** The steps after which it takes writes again. */

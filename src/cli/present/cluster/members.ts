@@ -45,7 +45,7 @@ export function changeEffect({ change, before, after, leader }: ChangePlan): str
   if (change.kind === 'set')
     return [
       `  ${leader} writes it to the nodes between two blocks`,
-      '  a sequencer that runs takes it when it is started again',
+      '  a sequencer that runs takes a window at once, and a largest block when it is started again',
       ...(change.settings.producer === undefined ? [] : ['  a sequencer with another producer ends by itself at once']),
     ];
   return [
@@ -112,6 +112,7 @@ function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, t
   const status = `seq status ${target}`.trim();
   if (change.kind === 'set' && change.settings.producer !== undefined)
     return ['start sequencers with that producer', status];
+  if (change.kind === 'set' && change.settings.maxBlockBytes === undefined) return [status];
   if (change.kind === 'set') return ['start every sequencer again, one after the other', status];
   if (isLast === false) return change.kind === 'remove' ? [KEEP_SERVER, status] : [status];
   const list = nodes.map(({ id, url }) => `--node ${id}=${url}`).join(' ');

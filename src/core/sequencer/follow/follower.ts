@@ -47,6 +47,8 @@ export interface FollowerOptions {
    * judged: they have run on since the probe.
    */
   onProbe(seen: ProbeResult, at: number): void;
+  /** A node that counts has shown its configuration. Called before blocks of that term are applied. */
+  onConfiguration?(configuration: Configuration | null): void;
   onAnomaly(anomaly: LedgerAnomaly): void;
   /** Entries that are not what their hashes say, on a node that counts. */
   onDamaged(node: number, incarnation: string, why: string): void;
@@ -319,6 +321,7 @@ export class Follower {
       known.incarnation = view.incarnation;
       known.generation = generation;
       known.configuration = parseConfiguration(view.config);
+      if (admitted) this.options.onConfiguration?.(known.configuration);
       known.shownEpoch = Math.max(epoch, view.headEpoch);
     }
     if (known.admitted !== admitted) {

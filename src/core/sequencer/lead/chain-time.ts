@@ -31,6 +31,8 @@ export function timesOf(seen: ProbeResult, nodes: readonly { id: string }[]): He
 
 /** From one block to the next, chain time gains at most the elapsed time, and never more than this. */
 const MOST_GAIN_MS = 1000;
+/** A leap of the median is believed when it has lasted this long. */
+const LEAP_LASTS_MS = 60_000;
 
 export class ChainTime {
   /** Per node: its TIME minus the monotonic clock, as last heard. It counts even while the node is silent. */
@@ -38,14 +40,23 @@ export class ChainTime {
   /** The last block of this leadership, and when it was made. Its time is not rounded, so that short steps add up. */
   private last: { time: number; madeAt: number } | null = null;
 
+  /** The median before the leap that began at `leaptAt`. Without a leap, the median itself. */
+  private steady: ClockReading | null = null;
+  private leaptAt = Infinity;
+
   /** `quorum`: how many nodes must have been heard. */
   constructor(private readonly quorum: () => number) {}
 
   hear({ node, timeMs, sentAt, heardAt }: HeardTime): void {
     this.readings.set(node, readingOf(timeMs, sentAt, heardAt));
+    const median = medianClock(this.readings.values(), this.quorum());
+    if (median === null) return;
+    const leapt = this.steady !== null && wrongBy(median, this.steady) !== null;
+    if (leapt && heardAt - this.leaptAt < LEAP_LASTS_MS) this.leaptAt = Math.min(this.leaptAt, heardAt);
+    else [this.steady, this.leaptAt] = [median, Infinity];
   }
 
-  /** A leadership begins. Its first block takes the nodes' time without smoothing. */
+  /** A leadership begins. Its first block takes the nodes' time, but no recent leap: that also ends every lease. */
   began(): void {
     this.last = null;
   }
@@ -58,7 +69,8 @@ export class ChainTime {
   next(parent: number, now: number): number {
     const median = medianClock(this.readings.values(), this.quorum());
     const shown = median === null ? parent : median.ms + now;
-    const time = Math.max(parent, this.last === null ? shown : Math.min(shown, latest(this.last, now)));
+    const most = this.last === null ? (this.steady?.ms ?? Infinity) + now : latest(this.last, now);
+    const time = Math.max(parent, Math.min(shown, most));
     this.last = { time, madeAt: now };
     return Math.floor(time);
   }

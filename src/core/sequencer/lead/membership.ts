@@ -29,6 +29,8 @@ export interface MembershipOptions {
   open?: (member: { id: string; url: string }) => Promise<NodePort>;
   /** Another set of ids counts now. */
   changed?(): void;
+  /** Told of the configuration that counts, whether or not it is new. */
+  took?(configuration: Configuration | null): void;
   /** A member was opened. */
   opened?(id: string): void;
 }
@@ -121,6 +123,7 @@ export class Membership {
   /** Takes a configuration that a term of this process has made or learnt. Returns as `learn` does. */
   take(configuration: Configuration | null, seen: ProbeResult | null = null): string[] {
     this.configuration = configuration;
+    this.options.took?.(configuration);
     const members = configuration === null ? this.members : idsOf(configuration.members);
     if (members !== this.members) {
       this.members = members;

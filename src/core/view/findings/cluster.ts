@@ -1,7 +1,7 @@
 // Is this one cluster with one chain, and can a quorum of its nodes vote? Pure.
-import { serverOf } from '../../protocol/types.js';
+import { isNearEnd, serverOf } from '../../protocol/types.js';
 import { NO_TERM_MADE_IT } from '../../protocol/configuration.js';
-import { deleteConfiguration, restoreCluster } from '../epochs.js';
+import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
@@ -111,6 +111,9 @@ function otherCluster(facts: Facts, target: string): Finding | null {
   );
 }
 
+const ONE_OF_MANY =
+  'an emptied member of a larger cluster looks the same: then do not initialise it, name another node';
+
 function notInitialised(facts: Facts, target: string): Finding | null {
   const { answered, configured, quorum } = facts;
   const nodes = members(facts);
@@ -128,7 +131,7 @@ function notInitialised(facts: Facts, target: string): Finding | null {
           (lane === '' ? 'are empty: this cluster was never initialised' : laneUnknown(lane)),
     idsOf([...empty, ...bootstrap]),
     lane === '' || bootstrap.length > 0
-      ? [`seq cluster init${target}`]
+      ? [`seq cluster init${target}`, ...(configured === 1 ? [ONE_OF_MANY] : [])]
       : [`seq lane ls${target.replace(/ --lane \S+/, '')}`, `seq lane add ${lane}${target.replace(/ --lane \S+/, '')}`],
   );
 }
@@ -142,7 +145,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
   const { configured, quorum } = facts;
   const nodes = members(facts);
   const admitted = nodes.filter((n) => n.admitted);
-  if (admitted.length >= quorum) return tooFewWrite(facts, options);
+  if (admitted.length >= quorum) return tooFewWrite(facts, target, options);
   const silent = nodes.filter(isSilent);
   const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
@@ -177,7 +180,7 @@ function noQuorum(facts: Facts, target: string, options: SummarizeOptions): Find
 }
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
-function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
+function tooFewWrite(facts: Facts, target: string, options: SummarizeOptions): Finding | null {
   const { configured, quorum } = facts;
   const nodes = members(facts);
   const voters = nodes.filter(canVote).length;
@@ -187,7 +190,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
   return crit('NO_QUORUM', `${voters} of ${configured} nodes can vote, ${quorum} are needed: ${notes}`, idsOf(others), [
-    ...others.filter((n) => n.admitted).flatMap(letWrite),
+    ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, target) : letWrite(n))),
     ...others.filter(isSilent).map((n) => letIn(n, options)),
   ]);
 }

@@ -1,5 +1,5 @@
 // What is wrong with each node, and which command helps? Pure.
-import { MAX_EPOCH_LEAP } from '../../protocol/types.js';
+import { isNearEnd, MAX_EPOCH_LEAP } from '../../protocol/types.js';
 import { NO_TERM_MADE_IT } from '../../protocol/configuration.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord } from '../epochs.js';
 import type { Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
@@ -36,7 +36,7 @@ export function nodeFindings(facts: Facts, target: string, options: SummarizeOpt
           n.admission === 'admitting' ? `seq status --watch${target}` : `seq node admit --on ${n.id}${target}`,
         );
       case 'WARN':
-        if (facts.leader !== null && n.epoch !== null && n.epoch > facts.leader.epoch + MAX_EPOCH_LEAP)
+        if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
           return warn('NODE_FENCED', `${n.id}: ${n.note}`, deleteEpoch(n.url, target));
         if (n.diverged !== null) return [divergedFinding(facts, n, target)];
         if (n.lockStuck !== '')
