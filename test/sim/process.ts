@@ -39,7 +39,8 @@ export interface EditedList {
 
 /** When a node list prevents a start, the process tries again after this time, as a supervisor would. */
 const START_AGAIN_MS = 500;
-const NEVER = new Promise<never>(() => {});
+/** A new one each time: a shared promise would keep all that wait for it, of every seed. */
+const never = () => new Promise<never>(() => {});
 export const HISTORY_EVENTS = new Set([
   'role',
   'promotion-failed',
@@ -210,7 +211,7 @@ export class SimProcess {
       pid: 1,
       extra: { ttlMs: String(plan.ttlMs), blockTimeMs: String(plan.blockTimeMs) },
       peers: [],
-      catchUp: (options) => (life.alive ? this.hooks.catchUp(this, options) : NEVER),
+      catchUp: (options) => (life.alive ? this.hooks.catchUp(this, options) : never()),
       emit: (event) => {
         if (life.alive) wire.play?.told(plan.id, event);
         if (life.alive && HISTORY_EVENTS.has(event.type))
@@ -269,7 +270,7 @@ export function storeIn(life: OneLife, store: MemoryStore): ChainStore {
     get: (height) => store.get(height),
     header: (height) => store.header(height),
     append: (block) => {
-      if (!life.touch()) return NEVER;
+      if (!life.touch()) return never();
       const synced = store.append(block);
       return new Promise((resolve) => void synced.then(() => life.deliver(resolve)));
     },

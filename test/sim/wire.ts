@@ -146,7 +146,8 @@ export interface Wire {
   over: boolean;
 }
 
-const NEVER = new Promise<never>(() => {});
+/** A new one each time: a shared promise would keep all that wait for it, of every seed. */
+const never = () => new Promise<never>(() => {});
 const TAIL_SLACK_MS = 100;
 
 type WriteReply = ReplyTo<Extract<NodeCall, { script: 'write_block' }>>;
@@ -329,7 +330,7 @@ export class SimPort implements NodePort {
   ): Promise<T> {
     const { link, life, wire } = this;
     const { clock, prng, noise } = wire;
-    if (!life.touch()) return NEVER;
+    if (!life.touch()) return never();
     return new Promise<T>((resolve) => {
       let done = false;
       const finish = (reply: T): void => {
