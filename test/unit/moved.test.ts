@@ -1,0 +1,25 @@
+// What does a process that is being drained say of a lane (docs/HTTP.md)?
+import type { FastifyRequest } from 'fastify';
+import { expect, test } from 'vitest';
+import type { SequencerApi } from '../../src/core/ports.js';
+import type { HttpError } from '../../src/core/serve/envelope.js';
+import { refuseMoved } from '../../src/core/serve/moved.js';
+
+const B = { id: 'b', url: 'http://b:7070/lanes/x' };
+
+test.each([
+  ['another one leads', B, '/submit', [307, 'http://b:7070/lanes/x/v1/submit']],
+  ['its leader has no address', { id: 'b', url: '' }, '/submit', [421, undefined]],
+  ['nobody leads', null, '/submit', 'served'],
+  ['the answer needs no leader', B, '/blocks/7', 'served'],
+])('moved: %s', (_, leader, path, expected) => {
+  const api = { status: () => ({ id: 'a', lane: 'x', role: 'follower', leader }) } as SequencerApi;
+  let answer: unknown = 'served';
+  try {
+    refuseMoved({ url: `/v1/lanes/x${path}`, headers: {} } as FastifyRequest, api);
+  } catch (error) {
+    const { status, location } = (error as HttpError).failure;
+    answer = [status, location];
+  }
+  expect(answer).toEqual(expected);
+});
