@@ -59,10 +59,12 @@ test('SIGSTOPped server, connected before → unknown at call within the limit, 
   const node = nodeAt(server.port);
   await lead(node, chain(2));
   server.pause();
+  // From before the call: this process may not run for a while after it has set its timer.
+  const askedAt = performance.now();
   const first = await timed(node.call({ script: 'inspect' }, 100));
   expectUnknown(first.reply, 'call');
   expect(first.reply).toMatchObject({ cause: 'no answer', limitMs: 100 });
-  expect(first.ms).toBeGreaterThan(95);
+  expect(performance.now() - askedAt).toBeGreaterThan(95);
   expect(first.ms).toBeLessThan(100 + SLACK_MS);
   expect(node.connectionGeneration, 'one late answer does not cost the others their connection').toBe(0);
   expectUnknown(await node.call({ script: 'inspect' }, 100), 'call');

@@ -91,6 +91,7 @@ export class Sequencer implements SequencerApi {
   private readonly leadership: Leadership;
   private readonly eligibility: Eligibility;
   private notBefore = 0;
+  private promotedAt = 0;
   /** Why it could not be promoted although it is ready. */
   private blocked = '';
   private freeSince: number | null = null;
@@ -513,6 +514,10 @@ export class Sequencer implements SequencerApi {
     return this.role === 'leader' || this.role === 'promoting';
   }
 
+  get heldSince(): number {
+    return this.promotedAt;
+  }
+
   get ledElsewhere(): boolean {
     return !this.holds && (this.clusterState.leader?.id ?? this.options.id) !== this.options.id;
   }
@@ -800,6 +805,7 @@ export class Sequencer implements SequencerApi {
   private async leadOnce(votes: { node: number; epoch: Epoch }[]): Promise<void> {
     const { clock, random, emit, timing, store } = this.options;
     this.freeSince = null;
+    this.promotedAt = clock.now();
     const from = store.head().height;
     const { end, everLed } = await this.leadership.hold(votes);
     if (end.code === 'CHAIN_MISMATCH') return this.contradicted(end.reason);

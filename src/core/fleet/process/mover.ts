@@ -11,6 +11,8 @@ import type { Roster } from './roster.js';
 export interface MovableLane {
   /** It leads, or is being promoted. */
   readonly holds: boolean;
+  /** When its last promotion began, on the monotonic clock. A lane may go and come back between two polls. */
+  readonly heldSince: number;
   /** Another process is seen to lead. */
   readonly ledElsewhere: boolean;
   /** To the first of these that could lead. `patient`: not while a node is being admitted or the members change. */
@@ -28,8 +30,6 @@ export interface MoverOptions {
 }
 
 interface Seat {
-  /** Null while it is not led here. */
-  ledSince: number | null;
   /** The version of the lane's entry that needs no hand-over any more. */
   served: number;
   notBefore: number;
@@ -96,7 +96,6 @@ export class Mover {
     this.note(name, seat, result);
     if (result.outcome !== 'kept') {
       seat.last = { instance: to.instance, count: returnsOf(seat, to) + 1, at: clock.now() };
-      seat.ledSince = null;
       seat.served = version;
     }
     await pause(clock, BALANCE_PAUSE_MS);
@@ -116,7 +115,6 @@ export class Mover {
     const seat = this.seatOf(name, sequencer);
     const now = clock.now();
     const holds = name !== '' && sequencer.holds;
-    seat.ledSince = holds ? (seat.ledSince ?? now) : null;
     if (!holds && seat.last && now - seat.last.at > STAYED_LEASES * timing.ttlMs) seat.last = null;
     const first = holds ? roster.member(roster.order(name)[0] ?? id) : undefined;
     if (first === undefined || first.id === id) {
@@ -127,7 +125,7 @@ export class Mover {
       agreed: first.ranksBy === roster.ranksBy,
       ordered: seat.served !== roster.versionOf(name),
       steadyMs: now - roster.changedAt,
-      ledMs: now - seat.ledSince!,
+      ledMs: now - sequencer.heldSince,
       returns: returnsOf(seat, first),
     };
     return now >= seat.notBefore && isDue(misplaced, timing.ttlMs) ? first : null;
@@ -136,7 +134,7 @@ export class Mover {
   private seatOf(name: string, sequencer: MovableLane): Seat {
     let seat = this.seats.get(sequencer);
     if (seat === undefined) {
-      seat = { ledSince: null, served: this.roster.versionOf(name), notBefore: -Infinity, last: null };
+      seat = { served: this.roster.versionOf(name), notBefore: -Infinity, last: null };
       this.seats.set(sequencer, seat);
     }
     return seat;
