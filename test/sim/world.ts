@@ -228,6 +228,8 @@ export async function run(scenario: Scenario): Promise<RunResult> {
     // Not checked at once, because what was delayed by a fault needs time to show its effect.
     await clock.runUntil(clock.now() + 1500);
     for (;;) {
+      // A leader may have admitted the other server since, at the node's agreed address.
+      nodes.forEach((home, i) => (nodes[i] = servers.settled(home)));
       history.missing = missing(membersOf(nodes, servers), processes, clients, scenario.retainBlocks, faulty.operators);
       if (history.missing === '' || clock.now() >= end) break;
       await clock.runUntil(clock.now() + CHECK_MS);

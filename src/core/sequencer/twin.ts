@@ -4,12 +4,10 @@
 import type { ProbeResult } from '../nodes/probe.js';
 import type { Presence } from '../protocol/types.js';
 
-/** Times at which one other process said that it lives. A record that was left behind never changes. */
-const SIGNS_OF_LIFE = 2;
-
 export class Twin {
   private instance = '';
-  private readonly saidAt = new Set<string>();
+  /** By node: the latest time at which that process said there that it lives. */
+  private readonly saidAt = new Map<number, number>();
 
   /** `instance`: differs between any two processes. '' asks for no comparison. */
   constructor(private readonly own: { id: string; instance: string; startedAtMs: number }) {}
@@ -23,9 +21,10 @@ export class Twin {
   /** The other process, when this sequencer must end. Called by a sequencer that does not lead. */
   conflict(seen: ProbeResult): Presence | null {
     if (this.own.instance === '') return null;
-    for (const reply of seen.replies) {
+    for (const [node, reply] of seen.replies.entries()) {
       if (reply?.outcome !== 'accepted') continue;
-      for (const one of reply.value.sequencers) if (this.isOther(one) && this.lives(one) && this.stays(one)) return one;
+      for (const one of reply.value.sequencers)
+        if (this.isOther(one) && this.lives(one, node) && this.stays(one)) return one;
     }
     return null;
   }
@@ -40,13 +39,16 @@ export class Twin {
     );
   }
 
-  private lives({ extra }: Presence): boolean {
+  /** A record that was left behind never gets newer. It may differ between nodes: its last write reached only some. */
+  private lives({ extra }: Presence, node: number): boolean {
     if (extra['instance'] !== this.instance) {
       this.instance = extra['instance'] ?? '';
       this.saidAt.clear();
     }
-    this.saidAt.add(extra['seenAtMs'] ?? '');
-    return this.saidAt.size >= SIGNS_OF_LIFE;
+    const at = Number(extra['seenAtMs']) || 0;
+    const renewed = this.saidAt.has(node) && at > Math.max(...this.saidAt.values());
+    this.saidAt.set(node, Math.max(at, this.saidAt.get(node) ?? 0));
+    return renewed;
   }
 
   private stays({ role, extra }: Presence): boolean {
