@@ -1,6 +1,7 @@
 // What the store's library says is told in words for an operator; its own words stay in the cause.
 import { expect, test } from 'vitest';
 import { cannotBeMade, readFailed, writeFailed } from '../../src/core/store/store-errors.js';
+import { commitReason } from '../../src/core/store/chain-file.js';
 
 test.each([
   ['buffer sizes 40960 4096 -570702000', 'no space is left on its disk'],
@@ -36,4 +37,9 @@ test.each([
 test('store: a damaged file → it is moved aside', () => {
   const { next } = readFailed('/store', new Error('MDB_CORRUPTED: Located page was wrong type'));
   expect(next.join(' ')).toContain('mv /store /store.damaged');
+});
+
+test('a commit fails, and lmdb never tells why → the failure is reported all the same', async () => {
+  const failure = Object.assign(new Error('Commit failed'), { commitError: new Promise(() => {}) });
+  expect(await commitReason(failure)).toBe(failure);
 });

@@ -15,6 +15,7 @@ import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import { batchProducer, largestItem } from '../../core/produce/batch.js';
 import type { Listen } from '../../core/serve/listen.js';
 import { DEFAULT_BOUNDS, startHttpServer, type HttpServer } from '../../core/serve/server.js';
+import { commitReason } from '../../core/store/chain-file.js';
 import { networkDisk } from '../../core/store/disk-kind.js';
 import { openStore } from '../../core/store/lmdb-store.js';
 import { watchDisk } from '../support/disk-room.js';
@@ -280,7 +281,9 @@ export async function startWarmUp(
 /** Even after a bug anywhere the process ends in order: the lock is released, and the last log line says why. */
 export function unexpected(closers: (() => void)[]): Promise<SeqError> {
   return new Promise((resolve) => {
-    const listener = (cause: unknown): void =>
+    const listener = (cause: unknown): void => {
+      // A failed commit also rejects a promise that lmdb gives to nobody. Whoever wrote reports STORE_FAILED.
+      if (cause instanceof Error && 'commitError' in cause) return void commitReason(cause);
       resolve(
         new SeqError({
           code: 'BUG',
@@ -292,6 +295,7 @@ export function unexpected(closers: (() => void)[]): Promise<SeqError> {
           cause,
         }),
       );
+    };
     for (const event of ['uncaughtException', 'unhandledRejection'] as const) {
       process.on(event, listener);
       closers.push(() => void process.off(event, listener));

@@ -1,6 +1,7 @@
 // Opens the LMDB file of a store and checks that it belongs here: format, cluster, lane, and a head that verifies.
 // Decides the file's settings. `overlappingSync` is off, so that a write resolves only after fdatasync of the data and
 // a synced meta page (docs/PROTOCOL.md section 6.2: synced before any receipt).
+import { setTimeout } from 'node:timers/promises';
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { open, type Database, type RootDatabase } from 'lmdb';
@@ -131,13 +132,16 @@ async function written(dir: string, write: Promise<unknown>): Promise<void> {
   }
 }
 
+const REASON_MS = 500;
+
 /**
  * lmdb reports the reason of a failed commit in a second rejected promise. Unhandled, that promise would end the
- * process.
+ * process. It never settles when lmdb learns the reason before it has made that promise.
  */
 export async function commitReason(error: unknown): Promise<unknown> {
   const reason = (error as { commitError?: Promise<never> }).commitError;
-  return reason === undefined ? error : reason.catch((cause: unknown) => cause);
+  if (reason === undefined) return error;
+  return Promise.race([reason.catch((cause: unknown) => cause), setTimeout(REASON_MS, error)]);
 }
 
 /** undefined for a new store. */
