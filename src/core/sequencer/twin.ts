@@ -4,7 +4,11 @@
 import type { ProbeResult } from '../nodes/probe.js';
 import type { Presence } from '../protocol/types.js';
 
+/** One renewal may be the last writes of a dead process, which a link has held back. */
+const SIGNS_OF_LIFE = 2;
+
 export class Twin {
+  private renewals = 0;
   private instance = '';
   /** By node: the latest time at which that process said there that it lives. */
   private readonly saidAt = new Map<number, number>();
@@ -44,11 +48,12 @@ export class Twin {
     if (extra['instance'] !== this.instance) {
       this.instance = extra['instance'] ?? '';
       this.saidAt.clear();
+      this.renewals = 0;
     }
     const at = Number(extra['seenAtMs']) || 0;
-    const renewed = this.saidAt.has(node) && at > Math.max(...this.saidAt.values());
+    if (this.saidAt.has(node) && at > Math.max(...this.saidAt.values())) this.renewals += 1;
     this.saidAt.set(node, Math.max(at, this.saidAt.get(node) ?? 0));
-    return renewed;
+    return this.renewals >= SIGNS_OF_LIFE;
   }
 
   private stays({ role, extra }: Presence): boolean {

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { drawFleet } from './plan.js';
 import { runFleet } from './world.js';
 
-// 66: the last record of a killed process had reached only some nodes, and its successor took it for alive.
+// 66, 7260: the last record of a dead process reached some nodes late or never, and its successor took it for alive.
 // 5007: a lane went and came back between two polls, and was moved without a rest.
-test.each([1, 2, 3, 4, 5, 6, 66, 5007])(
+test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260])(
   'npm run sim -- --lanes --seed %i → no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawFleet(seed));

@@ -1,6 +1,7 @@
 // Which nodes belong to the cluster, as far as this sequencer knows (docs/PROTOCOL.md section 8, I13)? It learns the
 // configuration from the records of the nodes, whatever list it was started with. Each term counts by the configuration
 // that was known when the term began. After a replacement, the node is asked at its new address.
+import { clusterNamed, isRetired } from '../../generation.js';
 import type { NodePort } from '../../ports.js';
 import {
   compareVersions,
@@ -12,12 +13,14 @@ import {
   newest,
   parseVersion,
   quorumFor,
+  whyStray,
   type Configuration,
   type Version,
 } from '../../protocol/configuration.js';
 import { shownAsOther, showsMemory } from '../../nodes/node-address.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { ProbeResult } from '../../nodes/probe.js';
+import type { NodeView } from '../../protocol/types.js';
 
 export interface MembershipOptions {
   /** Grows when a member is opened. The index of a node never changes. */
@@ -83,11 +86,7 @@ export class Membership {
   /** Returns the ids of nodes whose address has changed. */
   learn(seen: ProbeResult): string[] {
     const shown = seen.replies.map((reply) =>
-      reply?.outcome === 'accepted' &&
-      reply.value.cluster === this.options.cluster &&
-      reply.value.admission !== 'foreign'
-        ? reply.value.config
-        : '',
+      reply?.outcome === 'accepted' && isWitness(reply.value, this.options.cluster) ? reply.value.config : '',
     );
     const moved = this.take(this.chosen(shown) ?? this.first(seen), seen);
     return moved.length > 0 ? moved : this.followSwapped(seen);
@@ -189,6 +188,12 @@ export class Membership {
     this.adopted = members.length === this.options.nodes.length;
     return this.adopted ? firstConfiguration(members) : null;
   }
+}
+
+/** A server that has left may be the only one in a list that knows who came. */
+function isWitness(view: NodeView, cluster: string): boolean {
+  if (isRetired(view)) return clusterNamed(view.cluster) === cluster && whyStray(view.config, view.epoch) === '';
+  return view.cluster === cluster && view.admission !== 'foreign';
 }
 
 function idsOf(nodes: readonly { id: string }[]): string {
