@@ -8,7 +8,7 @@ import { Slots } from './slots.js';
 /** What nobody waits for holds its slot so many times as long as it took, and at least so many ms. */
 const ROUTINE = { times: 4, leastMs: 40 };
 /** A re-admission is about so many round trips. */
-const REGAIN = { times: 8, leastMs: 80 };
+const REGAIN = { times: 6, leastMs: 60 };
 
 export class Pace {
   private readonly prompt = new Slots(16);
