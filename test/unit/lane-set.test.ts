@@ -119,6 +119,7 @@ test('lane set: one cannot be started → the others are, and it is tried again'
 
 test.each([
   ['STORE_FAILED', undefined],
+  ['STORE_WRITE_FAILED', undefined],
   ['DUPLICATE_ID', { extra: { lanes: 'many' } }],
 ] as const)('lane set: %s concerns all lanes', async (code, cause) => {
   const { set, update } = laneSet('*');

@@ -116,7 +116,7 @@ async function close(
   await lane.producer.close();
   // A disk that hangs does not keep a process that ends. It is told once, when the environment of all lanes is closed.
   // A lane that is started again waits: its store is never open twice.
-  await (/^SIG|^STORE_FAILED$/.test(code) ? closesInTime(lane.store) : lane.store.close());
+  await (/^SIG|^STORE_(WRITE_)?FAILED$/.test(code) ? closesInTime(lane.store) : lane.store.close());
   await Promise.all(lane.nodes.map((node) => node.close()));
 }
 

@@ -282,7 +282,7 @@ export async function startWarmUp(
 export function unexpected(closers: (() => void)[]): Promise<SeqError> {
   return new Promise((resolve) => {
     const listener = (cause: unknown): void => {
-      // A failed commit also rejects a promise that lmdb gives to nobody. Whoever wrote reports STORE_FAILED.
+      // A failed commit also rejects a promise that lmdb gives to nobody. Whoever wrote reports the failure.
       if (cause instanceof Error && 'commitError' in cause) return void commitReason(cause);
       resolve(
         new SeqError({

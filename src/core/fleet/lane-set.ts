@@ -42,7 +42,7 @@ export const MANY_LANES = { lanes: 'many' } as const;
 
 /** What one lane reports and what is no matter of one lane. Another process of this id may have that lane alone. */
 function isOfAll({ code, cause }: SeqError): boolean {
-  if (code !== 'DUPLICATE_ID') return code === 'STORE_FAILED';
+  if (code !== 'DUPLICATE_ID') return code === 'STORE_FAILED' || code === 'STORE_WRITE_FAILED';
   return (cause as Presence | undefined)?.extra['lanes'] === MANY_LANES.lanes;
 }
 
