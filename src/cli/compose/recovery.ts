@@ -16,6 +16,7 @@ import type { Cluster } from './open-cluster.js';
 import { planLines } from '../present/cluster/recover.js';
 import { reachCommand } from '../../core/view/reach-command.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
+import { deleteEpoch } from '../../core/view/epochs.js';
 
 export interface RecoveryRequest {
   found: Pick<Cluster, 'identity' | 'nodeTimeoutMs' | 'reopen'> & {
@@ -121,10 +122,11 @@ async function listedInstead({ found, oldGone }: RecoveryRequest, limitMs: numbe
 }
 
 function impossible(
-  { code, why, nodes = [] }: Extract<RecoveryDecision, { outcome: 'impossible' }>,
+  { code, why, nodes = [], strayAt }: Extract<RecoveryDecision, { outcome: 'impossible' }>,
   { command, insteadOf, found, oldGone }: RecoveryRequest,
   evidence: Gathered,
 ): SeqError {
+  const { lane } = found.identity;
   const forks = code === 'OLD_SERVER_SILENT' || code === 'STILL_LED';
   const sought = code === 'NO_QUORUM' ? found.readdressed.map(({ id }) => id) : nodes;
   const unsure = sought.filter((id) => !oldGone.includes(id));
@@ -136,14 +138,18 @@ function impossible(
     `bring back the old servers of ${unsure.join(', ')}, or stop them for good`,
     `${unconfirmed(command)} --old-server-is-gone ${unsure.join(',')} --dry-run`,
   ];
+  const usual = unsure.length > 0 ? word : code === 'STILL_LED' ? ['seq explain STILL_LED'] : insteadOf(code);
   return new SeqError({
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
     message: why,
     why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
     changed: 'nothing',
-    next: unsure.length > 0 ? word : code === 'STILL_LED' ? ['seq explain STILL_LED'] : insteadOf(code),
-    retryable: code === 'NO_QUORUM',
+    next:
+      strayAt === undefined
+        ? usual
+        : [deleteEpoch(strayAt, lane && ` --lane ${lane}`), `${unconfirmed(command)} --dry-run`],
+    retryable: code === 'NO_QUORUM' && strayAt === undefined,
   });
 }
 

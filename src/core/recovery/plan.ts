@@ -116,6 +116,8 @@ export type RecoveryDecision =
       why: string;
       /** With OLD_SERVER_SILENT: the nodes that need the operator's word. */
       nodes?: string[];
+      /** The address of a node whose epoch key must be deleted first. */
+      strayAt?: string;
     }
   | { outcome: 'plan'; plan: RecoveryPlan };
 
@@ -202,7 +204,7 @@ function strayEpoch({ ours }: Scene): Impossible | null {
   const stray = ours.find(({ view }) => isNearEnd({ epoch: reached(view.epoch), headEpoch: view.headEpoch }));
   if (stray === undefined) return null;
   const why = `no term has reached the epoch ${stray.view.epoch} of ${stray.id}: delete its epoch key first`;
-  return impossible('NO_QUORUM', why);
+  return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
 }
 
 /** The marks must reach a quorum of the servers that counted. */
