@@ -331,13 +331,10 @@ test(
         ({ event, node, why }) => event === 'node' && node === 'r3' && /handshake|connect/.test(String(why)),
       ),
     );
-    // A busy machine may end a short lease, too. The silent node would end every one.
-    await lab.waitFor('a term that outlasts two leases beside the silent node', 120_000, async () => {
-      const from = Date.now();
-      while (Date.now() - from < 2 * TTL_MS) await client.more(3);
-      const lines = lab.sequencers.flatMap(({ name }) => since(name, from));
-      return lines.some(({ event }) => event === 'leadership-ended') ? undefined : true;
-    });
+    expect(
+      since(leader, at).filter(({ event }) => event === 'leadership-ended').length,
+      'one node does not end a term',
+    ).toBe(0);
     for (const { name } of lab.sequencers) lab.proxy(name, 'r3').heal();
     await client.more(3);
     await client.stop();
