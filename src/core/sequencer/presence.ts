@@ -49,12 +49,15 @@ export class Presences {
   private written = { news: [] as readonly unknown[], at: -Infinity };
   /** Announcements in a row that some node did not take. */
   private misses = 0;
+  /** Until then an older record may arrive and replace a newer one: after a miss, and from a former process. */
+  private doubtUntil = 0;
   private queued = false;
   private idle = false;
 
   constructor(private readonly options: PresencesOptions) {}
 
   start(): void {
+    this.doubtUntil = this.options.clock.now() + IDLE_CHECK_MS;
     // In a fleet the first record waits for the first probe: others pass over a process that says it is not ready.
     if (this.options.fleet) this.awaitNews(this.options.fleet);
     else this.announceNow();
@@ -93,7 +96,8 @@ export class Presences {
     const check = (): void => {
       const { news, at } = this.written;
       const dueMs = this.misses === 0 ? REWRITE_MS : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
-      if (clock.now() - at > dueMs || fleet.news().some((one, i) => one !== news[i])) this.announceNow();
+      const dueAt = Math.min(at + dueMs, at < this.doubtUntil ? this.doubtUntil : Infinity);
+      if (clock.now() > dueAt || fleet.news().some((one, i) => one !== news[i])) this.announceNow();
       else {
         this.idle = this.misses === 0;
         this.cancel = fleet.share.beat(check, this.idle ? IDLE_CHECK_MS : timing.pollMs);
@@ -163,7 +167,9 @@ export class Presences {
       if (times.length > nodes.length / 2) onQuorum?.();
       return reply;
     });
+    const missed = this.misses > 0;
     this.misses = times.length === nodes.length ? 0 : this.misses + 1;
+    if (this.misses === 0 && missed) this.doubtUntil = clock.now() + IDLE_CHECK_MS;
     this.options.onTime(times);
     this.options.onMemory(
       replies.flatMap((reply, i) => (reply.outcome === 'accepted' ? [{ node: nodes[i]!.id, ...reply.value }] : [])),

@@ -6,6 +6,8 @@ import type { Presence } from '../protocol/types.js';
 
 /** One renewal may be the last writes of a dead process, which a link has held back. */
 const SIGNS_OF_LIFE = 2;
+/** So many when they bear a time before this process began: then the other one is dead, or its clock is behind. */
+const OLD_SIGNS_OF_LIFE = 6;
 
 export class Twin {
   private renewals = 0;
@@ -44,7 +46,7 @@ export class Twin {
   }
 
   /** A record that was left behind never gets newer. It may differ between nodes: its last write reached only some. */
-  private lives({ extra }: Presence, node: number): boolean {
+  lives({ extra }: Presence, node = 0): boolean {
     if (extra['instance'] !== this.instance) {
       this.instance = extra['instance'] ?? '';
       this.saidAt.clear();
@@ -53,10 +55,11 @@ export class Twin {
     const at = Number(extra['seenAtMs']) || 0;
     if (this.saidAt.has(node) && at > Math.max(...this.saidAt.values())) this.renewals += 1;
     this.saidAt.set(node, Math.max(at, this.saidAt.get(node) ?? 0));
-    return this.renewals >= SIGNS_OF_LIFE;
+    return this.renewals >= (at > this.own.startedAtMs ? SIGNS_OF_LIFE : OLD_SIGNS_OF_LIFE);
   }
 
-  private stays({ role, extra }: Presence): boolean {
+  /** Whether that process stays, and this one ends. */
+  stays({ role, extra }: Presence): boolean {
     if (role === 'leader') return true;
     const theirs = Number(extra['startedAtMs'] ?? 0);
     const { startedAtMs, instance } = this.own;

@@ -6,13 +6,13 @@ import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
+import { Twin } from '../../sequencer/twin.js';
 import {
   drainOrder,
   liveProcesses,
   memberOf,
   orderIn,
   REREAD,
-  type FleetMember,
   type Remaining,
 } from '../processes.js';
 import { Beats } from './beats.js';
@@ -61,13 +61,13 @@ export class FleetProcess {
   private turnedAt: number;
   private joined = false;
   private rereadToken = '';
-  /** Another process of this id, as it was first seen. */
-  private twin: FleetMember | undefined;
+  private readonly twin: Twin;
 
   constructor(private readonly options: FleetProcessOptions) {
     const { id, clock, timing } = options;
     this.startedAtMs = clock.wall();
     this.turnedAt = clock.now();
+    this.twin = new Twin({ id, instance: options.instance, startedAtMs: this.startedAtMs });
     this.roster = new Roster(id);
     this.mover = new Mover(options, this.roster);
     this.nodes = new ProcessNodes(options);
@@ -178,7 +178,7 @@ export class FleetProcess {
     this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
     this.heedOrders(views);
     const twin = live.find((one) => one.id === id && one.instance !== instance);
-    if (twin !== undefined) this.heedTwin(twin);
+    if (twin !== undefined) this.heedTwin(twin.record);
     return twin === undefined && views.length >= this.nodes.quorum;
   }
 
@@ -191,18 +191,12 @@ export class FleetProcess {
     if (drain?.token === instance && !this.draining.aborted) drainAsked(drain.by);
   }
 
-  /** A record that was left behind never gets newer. Of two that have both joined, the one that began first stays. */
-  private heedTwin(twin: FleetMember): void {
-    const { instance, timing, duplicate } = this.options;
-    const timeOf = ({ record }: FleetMember, name: string): number => Number(record.extra[name]);
-    if (this.twin?.instance !== twin.instance) this.twin = twin;
-    // Its last record may have reached some nodes only, so one poll of difference is no sign of life.
-    if (!(timeOf(twin, 'seenAtMs') - timeOf(this.twin, 'seenAtMs') > 1.5 * timing.pollMs)) return;
-    const olderMs = this.startedAtMs - timeOf(twin, 'startedAtMs');
-    if (this.joined && (olderMs < 0 || (olderMs === 0 && instance < twin.instance))) return;
+  /** Of two that have both joined, the one that began first stays. */
+  private heedTwin(other: Presence): void {
+    if (!this.twin.lives(other) || (this.joined && !this.twin.stays(other))) return;
     this.joined = false;
     this.ended.abort();
-    duplicate(twin.record);
+    this.options.duplicate(other);
   }
 
   private async announce(): Promise<void> {

@@ -16,6 +16,7 @@ export interface Missing {
 export class SetBack {
   /** The highest block that the last probe showed as announced by another sequencer, and the one that was here then. */
   private announced: Announced = { id: '', height: 0 };
+  private before: { sentAt: number; announced: Announced; own: Height } | undefined;
 
   constructor(
     private readonly id: string,
@@ -24,7 +25,10 @@ export class SetBack {
 
   /** What this probe of q nodes does not show, although it is known. null: nothing is missing. */
   judge(seen: ProbeResult, mine: Height, quorum: number): Missing | null {
-    const { announced, own } = this;
+    // A probe is judged again when a lock has gone. It need not show what became known after it was sent.
+    if (this.before?.sentAt !== seen.sentAt)
+      this.before = { sentAt: seen.sentAt, announced: this.announced, own: this.own };
+    const { announced, own } = this.before;
     const views = admittedViews(seen);
     const head = Math.max(0, ...views.map((view) => view.head));
     this.own = mine;
