@@ -1,21 +1,36 @@
 -- each_lane: run one of the other scripts for many lanes in one call. It is no script of its own: the client puts the
 -- text of that script in the place of the line `-- the script`. So every lane passes the very same checks as alone.
+-- The common passages that only define functions go to the line `-- its definitions`, so that they are made once.
 -- KEYS the keys of each call, one call after the other
 -- ARGV 1 keys of one call · then for each call the number of its arguments, and these
 -- The reply is one JSON list, with the reply of each call or {"err": …}. A call that fails does not stop the others.
 -- docs/PROTOCOL.md section 4.
-local server_pcall, sections = redis.pcall, {}
+local redis, string, type, unpack, sections = redis, string, type, unpack, {}
 
--- INFO costs more than all other checks together. What names the server's memory cannot change within one script.
-local redis = {
-  call = redis.call,
-  pcall = function(command, ...)
-    if command ~= 'INFO' then return server_pcall(command, ...) end
-    local section = ...
-    sections[section] = sections[section] or server_pcall(command, section)
-    return sections[section]
-  end,
-}
+-- INFO costs more than all other checks together. What names the server's memory cannot change within one script. The
+-- client puts this function in the place of each call of INFO.
+local function info_once(section)
+  sections[section] = sections[section] or redis.pcall('INFO', section)
+  return sections[section]
+end
+
+local whole, run_id
+-- its definitions
+
+-- Lanes mostly ask these two the same. Their answers depend on nothing else, and INFO is the same for all.
+local numbers, names, read_number, read_name = {}, {}, whole, run_id
+local function whole(text)
+  local number = numbers[text]
+  if number then return number end
+  number = read_number(text)
+  if number then numbers[text] = number end
+  return number
+end
+local function run_id(server, replication, noted)
+  local name = names[noted or false] or read_name(server, replication, noted)
+  names[noted or false] = name
+  return name
+end
 
 local function for_lane(KEYS, ARGV)
 -- the script

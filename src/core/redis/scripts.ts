@@ -584,13 +584,16 @@ export function scriptText(name: ScriptName): ScriptText {
 /** The script for many lanes in one call (lua/each_lane.lua). */
 export function eachLaneText(name: ScriptName): ScriptText {
   const key = `each_lane ${name}`;
-  return (
-    texts.get(key) ??
-    keep(
-      key,
-      luaFile('each_lane').replace(/^-- the script$/m, () => luaFile(name)),
-    )
-  );
+  return texts.get(key) ?? keep(key, forEachLane(luaFile(name)));
+}
+
+/** Common passages that only define functions. A server would make these anew for each lane. */
+const DEFINITIONS = /^-- common: (?:numbers|owners|hashes|refusals|run id|writes)\n[^]*?^-- end common\n/gm;
+
+function forEachLane(lua: string): string {
+  return luaFile('each_lane')
+    .replace(/^-- its definitions$/m, () => lua.match(DEFINITIONS)?.join('') ?? '')
+    .replace(/^-- the script$/m, () => lua.replace(DEFINITIONS, '').replaceAll("redis.pcall('INFO', ", 'info_once('));
 }
 
 function luaFile(name: string): string {
