@@ -29,6 +29,8 @@ export interface FleetShare {
   regain(run: () => void, urgent: boolean): () => void;
   /** The same for a promotion. It calls `done` when it leads or has failed. */
   promotion(run: (done: () => void) => void, urgent: boolean): () => void;
+  /** Many lanes are changing their leader. What nobody waits for is put off. */
+  inRush(): boolean;
   /** How long this process leaves a free lane to those that come before it, ms. */
   turnMs(views: readonly NodeView[]): number;
   /** The lane's leader is a living process of the fleet, and another living one would take over before this one. */

@@ -52,7 +52,7 @@ export async function runLanes(
 ): Promise<void> {
   const closers: Closers = [];
   // Left to itself, the heap of a thousand lanes grows to several times what they hold.
-  keepHeapLean(70);
+  keepHeapLean(120);
   try {
     // What the default lane's blocks are made by is no matter here: each lane is asked.
     const found = await waitForCluster(around, { ...given, adoptProducer: true }, log, signal);

@@ -26,7 +26,7 @@ import { CommitPipeline } from './commit-pipeline.js';
 import { linkPace } from './follow/link-pace.js';
 import { BYSTANDER_MS, Follower } from './follow/follower.js';
 import { fatalError, leavesLastWord } from './fatal-error.js';
-import { handOver } from './in-fleet/hand-over.js';
+import { handOver, type HandOverOptions } from './in-fleet/hand-over.js';
 import { LeaderSearch } from './in-fleet/leader-search.js';
 import { LeaderRequests } from './leader-requests.js';
 import { localChain } from './local-chain.js';
@@ -130,6 +130,8 @@ export class Sequencer implements SequencerApi {
   private releaseSlot: () => void = () => {};
   /** It waits for a slot no more. */
   private leaveQueue: () => void = () => {};
+  /** The last leader has named this one, and waits for its first block. */
+  private named = false;
   private readonly search: LeaderSearch | undefined;
   /** The last probe showed a leader with its presence record, and no other process of this id. */
   private settled = false;
@@ -385,6 +387,7 @@ export class Sequencer implements SequencerApi {
     this.clusterState.leadsItself();
     this.options.inbox.open(this.leadership.driver?.state.epoch ?? 0);
     this.tellLeadership();
+    if (first && !this.named && this.options.fleet?.inRush()) this.blockBuilder.postpone();
   }
 
   start(): void {
@@ -526,8 +529,11 @@ export class Sequencer implements SequencerApi {
   handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver> {
     const { nodes, clock, timing } = this.options;
     const { leadership, membership, ended } = this;
+    const taken: HandOverOptions['taken'] = (leader) => {
+      if (this.role === 'follower' && this.clusterState.succeededBy(leader)) this.tellLeadership();
+    };
     return handOver(
-      { ...timing, nodes, clock, leadership, membership, ended: ended.signal },
+      { ...timing, taken, nodes, clock, leadership, membership, ended: ended.signal },
       candidates,
       reason,
       patient,
@@ -749,6 +755,7 @@ export class Sequencer implements SequencerApi {
       (done) => {
         if (this.stopping || !this.eligibility.ready) return done();
         this.releaseSlot = done;
+        this.named = named;
         this.promote(votes);
       },
       named || this.successorWaiters.size > 0,
@@ -821,6 +828,7 @@ export class Sequencer implements SequencerApi {
     // At the clock's next turn this promise has settled.
     clock.after(handed && this.successorWaiters.size === 0 ? BYSTANDER_MS : 0, () => {
       if (this.stopping || this.role !== 'follower') return;
+      if (handed) return this.follower.start('bystander');
       this.follower.start();
       this.follower.probeAfter(Math.max(0, this.notBefore - clock.now()));
     });

@@ -7,14 +7,7 @@ import { pause } from '../../nodes/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
 import { Twin } from '../../sequencer/twin.js';
-import {
-  drainOrder,
-  liveProcesses,
-  memberOf,
-  orderIn,
-  REREAD,
-  type Remaining,
-} from '../processes.js';
+import { drainOrder, liveProcesses, memberOf, orderIn, REREAD, type Remaining } from '../processes.js';
 import { Beats } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
@@ -69,7 +62,11 @@ export class FleetProcess {
     this.turnedAt = clock.now();
     this.twin = new Twin({ id, instance: options.instance, startedAtMs: this.startedAtMs });
     this.roster = new Roster(id);
-    this.mover = new Mover(options, this.roster);
+    const handed: MoverOptions['handed'] = (lane, result) => {
+      if (result.outcome === 'moved') this.pace.laneChanges();
+      options.handed(lane, result);
+    };
+    this.mover = new Mover({ ...options, handed }, this.roster);
     this.nodes = new ProcessNodes(options);
     this.beats = new Beats(clock, timing.blockTimeMs);
     this.pace = new Pace(clock);

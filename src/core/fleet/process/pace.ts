@@ -7,6 +7,8 @@ import { Slots } from './slots.js';
 
 /** What nobody waits for holds its slot so many times as long as it took, and at least so many ms. */
 const ROUTINE = { times: 4, leastMs: 40 };
+/** So many lanes changed their leader within so many ms. What nobody waits for then holds its slot for `restMs`. */
+const RUSH = { lanes: 12, withinMs: 300, restMs: 600 };
 /** A re-admission is about so many round trips. */
 const REGAIN = { times: 6, leastMs: 60 };
 
@@ -16,21 +18,33 @@ export class Pace {
   private readonly records = new Slots(16);
   private readonly regains = new Slots(8);
   private readonly promotions = new Slots(16);
+  /** When the last lanes were taken over or handed over here. */
+  private changedAt: number[] = [];
   /** How long a prompt call has lately taken, its wait for a slot included; ms. */
   lagMs = 0;
 
   constructor(private readonly clock: Clock) {}
 
-  readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion'> = {
+  readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'inRush'> = {
     probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),
     announce: (tell) => this.routine(this.records, tell),
-    promotion: (run, urgent) => this.promotions.take(run, urgent),
+    promotion: (run, urgent) =>
+      this.promotions.take((done) => {
+        this.laneChanges();
+        run(done);
+      }, urgent),
+    inRush: () => this.clock.now() - (this.changedAt[RUSH.lanes - 1] ?? -Infinity) < RUSH.withinMs,
     regain: (run, urgent) =>
       this.regains.take((done) => {
         this.clock.after(Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs), done);
         run();
       }, urgent),
   };
+
+  /** A lane comes to this process, or leaves it. */
+  laneChanges(): void {
+    this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, RUSH.lanes);
+  }
 
   /** Counts the time since `since` towards the lag, when `work` is done. */
   timed<T>(work: Promise<T>, since = this.clock.now()): Promise<T> {
@@ -46,9 +60,10 @@ export class Pace {
     const { clock } = this;
     return slots.take((done) => {
       const since = clock.now();
-      void ask().finally(() =>
-        clock.after(Math.max(ROUTINE.leastMs, (ROUTINE.times - 1) * (clock.now() - since)), done),
-      );
+      void ask().finally(() => {
+        const leastMs = this.gates.inRush() ? RUSH.restMs : ROUTINE.leastMs;
+        clock.after(Math.max(leastMs, (ROUTINE.times - 1) * (clock.now() - since)), done);
+      });
     }, false);
   }
 }

@@ -51,6 +51,9 @@ const PAUSE_MS_A_STREAM = 0.1;
 /** When many lanes are at work, they are read more rarely. Their blocks then share reads, and syncs of the store. */
 const REST_MS_A_LANE = 3;
 const MOST_REST_MS = 60;
+/** When one quiet lane after the other gets a block, as in a takeover, the quiet XREAD pauses so much longer. */
+const STIRRED_MS_A_STREAM = 0.5;
+const MOST_STIRRED_MS = 400;
 const SLACK_MS = 1000;
 /** After an answer was cut off, reads stay smaller for this long. */
 const SHRUNK_MS = 5000;
@@ -163,6 +166,7 @@ export class SharedTail {
     const brought = answer.answered ? answer.value.flatMap(({ read }) => read.entries?.length ?? []) : [];
     // A stream that brings many entries would fall behind.
     if (brought.length < 2 || brought.some((entries) => entries >= count / 2)) return 0;
+    if (reader === this.quiet) return Math.min(MOST_STIRRED_MS, asked.length * STIRRED_MS_A_STREAM);
     return Math.min(MOST_REST_MS, brought.length * REST_MS_A_LANE);
   }
 

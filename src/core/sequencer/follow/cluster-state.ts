@@ -42,6 +42,12 @@ export class ClusterState {
     this.seenLeader = null;
   }
 
+  /** A hand-over has shown the successor. False when a probe has shown a leader already. */
+  succeededBy(leader: SequencerStatus['leader']): boolean {
+    this.seenLeader ??= leader;
+    return this.seenLeader === leader;
+  }
+
   /** True when the leader changed or is gone. */
   learn(seen: ProbeResult): boolean {
     const known = this.leader;

@@ -111,13 +111,16 @@ export class Follower {
     this.source = new PayloadSource(() => options.head().height);
     const { fleet } = options;
     const wake = (freeAt: number, changed: boolean): void => {
-      this.armLease(freeAt + 1 + (fleet?.urgent() ? 0 : this.turnMs()));
+      const turnMs = fleet?.urgent() ? 0 : this.turnMs();
+      if (turnMs > 0) this.arm(freeAt + turnMs - options.clock.now(), () => void this.probeAsBystander());
+      else this.armLease(freeAt + 1);
       if (changed) this.probeNow('routine');
     };
     this.watch = fleet && new LeaseWatch({ ...options, ...fleet, wake });
   }
 
-  start(): void {
+  /** `bystander`: another process of the fleet is expected to lead. */
+  start(as?: 'bystander'): void {
     if (this.active) return;
     this.active = true;
     this.life++;
@@ -145,7 +148,8 @@ export class Follower {
       }),
     );
     this.options.nodes.forEach((_, i) => void this.tail(i, this.life));
-    this.probeNow();
+    if (as === 'bystander') void this.probeAsBystander();
+    else this.probeNow();
   }
 
   stop(): void {
@@ -572,7 +576,20 @@ export class Follower {
   private probeLater(): void {
     this.watch?.stop();
     // A probe that is under way may have missed it, so this timer is not the lease's.
-    this.options.clock.after(BYSTANDER_MS, () => this.probeNow());
+    this.options.clock.after(BYSTANDER_MS, () => void this.probeAsBystander());
+  }
+
+  /** When another process has taken the lane, nobody waits for the probe. The lease shows that for a tenth of it. */
+  private async probeAsBystander(): Promise<void> {
+    const { fleet, membership } = this.options;
+    if (!this.active || fleet?.urgent() || !fleet?.share.inRush()) return this.probeNow();
+    const { lastProbe } = this;
+    const seen = await askMembers({ script: 'read_lease' }, this.options, FLEET_GRACE_MS);
+    const freeMs = untilFreeMs(seen, membership.quorum, 0);
+    if (freeMs === 0) return this.probeNow();
+    if (!this.active || this.lastProbe !== lastProbe) return;
+    this.arm(freeMs + 1, () => void this.probeAsBystander());
+    this.probeNow('routine');
   }
 
   private forgetTold(): void {

@@ -4,7 +4,7 @@ import { FLEET_GRACE_MS, type HandOver } from '../../fleet-share.js';
 import { pause } from '../../nodes/pause.js';
 import { admittedViews, askMembers, type Members } from '../../nodes/probe.js';
 import type { TermState } from '../../protocol/term-state.js';
-import { sequencerOf, type NodeView } from '../../protocol/types.js';
+import { sequencerOf, type Epoch, type NodeView } from '../../protocol/types.js';
 import type { Leadership } from '../lead/leadership.js';
 
 export interface HandOverOptions extends Members {
@@ -12,6 +12,8 @@ export interface HandOverOptions extends Members {
   ttlMs: number;
   /** Aborted when the sequencer stops. */
   ended: AbortSignal;
+  /** The successor has committed. */
+  taken(leader: { id: string; epoch: Epoch; url: string }): void;
 }
 
 /** The lane is kept for the successor for this much of a lease. If it has just died, the others wait that long. */
@@ -35,7 +37,10 @@ export async function handOver(
   const to = candidates.find((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
   if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} could not lead it now`);
   leadership.handOver(driver, to, `handed to ${to}: ${reason}`, Math.ceil(ttlMs * KEPT_SHARE));
-  return { outcome: (await commits(options, to, driver.state)) ? 'moved' : 'unconfirmed', to };
+  const next = await nextWriter(options, driver.state);
+  if (next?.id !== to) return { outcome: 'unconfirmed', to };
+  options.taken({ ...next, url: views.flatMap((view) => view.sequencers).find(({ id }) => id === to)!.url });
+  return { outcome: 'moved', to };
 }
 
 function kept(why: string): HandOver {
@@ -49,8 +54,8 @@ function showsReady({ sequencers }: NodeView, id: string): boolean {
   );
 }
 
-/** Whether `to` is seen to commit above the old term's head within a lease. Every term begins with a block. */
-async function commits(options: HandOverOptions, to: string, old: TermState): Promise<boolean> {
+/** Who is seen to commit above the old term's head within a lease. Every term begins with a block. */
+async function nextWriter(options: HandOverOptions, old: TermState): Promise<{ id: string; epoch: Epoch } | null> {
   const { clock, membership, ttlMs, ended } = options;
   const startedAt = clock.now();
   while (clock.now() - startedAt < ttlMs) {
@@ -59,11 +64,12 @@ async function commits(options: HandOverOptions, to: string, old: TermState): Pr
     const { replies } = await askMembers({ script: 'read_lease' }, options);
     const writers = replies.flatMap((reply) =>
       reply?.outcome === 'accepted' && reply.value.lock && reply.value.head > old.committed.height
-        ? [reply.value.lock.owner]
+        ? [{ owner: reply.value.lock.owner, epoch: parseInt(reply.value.state, 10) }]
         : [],
     );
-    const next = writers.find((owner) => writers.filter((one) => one === owner).length >= membership.quorum);
-    if (next !== undefined && next !== old.settings.owner) return sequencerOf(next) === to;
+    const next = writers.find(({ owner }) => writers.filter((one) => one.owner === owner).length >= membership.quorum);
+    if (next !== undefined && next.owner !== old.settings.owner)
+      return { id: sequencerOf(next.owner), epoch: next.epoch };
   }
-  return false;
+  return null;
 }

@@ -78,6 +78,12 @@ export class BlockBuilder {
     this.schedule();
   }
 
+  /** Unless work comes, the first block of the term that begins is made a block time from now. */
+  postpone(): void {
+    if (this.options.inbox.queued === 0) this.lastAt = this.options.clock.now();
+    this.resting = false;
+  }
+
   /** Why no block is being written although the term leads; '' while all is well. */
   get stalled(): string {
     const { clock, blockTimeMs, producer } = this.options;
