@@ -21,6 +21,8 @@ export interface FleetShare {
    * others. So their calls reach each node as one.
    */
   beat(run: () => void, afterMs?: number): () => void;
+  /** Calls `run` at the last beat of any lane within `withinMs`, or at the next one. */
+  tick(run: () => void, withinMs: number): () => void;
   /** Calls `run`, possibly at once, when a follower's probe may be sent. It resolves when a quorum has answered. */
   probe(run: () => Promise<void>, haste: Haste): () => void;
   /** The same for a presence record. */

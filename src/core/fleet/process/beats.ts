@@ -33,6 +33,9 @@ export class Beats {
     };
   }
 
+  readonly tick: FleetShare['tick'] = (run, withinMs) =>
+    this.at(Math.max(this.reached + 1, Math.floor((this.clock.now() + withinMs) / this.tickMs)), run);
+
   private at(tick: number, run: () => void): () => void {
     const timer = this.due.get(tick) ?? {
       waiting: new Set(),

@@ -72,6 +72,7 @@ export class FleetProcess {
     this.pace = new Pace(clock);
     this.shared = {
       ...this.pace.gates,
+      tick: this.beats.tick,
       announcesOn: (nodes) => this.nodes.use(nodes),
       loopAgeMs: () => clock.now() - this.turnedAt,
     };

@@ -8,7 +8,7 @@ import { Slots } from './slots.js';
 /** What nobody waits for holds its slot so many times as long as it took, and at least so many ms. */
 const ROUTINE = { times: 4, leastMs: 40 };
 /** So many lanes changed their leader within so many ms. What nobody waits for then holds its slot for `restMs`. */
-const RUSH = { lanes: 12, withinMs: 300, restMs: 600 };
+const RUSH = { lanes: 16, withinMs: 1000, restMs: 600 };
 /** A re-admission is about so many round trips. */
 const REGAIN = { times: 6, leastMs: 60 };
 

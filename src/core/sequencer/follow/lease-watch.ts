@@ -1,5 +1,5 @@
 // How a follower in a fleet watches a lane whose leader is well (docs/PROTOCOL.md section 7). A probe each poll would
-// be all that a thousand lanes do. So it reads the lease alone, at the last beat before the lease could end, and probes
+// be all that a thousand lanes do. So it reads the lease alone, shortly before the lease could end, and probes
 // only when that shows something new. Nobody promotes on what is read here.
 import { FLEET_GRACE_MS, type FleetShare } from '../../fleet-share.js';
 import {
@@ -16,7 +16,7 @@ import { leaseState, type CallResult, type Height, type NodeView } from '../../p
 type Lease = CallResult['read_lease'];
 
 export interface LeaseWatchOptions extends Members {
-  share: Pick<FleetShare, 'beat' | 'isBystander'>;
+  share: Pick<FleetShare, 'beat' | 'tick' | 'isBystander'>;
   beatMs: number;
   ttlMs: number;
   random: Random;
@@ -85,7 +85,8 @@ export class LeaseWatch {
     watch.freeAt = seen.at + freeMs;
     if (freeMs <= beatMs + SLACK_MS) return false;
     this.watch = watch;
-    this.cancel = share.beat(() => this.due(watch, seen.at), freeMs - beatMs - SLACK_MS);
+    // Halfway between two renewals. At a beat just before the leader's, each reading would find the shortest lease.
+    this.cancel = share.tick(() => this.due(watch, seen.at), freeMs - beatMs / 2 - SLACK_MS);
     return true;
   }
 
