@@ -60,7 +60,8 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     servers: fleet.servers.map(({ pid }) => usage(pid).cpuMs),
     written: pids.map((pid) => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1])),
   });
-  await setTimeout(8000);
+  // The log says how often a line of the start was repeated up to 15 s later.
+  await setTimeout(on.pick(20_000, 8000));
   const [before, at] = [read(), Date.now()];
   await setTimeout(on.pick(15_000, 3000));
   const [after, ms] = [read(), Date.now() - at];
@@ -116,14 +117,14 @@ async function oneBusy(on: Measuring, fleet: RunningFleet): Promise<void> {
 
 async function throughput(on: Measuring, fleet: RunningFleet): Promise<void> {
   const hundred = fleet.lanes.slice(0, 100);
-  for (const items of [1, 100]) {
+  for (const items of on.pick([1, 100, 1000], [1, 100])) {
     const clients = (lanesOf: (client: number) => string[]) =>
       Array.from({ length: CLIENTS }, (_, at) => clientOf(fleet, lanesOf(at), items));
     const sides = [
       { name: 'one lane', clients: clients(() => ['tile-0']) },
       { name: '100 lanes', clients: clients((client) => hundred.filter((_, at) => at % CLIENTS === client)) },
     ];
-    const result = await load(sides, { rounds: on.pick(4, 2), windowMs: 1000 });
+    const result = await load(sides, { rounds: on.pick(6, 2), windowMs: 1000, warm: on.pick(4, 1) });
     for (const client of sides.flatMap((side) => side.clients)) client.close();
     on.table({ title: `${CLIENTS} clients, ${items} items a request`, unit: 'ms', rows: result.rows });
     const { value } = result.ratio('one lane', '100 lanes');

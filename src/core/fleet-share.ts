@@ -37,6 +37,8 @@ export interface FleetShare {
   turnMs(views: readonly NodeView[]): number;
   /** The lane's leader is a living process of the fleet, and another living one would take over before this one. */
   isBystander(views: readonly NodeView[]): boolean;
+  /** It was a process of this fleet, and its record is renewed no more. */
+  isGone(id: string): boolean;
   /** The lane writes its presence record to these nodes, so the record of the process must be there, too. */
   announcesOn(nodes: readonly NodePort[]): void;
   /** Monotonic ms since the timers of the process last ran. */

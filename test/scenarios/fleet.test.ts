@@ -54,7 +54,7 @@ it('quiet lanes → renewals and readings of the lease at shared moments, and no
   const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
   expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
   expect(count('extend_lock')).toBe(10);
-  expect(count('read_lease'), 'of both followers together').toBeLessThan(10);
+  expect(count('read_lease'), 'of both followers together').toBeLessThan(7);
   expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
   expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
 });
@@ -70,6 +70,30 @@ it('a process dies → each of its lanes goes to the next in rank when its lease
     sequencers: [{ id: 'b' }, { id: 'c' }],
     absent: [{ id: 'a' }],
   });
+});
+
+it('a process with many lanes dies → all are led in time, work is committed at once, empty blocks follow', async () => {
+  const fleet = new VirtualFleet(Array.from({ length: 150 }, (_, i) => `tile-${i}`));
+  const [a, b, c] = ['a', 'b', 'c'].map((id) => fleet.start(id));
+  await fleet.clock.advance(5 * LEASE_MS);
+  const lanes = fleet.lanes.filter((lane) => fleet.leaderOf(lane) === 'a');
+  const statusOf = (one: VirtualProcess, lane: string) => one.lanes.get(lane)!.status();
+  const unwritten = () =>
+    lanes.filter((lane) => [b!, c!].every((one) => statusOf(one, lane).height === statusOf(a!, lane).height));
+  a!.dead = true;
+  await fleet.clock.advance(LEASE_MS + 10);
+  expect(lanes.map((lane) => fleet.leaderOf(lane))).toEqual(lanes.map((lane) => firstOf(lane, 'b', 'c')));
+  const [working, ...quiet] = unwritten();
+  expect(quiet).not.toEqual([]);
+  void (fleet.leaderOf(working!) === 'b' ? b! : c!).lanes.get(working!)!.submit([{ data: Buffer.from('x') }]);
+  await fleet.clock.advance(10);
+  expect(unwritten()).toEqual(quiet);
+  await fleet.clock.advance(LEASE_MS);
+  expect(unwritten()).toEqual([]);
+  for (const lane of lanes) {
+    const { leader, hash } = statusOf(b!, lane);
+    expect(statusOf(c!, lane)).toMatchObject({ leader, hash });
+  }
 });
 
 it('the leader and the next in rank die together → the third one leads every lane within a lease and a turn', async () => {

@@ -46,3 +46,16 @@ test.each([
   await clock.advance(1000);
   expect(sent).toBe(most);
 });
+
+test.each([
+  [15, 400],
+  [16, 32],
+])('pace: %i lanes change their leader → %i presence records in that second', async (lanes, most) => {
+  const clock = new ManualClock();
+  const { gates } = new Pace(clock);
+  for (let lane = 0; lane < lanes; lane++) gates.promotion((done) => done(), false);
+  let sent = 0;
+  for (let lane = 0; lane < 1000; lane++) gates.announce(async () => void (sent += 1));
+  await clock.advance(990);
+  expect(sent).toBe(most);
+});

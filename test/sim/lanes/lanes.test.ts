@@ -6,7 +6,8 @@ import { runFleet } from './world.js';
 
 // 66, 7260: the last record of a dead process reached some nodes late or never, and its successor took it for alive.
 // 5007: a lane went and came back between two polls, and was moved without a rest.
-test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260])(
+// 9784, 14164: a late presence record replaced a newer one. 11214, 19494: late records looked like a second process.
+test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
   'npm run sim -- --lanes --seed %i → no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawFleet(seed));

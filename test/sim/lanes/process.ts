@@ -112,6 +112,7 @@ export class FleetHost {
     const process = new FleetProcess({
       ...{ id, instance, clock, timing: fleet.plan.timing, pattern: '*', priority: 0, pid: 1, host: id },
       capacity: fleet.plan.processes[this.index]!.capacity,
+      rushLanes: fleet.plan.seed % 2 === 0 ? 16 : 1,
       home: () => home,
       processPort: (node) => home.find((port) => port.id === node.id)!,
       lanes: () => this.seats.flatMap(({ lane, sequencer }) => (sequencer ? { name: lane.name, sequencer } : [])),

@@ -24,6 +24,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   priority: number;
   pid: number;
   host: string;
+  /** How many changes of leader in a second are a rush (pace.ts). A simulation has too few lanes for the default. */
+  rushLanes?: number;
   /** Who waits for this process over HTTP. */
   callers(): Omit<Remaining, 'lanes'>;
   /** An operator has changed the registry: it is worth reading now. */
@@ -69,9 +71,10 @@ export class FleetProcess {
     this.mover = new Mover({ ...options, handed }, this.roster);
     this.nodes = new ProcessNodes(options);
     this.beats = new Beats(clock, timing.blockTimeMs);
-    this.pace = new Pace(clock);
+    this.pace = new Pace(clock, options.rushLanes);
     this.shared = {
       ...this.pace.gates,
+      isGone: (other) => this.roster.isGone(other),
       tick: this.beats.tick,
       announcesOn: (nodes) => this.nodes.use(nodes),
       loopAgeMs: () => clock.now() - this.turnedAt,

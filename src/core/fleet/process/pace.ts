@@ -23,7 +23,10 @@ export class Pace {
   /** How long a prompt call has lately taken, its wait for a slot included; ms. */
   lagMs = 0;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly rushLanes = RUSH.lanes,
+  ) {}
 
   readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'inRush'> = {
     probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),
@@ -33,7 +36,7 @@ export class Pace {
         this.laneChanges();
         run(done);
       }, urgent),
-    inRush: () => this.clock.now() - (this.changedAt[RUSH.lanes - 1] ?? -Infinity) < RUSH.withinMs,
+    inRush: () => this.clock.now() - (this.changedAt[this.rushLanes - 1] ?? -Infinity) < RUSH.withinMs,
     regain: (run, urgent) =>
       this.regains.take((done) => {
         this.clock.after(Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs), done);
@@ -43,7 +46,7 @@ export class Pace {
 
   /** A lane comes to this process, or leaves it. */
   laneChanges(): void {
-    this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, RUSH.lanes);
+    this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, this.rushLanes);
   }
 
   /** Counts the time since `since` towards the lag, when `work` is done. */

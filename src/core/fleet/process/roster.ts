@@ -11,6 +11,8 @@ const NEW_LANE_TURNS = 8;
 
 export class Roster {
   private members: readonly FleetMember[] = [];
+  /** Ids that were members, and are none now. */
+  private readonly gone = new Set<string>();
   private lanes: Lanes = new Map();
   private readonly digests = { members: '', places: '' };
   private readonly orders = new Map<string, string[]>();
@@ -30,6 +32,10 @@ export class Roster {
     return this.members.find((one) => one.id === id);
   }
 
+  isGone(id: string): boolean {
+    return this.gone.has(id);
+  }
+
   /** Grows when an operator changes the lane's entry. */
   versionOf(lane: string): number {
     return this.lanes.get(lane)?.version ?? 0;
@@ -38,6 +44,8 @@ export class Roster {
   /** `members` includes this process. Capacity, priority and pattern of an instance never change. */
   takeMembers(members: readonly FleetMember[], now: number): void {
     if (members.some((one) => one.draining) || members.length !== this.members.length) this.bystanding = new WeakMap();
+    for (const { id } of this.members) this.gone.add(id);
+    for (const { id } of members) this.gone.delete(id);
     this.members = members;
     const staying = members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
     if (this.note('members', staying)) this.changedAt = now;

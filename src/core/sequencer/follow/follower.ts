@@ -115,6 +115,7 @@ export class Follower {
       if (turnMs > 0) this.arm(freeAt + turnMs - options.clock.now(), () => void this.probeAsBystander());
       else this.armLease(freeAt + 1);
       if (changed) this.probeNow('routine');
+      else if (turnMs === 0) this.probeNow();
     };
     this.watch = fleet && new LeaseWatch({ ...options, ...fleet, wake });
   }
@@ -244,7 +245,7 @@ export class Follower {
 
   private async probeOnce(): Promise<void> {
     if (!this.active) return;
-    const { nodes, membership, fleet, pollMs, pollJitterMs, clock, random, ttlMs } = this.options;
+    const { nodes, membership, fleet, clock, ttlMs } = this.options;
     this.watch?.stop();
     this.cancelPoll();
     // The connection generation is read before the probe. An answer over a newer connection counts only at the next
@@ -254,14 +255,14 @@ export class Follower {
     const { life } = this;
     const seen = await askMembers({ script: 'inspect', brief: true }, this.options, fleet && FLEET_GRACE_MS);
     if (!this.active || this.life !== life) return;
-    this.cancelPoll();
-    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => this.probeNow('routine'));
+    this.pollLater();
     seen.replies.forEach((reply, i) => {
       if (reply)
         this.noteAdmission(i, reply.outcome === 'accepted' ? reply.value : null, generations[i]!, epochs[i] ?? 0);
     });
     const freeMs = untilFreeMs(seen, membership.quorum, ttlMs);
-    if (freeMs > 0) this.armLease(clock.now() + freeMs + 1, freeMs <= this.eveMs ? seen : undefined);
+    if (fleet && freeMs > 0 && freeMs <= fleet.beatMs) this.arm(freeMs + 1, () => this.leaseOverInFleet(seen));
+    else if (freeMs > 0) this.armLease(clock.now() + freeMs + 1, freeMs <= this.eveMs ? seen : undefined);
     // A successor that has just died keeps the lane from everybody until its hand-over ends.
     const keptMs =
       fleet && freeMs === 0 ? Math.max(...admittedViews(seen).map((one) => one.handover?.pttlMs ?? -1)) : -1;
@@ -271,6 +272,12 @@ export class Follower {
     this.chooseSource(seen);
     this.options.onProbe(seen, seen.at);
     if (this.watch && this.active && this.life === life) this.rest(this.watch, seen);
+  }
+
+  private pollLater(): void {
+    const { clock, random, pollMs, pollJitterMs } = this.options;
+    this.cancelPoll();
+    this.cancelPoll = clock.after(pollMs + random.unit() * pollJitterMs, () => this.probeNow('routine'));
   }
 
   /** The watch of the lease takes the place of polls, once every node that counts is followed. */
@@ -528,6 +535,16 @@ export class Follower {
   private leaseOver(eve: ProbeResult): void {
     this.options.onProbe(eve, this.options.clock.now());
     this.probeNow();
+  }
+
+  /** A process that is gone has renewed nothing since. So its lanes need not all be probed when their leases end. */
+  private leaseOverInFleet(eve: ProbeResult): void {
+    const { fleet, membership, clock, onProbe } = this.options;
+    const leader = leaderOf(eve, membership.quorum);
+    const whole = admittedViews(eve).length >= membership.quorum;
+    if (!leader || !whole || !fleet?.share.isGone(leader.id) || this.turnMs() > 0) return this.probeNow();
+    this.pollLater();
+    onProbe(eve, clock.now() + 1); // a timer may fire a moment early
   }
 
   /**
