@@ -148,7 +148,9 @@ export class Operator {
     };
     for (const node of this.world.nodes) this.linkTo(node);
     // The members can be found from any address. A server that is to become one is named in addition.
-    const members = this.world.servers.members();
+    // A recovery goes by the newest configuration: after a power cut, nobody can tell which one was in force.
+    const { servers } = this.world;
+    const members = this.operatorTask.verb === 'recover' ? servers.newestMembers() : servers.members();
     const open = (cluster: string): NodePort[] =>
       this.links
         .filter(({ node }) => members?.includes(node.id) ?? true)

@@ -63,6 +63,11 @@ export class Servers {
     return inForce === undefined ? null : idsOf(inForce);
   }
 
+  newestMembers(): string[] | null {
+    const [newest] = this.configurations();
+    return newest === undefined ? null : idsOf(newest);
+  }
+
   isMember(id: string): boolean {
     return this.members()?.includes(id) ?? true;
   }

@@ -205,6 +205,12 @@ describe('recover: which servers end the old generation', () => {
     return { ...one, view, url: text.includes('>') ? `${one.url}-new` : one.url };
   }
 
+  test('a member that nobody asked → it counts as silent', () => {
+    const decide = (...texts: string[]) => decideRecovery({ nodes: texts.map(placed), stores: [] }, 'c.1');
+    expect(decide('r 5')).toMatchObject({ code: 'NO_QUORUM' });
+    expect(decide('r 5', 'r 5')).toMatchObject({ plan: { doubts: [expect.stringMatching(/^r3 did not answer/)] } });
+  });
+
   test.each<[string, string[], string[], string]>([
     ['empty at the agreed addresses', ['a 5', 'w', 'w'], [], 'plan'],
     ['empty at new addresses', ['a 5', '>w', '>w'], [], 'r2,r3'],

@@ -156,18 +156,23 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   return tooManyStandIns(scene) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
 }
 
-function sceneOf({ nodes, stores: shown, oldGone = [] }: Evidence, named: string): Scene {
+function sceneOf({ nodes: asked, stores: shown, oldGone = [] }: Evidence, named: string): Scene {
   const cluster = named !== '' ? named : (shown.find((store) => store.chain !== null)?.cluster ?? '');
   const stores = shown.map((store) =>
     store.chain === null || familyOf(store.cluster) === familyOf(cluster)
       ? store
       : { ...store, chain: null, why: `it belongs to cluster ${store.cluster}` },
   );
-  const seen = nodes.filter((node) => node.view !== null) as Shown[];
+  const seen = asked.filter((node) => node.view !== null) as Shown[];
   const ours = seen.filter(
     ({ id, view }) => view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id),
   );
   const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
+  // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
+  const unasked = (lastConfiguration(ours)?.members ?? [])
+    .filter(({ id }) => !asked.some((node) => node.id === id))
+    .map(({ id, url }) => ({ id, url, view: null, chain: null, why: 'not known as a member when this command began' }));
+  const nodes = [...asked, ...unasked];
   return { cluster, quorum: quorumOf(nodes.length), nodes, seen, ours, stores, newest, oldGone };
 }
 
