@@ -381,6 +381,7 @@ describe('found by simulation', () => {
     ['a recovery took nodes whose streams it could not read for empty, and began at height 0', 302004452],
     ['only a retired server knew the new member, and nobody could lead', 310006575],
     ['a recovery did not ask the newest member, and did not say so', 320014701],
+    ['a lane began to rest while trimming waited for the disk, and kept too many blocks', 320026948],
   ])('%s', async (_, seed) => {
     const { history } = await run(drawScenario(seed, { memory: seed % 2 === 1, members: true }));
     expect(check(history)).toEqual([]);

@@ -15,6 +15,7 @@ export function localChain(
   seen?: (height: number, hash: string) => Block | undefined,
 ): LocalChain {
   const hashAt = (height: number) => (height === 0 ? genesis : store.header(height)?.hash);
+  let waits = false;
   return {
     head: () => store.head(),
     hashAt,
@@ -22,10 +23,13 @@ export function localChain(
     trimFor(next) {
       const { retainBlocks, retainBytes } = limits();
       const floor = store.retainedFloor({ blocks: retainBlocks - 1, bytes: Math.max(0, retainBytes - next.size) });
-      const to = Math.min(floor, next.height - 2, synced()); // never past last committed − 1
+      const due = Math.min(floor, next.height - 2); // never past last committed − 1
+      const to = Math.min(due, synced());
+      waits = to < due;
       const hash = to > 0 ? hashAt(to) : undefined;
       return hash === undefined ? undefined : { to, hash };
     },
+    trimWaits: () => waits,
     retainedFloor() {
       const { retainBlocks, retainBytes } = limits();
       const height = Math.max(

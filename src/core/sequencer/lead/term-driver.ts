@@ -131,7 +131,8 @@ export class TermDriver {
 
   /** Extends the lease without a block. False: a block is needed now. */
   extend(): boolean {
-    if (!mayExtend(this.state)) return false;
+    // Only an append trims.
+    if (!mayExtend(this.state) || this.chain.trimWaits?.()) return false;
     this.feed({ type: 'extend', now: this.clock.now() });
     return true;
   }
