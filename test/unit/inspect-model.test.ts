@@ -282,6 +282,22 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   });
 
   test.each([
+    ['its parent is on the chain', 'x9@5 x9@5 y7@3', 'x', 'WARN DIVERGED'],
+    ['its parent is another block, too', 'x9@5 x9@5 y7@3', 'y', 'CRIT CONFLICT'],
+    ['a quorum holds it', 'x9@5 y7@3 y7@3', 'x', 'CRIT CONFLICT'],
+  ])('inspect: a node behind has another head, and %s (%s, %s) → %s', (_, words, parent, expected) => {
+    const read = (own: string, below: string) => {
+      const entry = { height: 7, epoch: 3, timestamp: 1, owner: 'seq-a/1', size: 0 };
+      const entries = [{ ...entry, hash: hash(own, 7), parent: hash(below, 6) }];
+      return { outcome: 'accepted' as const, incarnation: 'boot', value: { entries, damaged: [], lastId: '' } };
+    };
+    const probes = words.split(' ').map(node);
+    Object.assign(probes[2]!, { chainAtHead: read('x', 'x'), headEntry: read('y', parent) });
+    const view = summarize(probes);
+    expect(`${view.verdict} ${view.reasonCode}`).toBe(expected);
+  });
+
+  test.each([
     [
       'it names r2, which counts on another server',
       'run2',

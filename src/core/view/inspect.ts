@@ -10,7 +10,7 @@ import { admittedViews } from '../nodes/probe.js';
 import type { Height, NodeReply, NodeView } from '../protocol/types.js';
 import { markForeign } from './cluster-name.js';
 import { membershipOf } from './membership.js';
-import { summarize } from './model.js';
+import { otherAtHead, summarize } from './model.js';
 import type { ClusterView, NodeProbe, SummarizeOptions } from './cluster-view.js';
 import { proveCommitted } from './proof.js';
 import { pause } from '../nodes/pause.js';
@@ -178,12 +178,12 @@ async function addChainAtHeads(
       const node = nodes.find(({ id }) => id === row?.source);
       if (row === undefined || node === undefined) return probe;
       const { head } = row;
-      const chainAtHead = await bounded(
-        node.read({ from: head, to: head, limit: 1, data: false }, limitMs),
-        limitMs,
-        clock,
-      );
-      return { ...probe, chainAtHead };
+      const readFrom = (port: NodePort) =>
+        bounded(port.read({ from: head, to: head, limit: 1, data: false }, limitMs), limitMs, clock);
+      const compared = { ...probe, chainAtHead: await readFrom(node) };
+      if (probe.reply.outcome !== 'accepted' || !otherAtHead(compared, probe.reply.value)) return compared;
+      // The parent of its own head tells an orphan from a second chain (I5).
+      return { ...compared, headEntry: await readFrom(nodes.find(({ id }) => id === probe.id)!) };
     }),
   );
 }

@@ -10,6 +10,7 @@ import {
   MAX_EPOCH_LEAP,
   sequencerOf,
   type EntriesRead,
+  type Entry,
   type NodeReply,
   type NodeView,
   type Owner,
@@ -30,7 +31,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   const configured = probes.length;
   const quorum = quorumOf(configured);
   const answers = probes.flatMap((o) =>
-    o.reply.outcome === 'accepted' ? [{ id: o.id, view: o.reply.value, headEntry: o.headEntry }] : [],
+    o.reply.outcome === 'accepted' ? [{ id: o.id, view: o.reply.value, probe: o }] : [],
   );
   const own = answers.filter((a) => !isForeign(a.view, options.expectedCluster));
   const admitted = own.filter((a) => a.view.admission === 'admitted');
@@ -44,7 +45,8 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
         admitted: a.view.admission === 'admitted',
         facts: a.view,
         shown: configuration && shownBy(a.view),
-        headEntry: headEntryOf(a.headEntry, a.view),
+        headEntry: headEntryOf(a.probe.headEntry, a.view),
+        chainEntry: otherAtHead(a.probe, a.view),
       })),
     { configured, silent },
   );
@@ -298,10 +300,15 @@ function nodeRow(
 }
 
 /** The committed block at the node's own head, when another node has shown that it is another block. */
-function divergedAt({ chainAtHead }: NodeProbe, view: NodeView): NodeRow['diverged'] {
-  if (chainAtHead?.outcome !== 'accepted') return null;
+export function otherAtHead({ chainAtHead }: NodeProbe, view: NodeView): Entry | undefined {
+  if (chainAtHead?.outcome !== 'accepted') return undefined;
   const there = chainAtHead.value.entries.find((entry) => entry.height === view.head);
-  if (there === undefined || there.hash === view.headHash) return null;
+  return there?.hash === view.headHash ? undefined : there;
+}
+
+function divergedAt(probe: NodeProbe, view: NodeView): NodeRow['diverged'] {
+  const there = otherAtHead(probe, view);
+  if (there === undefined) return null;
   return { height: view.head, has: view.headHash, committed: there.hash, epoch: there.epoch };
 }
 

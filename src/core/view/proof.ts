@@ -14,6 +14,8 @@ export interface ProofNode {
   shown: Shown | null;
   /** The entry at its head, when it was read. */
   headEntry: Entry | null;
+  /** Of a node that is behind: the committed block at the height of its head, read from another node. */
+  chainEntry?: Entry | undefined;
 }
 
 export interface Committed {
@@ -91,11 +93,22 @@ export function proveCommitted(nodes: readonly ProofNode[], cluster: { configure
   return {
     committed,
     pending,
-    conflicts: findConflicts(claims, groups),
+    conflicts: findConflicts([...claims, ...nodes.flatMap((node) => provenAhead(node, nodes))], groups),
     wantsHeadEntries:
       committed !== null &&
       (hash === null || nodes.some(({ facts, headEntry }) => facts.head > committed.height && headEntry === null)),
   };
+}
+
+/** What the longer chain proves at the head of a node that is behind, and just below it. */
+function provenAhead({ chainEntry }: ProofNode, all: readonly ProofNode[]) {
+  if (chainEntry === undefined) return [];
+  const { height, hash, parent } = chainEntry;
+  const nodes = all.filter(({ admitted, facts }) => admitted && facts.head > height).map(({ id }) => id);
+  return [
+    { height, hash, why: 'the chain', nodes },
+    { height: height - 1, hash: parent, why: 'the chain', nodes },
+  ];
 }
 
 interface HeadGroup {
