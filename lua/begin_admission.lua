@@ -3,6 +3,7 @@
 -- An intact node is set aside only if it has promised nothing to another term of this epoch or a later one, and only if
 -- `replaces` names its incarnation. Without a configuration it must also be under the caller's lock. Otherwise a
 -- delayed copy of this call could set aside what the same term has admitted since.
+-- An epoch more than 2^32 above the caller's counts as no promise, unless the head is of a later term.
 -- Another term's unfinished admission is taken over only with a higher epoch. A node with a bootstrap mark is treated
 -- like an empty one: a late phase 2 then no longer finds its mark.
 -- The record keeps the last 16 nonces (field used). A node that loses its memory forgets them. So it also notes a
@@ -152,6 +153,8 @@ if record[1] then
       and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', 1) == 0)
     if intact then
       if config ~= '' then lock = owner end
+      -- A stray epoch is damage, and no promise. A head of a later term shows that the caller was succeeded instead.
+      if epoch > writer_epoch + 4294967296 and head_epoch <= writer_epoch then epoch = 0 end
       -- common: fencing
       -- I3: the lock is mine. The node has promised nothing to a later term, or to another term of the same epoch.
       if lock ~= owner then

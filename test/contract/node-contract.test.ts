@@ -528,6 +528,38 @@ describe.each(KINDS)('contract on %s', (kind) => {
     },
   );
 
+  describe('admission of an intact node with a higher epoch', () => {
+    const STRAY = 2 ** 32 + 2;
+    const config = `1.0 dedup-ms=1 dedup-items=1 max-block=4096 | ${NODE_ID}=x1@redis://x:1`;
+    const replace = (replaces: string) => ({ ...begin(A, 1, 'x1', 2, two.hash), config, replaces }) as NodeCall;
+    const raised = (value: number): Row => [
+      { script: 'raise_epoch', value, highestSeen: value, mayDepose: true },
+      `accepted {"epoch":${value}}`,
+    ];
+
+    test('more than 2^32 above → that very memory is set aside, and its epoch is lost', async () => {
+      await play([
+        ...LED,
+        raised(STRAY - 1),
+        [replace('n0'), fencedEpoch(STRAY - 1)],
+        raised(STRAY),
+        [replace('other'), 'STALE_NONCE {"actual":"n0"}'],
+        [replace('n0'), 'accepted {"head":2}'],
+        [admit(A, 1, 'x1', 2, two.hash), facts(two, 0, 2, two.hash)],
+      ]);
+      expect(await view()).toMatchObject({ admission: 'admitted', epoch: 1 });
+    });
+
+    test('a later term has written to it → refused, however far above', async () => {
+      await play([
+        ...LED,
+        [claim(A, STRAY), facts(two, 1)],
+        [write(A, STRAY, three), wrote(3)],
+        [replace('n0'), fencedEpoch(STRAY)],
+      ]);
+    });
+  });
+
   test('retire_node: only the memory that is meant, then foreign to everybody and for good', async () => {
     const retire = (expect: string): NodeCall => ({ script: 'retire_node', expect, movedTo: 'redis://127.0.0.1:1' });
     await play([

@@ -102,24 +102,29 @@ test('all three nodes are given their first replica at once → the leader goes 
 }, 180_000);
 
 /** A leader that nobody disturbs, and an epoch on r3 that no term can have reached, written by hand. */
-async function strayEpoch(epoch: string): Promise<{ a: LiveSequencer; servers: RedisServer[] }> {
+async function strayEpoch(epoch: string, flags: string[] = []): Promise<{ a: LiveSequencer; servers: RedisServer[] }> {
   const [r1, r2, r3] = [await redis(), await redis(), await redis()];
   await initialise({ r1, r2, r3 });
-  const a = await start('a', { r1, r2, r3 });
+  const a = await start('a', { r1, r2, r3 }, flags);
   await until('a to lead', a.leads);
   await until('a key to be sequenced', () => a.submit('first'));
   await client(r3).set('seq:epoch:token', epoch);
   return { a, servers: [r1, r2, r3] };
 }
 
-test('the epoch 2^53-1 by hand on one node → damage: it is re-admitted, and in step again', async () => {
-  const { a, servers } = await strayEpoch('9007199254740991');
-  const healed = await soon(60_000, async () => {
-    const [one, , three] = await Promise.all(servers.map(view));
-    return three!.admission === 'admitted' && three!.epoch === one!.epoch && (await a.leads()) ? true : undefined;
-  });
-  expect(healed, 'r3 takes part again').toBe(true);
-}, 180_000);
+test.each([53, 48, 33])(
+  'the epoch 2^%i-1 by hand on one node → damage: it is re-admitted, and in step again',
+  async (bits) => {
+    const { a, servers } = await strayEpoch(String(2 ** bits - 1));
+    const healed = await soon(60_000, async () => {
+      const [one, , three] = await Promise.all(servers.map(view));
+      return three!.admission === 'admitted' && three!.epoch === one!.epoch && (await a.leads()) ? true : undefined;
+    });
+    expect(healed, 'r3 takes part again').toBe(true);
+    expect((await view(servers[0]!)).epoch).toBeLessThan(1e6);
+  },
+  180_000,
+);
 
 test('the epoch 2^53-2 by hand on one node → the others do not take it over: somebody can always lead', async () => {
   const { servers } = await strayEpoch('9007199254740990');
@@ -131,8 +136,8 @@ test('the epoch 2^53-2 by hand on one node → the others do not take it over: s
   expect(lifted, `the epoch of r1 is ${(await view(r1)).epoch}`).toBe(false);
 }, 180_000);
 
-test('an epoch near the end of the numbers by hand → nobody follows it; status and doctor name the way out', async () => {
-  const { a, servers } = await strayEpoch(String(2 ** 48 - 1));
+test('a stray epoch, and nobody re-admits → nobody follows it; status and doctor name the way out', async () => {
+  const { a, servers } = await strayEpoch(String(2 ** 48 - 1), ['--no-readmit']);
   const [r1, r2, r3] = servers as [RedisServer, RedisServer, RedisServer];
   const nodes = { r1, r2, r3 };
   const way = `redis-cli -u redis://127.0.0.1:${r3.port} del seq:epoch:token`;
@@ -148,6 +153,8 @@ test('an epoch near the end of the numbers by hand → nobody follows it; status
   expect((await view(r1)).epoch).toBeLessThan(1e6);
 
   await client(r3).del('seq:epoch:token');
+  a.child.kill('SIGKILL');
+  await start('b', nodes);
   await until('r3 to take part again', async () =>
     (await view(r3)).admission === 'admitted' && (await view(r3)).epoch === (await view(r1)).epoch ? true : undefined,
   );

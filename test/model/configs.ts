@@ -69,6 +69,7 @@ export const EXHAUSTIVE: Task[] = [
     limits: { livenessEvery: 4 },
     bounded: 'one late run in each path, no call given up, no stale stores',
   },
+  { cfg: { ...BASE, name: 'pair-lists', otherLists: true }, limits: { livenessEvery: 4 }, bounded: '' },
   {
     cfg: { ...BASE, name: 'lists', terms: 3, otherLists: true, strays: 1, giveUps: 0, staleStores: false },
     limits: { livenessEvery: 16 },
@@ -82,6 +83,11 @@ export const EXHAUSTIVE: Task[] = [
   {
     cfg: { ...BASE, name: 'resize-wipe', resizes: 1, heights: 2, wipes: 1, strays: 0, giveUps: 0, staleStores: false },
     limits: { livenessEvery: 16 },
+    bounded: QUIET,
+  },
+  {
+    cfg: { ...BASE, name: 'raise-heights', raises: 1, heights: 3, strays: 0, giveUps: 0, staleStores: false },
+    limits: { livenessEvery: 4 },
     bounded: QUIET,
   },
   { cfg: { ...BASE, name: 'one-wipe', wipes: 1 }, limits: { livenessEvery: 4 }, bounded: '' },

@@ -7,7 +7,7 @@ import { Liveness, sortAlike } from './liveness.js';
 import { areEnough, choiceOf, highestEpoch, mayRepair, QUIET, readableBy, type Move, type MoveKind } from './moves.js';
 import { interchangeable, knowledgeOf, serverIds } from './members.js';
 import { Pools, type Net, type Node, type Outcome, type Term } from './pools.js';
-import { code, hashOf, RIVALS, type ModelConfig, type State } from './state.js';
+import { code, hashOf, mayBeDamaged, RIVALS, type ModelConfig, type State } from './state.js';
 
 const KINDS: readonly MoveKind[] = [
   'start',
@@ -409,7 +409,7 @@ class Exhaustion {
   /** Whether a node has lost its memory or may still lose it. If so, any old call may have an effect again. */
   private fallible(row = this.next): boolean {
     const { cfg } = this;
-    if (row.wipes < cfg.wipes || row.rollbacks < cfg.rollbacks || cfg.damages > 0) return true;
+    if (row.wipes < cfg.wipes || row.rollbacks < cfg.rollbacks || mayBeDamaged(cfg)) return true;
     if (cfg.twins > 0 || cfg.resizes > 0) return true;
     for (const node of row.nodes) if (!node.admitted) return true;
     return false;

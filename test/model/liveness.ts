@@ -4,7 +4,16 @@
 // - Each term that is under way and left alone ends, or comes to rest while every node is its own and identical. If it
 //    ends to renew its term, the follow-up term gets there.
 // Both depend on the nodes and on one term only. So each such combination is checked once.
-import { code, isAdmitted, MAX_ADMISSIONS, printNames, type ModelConfig, type ModelTerm, type State } from './state.js';
+import {
+  code,
+  isAdmitted,
+  MAX_ADMISSIONS,
+  mayBeDamaged,
+  printNames,
+  type ModelConfig,
+  type ModelTerm,
+  type State,
+} from './state.js';
 import { FingerprintSet, Hasher } from './fingerprints.js';
 import type { MemoryNodeState } from '../support/memory-node.js';
 import type { TermState } from '../../src/core/protocol/term-state.js';
@@ -23,10 +32,11 @@ import { agreedHeight, gateEnds, Next, renewTerm, runAndAnswer, startTerm } from
 const MAX_ROUNDS = 60;
 
 /** An admission ends after a commit. A change of members ends the term, and the next term begins an admission anew. */
-function blocksToHeal({ rollbacks, wipes, damages, twins, resizes }: ModelConfig): number {
+function blocksToHeal(cfg: ModelConfig): number {
+  const { rollbacks, wipes, twins, resizes } = cfg;
   if (resizes > 0 && wipes > 0) return 9;
   if (rollbacks > 0) return 6;
-  return wipes + damages + twins + resizes > 0 ? 5 : 1;
+  return mayBeDamaged(cfg) || wipes + twins + resizes > 0 ? 5 : 1;
 }
 
 export class Liveness {

@@ -37,3 +37,8 @@ it.each<[string, Partial<ModelConfig>]>([
   },
   300_000,
 );
+
+it('model: every higher epoch looks stray, also that of a successor → no invariant breaks', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [script, '--stray', '--quiet', 'two-heights']);
+  expect(stdout).toMatch(/^two-heights: \d+ states \(all\)/m);
+}, 450_000);

@@ -26,6 +26,7 @@ import {
   IDENTITY,
   isAdmitted,
   keyOf,
+  mayBeDamaged,
   raiseOf,
   RIVALS,
   rolledBack,
@@ -722,7 +723,7 @@ export class Next {
     const fallible =
       this.wipes < cfg.wipes ||
       this.rollbacks < cfg.rollbacks ||
-      cfg.damages > 0 ||
+      mayBeDamaged(cfg) ||
       cfg.twins > 0 ||
       cfg.resizes > 0 ||
       nodes.some(({ s }) => !isAdmitted(s));

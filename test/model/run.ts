@@ -1,5 +1,5 @@
-// The program behind `npm run model -- [--short] [--quiet|--one-each] [<config name>…]`. It explores the configurations
-// one after the other and prints what it found. The last line is `<n> states`.
+// The program behind `npm run model -- [--short] [--quiet|--one-each] [--stray] [<config name>…]`. It explores the
+// configurations one after the other and prints what it found. The last line is `<n> states`.
 import { BOUNDS, EXHAUSTIVE, PROCESSES, SHORT } from './configs.js';
 import { explore, minimised, narrate, textOf } from './explore.js';
 import { exploreProcesses } from './processes.js';

@@ -44,7 +44,7 @@ import {
   type Mutant,
 } from '../support/memory-node.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
-import type { Block, NodeCall, NodeReply } from '../../src/core/protocol/types.js';
+import { MAX_EPOCH_LEAP, type Block, type NodeCall, type NodeReply } from '../../src/core/protocol/types.js';
 import type { LocalChain, TermSettings, TermState } from '../../src/core/protocol/term-state.js';
 import { Hasher } from './fingerprints.js';
 import { firstText, isAdmitted, listsOf, serverIds, versionCode, type Knowledge } from './members.js';
@@ -315,7 +315,7 @@ export function settingsOf(
     regainMs: 0,
     renewNotBefore: [],
     maxAdopt: 1000,
-    readmit: cfg.wipes > 0 || cfg.damages > 0 || cfg.rollbacks > 0 || cfg.twins > 0 || cfg.resizes > 0,
+    readmit: cfg.wipes > 0 || mayBeDamaged(cfg) || cfg.rollbacks > 0 || cfg.twins > 0 || cfg.resizes > 0,
   };
 }
 
@@ -394,6 +394,11 @@ export function rolledBack(earlier: MemoryNodeState): MemoryNodeState {
 
 export const MAX_ADMISSIONS = 2;
 
+/** Whether a leader may set an intact node aside. With `--stray` (scripts/model.mjs) a higher epoch is enough. */
+export function mayBeDamaged({ damages }: ModelConfig): boolean {
+  return damages > 0 || MAX_EPOCH_LEAP === 0;
+}
+
 /**
  * An operator's raise_epoch. Form 0 and 1 go above this node's epoch, form 2 and 3 above all. The odd forms are for the
  * holder of the lock, the even ones for nobody.
@@ -410,7 +415,7 @@ export function raiseOf(
   return {
     script: 'raise_epoch',
     value,
-    highestSeen,
+    highestSeen: value,
     mayDepose: true,
     ...(forHolder ? { ofOwner: s.lock!.owner } : {}),
   };

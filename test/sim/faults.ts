@@ -152,7 +152,7 @@ export function startFault(world: Faulty, fault: Fault): void {
       operator(world, node!, {
         script: 'raise_epoch',
         value,
-        highestSeen,
+        highestSeen: value, // any leap, as by hand
         mayDepose: true,
         ...(fault.ofHolder && state.lock ? { ofOwner: state.lock.owner } : {}),
       });

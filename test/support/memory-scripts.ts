@@ -622,11 +622,13 @@ function beginAdmission(
     if (used && !mutant.reuseNonces) return refused('STALE_NONCE', { actual: record.pending });
     const memory = memoryOf(s);
     if (memory === 'admitted') {
+      const stray = epochOf(s) > call.epoch + MAX_EPOCH_LEAP && record.headEpoch <= call.epoch;
+      const promised = stray ? { ...s, epoch: 0 } : s;
       // q other nodes know the new memory before it counts. So it does not matter who holds the lock here.
       const fenced =
         config === ''
-          ? fencing(s, record, call.owner, call.epoch, mutant)
-          : mayAct(s, record, call.owner, call.epoch, mutant)
+          ? fencing(promised, record, call.owner, call.epoch, mutant)
+          : mayAct(promised, record, call.owner, call.epoch, mutant)
             ? null
             : refused('FENCING_ERROR', { check: 'epoch', epoch: s.epoch as Epoch });
       if (fenced !== null) return fenced;

@@ -166,7 +166,7 @@ export function replaceable(state: TermState, node: NodeIndex): boolean {
   return others >= quorum;
 }
 
-/** Sets a damaged node aside. The node considers itself intact, and bears our lock and epoch. */
+/** Sets a damaged node aside. The node considers itself intact, and bears our lock and epoch, or a stray epoch. */
 export function setAside(context: StepContext, node: NodeIndex): void {
   const { state } = context;
   const progress = state.nodes[node]!;

@@ -29,6 +29,7 @@ import {
   closeGate,
   continueAdmission,
   LOAD_OVER_MS,
+  markDamaged,
   mayReadmit,
   proves,
   replaceable,
@@ -532,16 +533,17 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
     return;
   }
   const stray = view.epoch > state.epoch + MAX_EPOCH_LEAP;
+  const why = stray
+    ? `its epoch ${view.epoch} was not reached by any term (ours is ${state.epoch})`
+    : `its epoch is ${view.epoch}, ours is ${state.epoch}: the term must be renewed to take it back`;
   if (!stray) markWantsRenewal(progress);
+  else if (state.settings.readmit && view.headEpoch <= state.epoch) {
+    // No claim can take it back. The proof that q others can do without it also shows that no successor leads.
+    markDamaged(state, node, view.incarnation, why);
+    if (replaceable(state, node)) return setAside(context, node);
+  }
   markFenced(progress); // it admits nothing of this epoch, as if it had refused a write
-  setStanding(
-    context,
-    node,
-    'unclaimed',
-    stray
-      ? `its epoch ${view.epoch} was not reached by any term (ours is ${state.epoch}): its epoch key must be deleted`
-      : `its epoch is ${view.epoch}, ours is ${state.epoch}: the term must be renewed to take it back`,
-  );
+  setStanding(context, node, 'unclaimed', why);
   if (!renewIfWanted(context)) endIfFenced(context, progress.why);
 }
 

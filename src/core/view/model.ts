@@ -343,7 +343,7 @@ function admittedNote(
   if (leader !== null && view.epoch > leader.epoch + MAX_EPOCH_LEAP)
     return (
       `no term has reached its epoch ${view.epoch} (the leader's is ${leader.epoch}): somebody wrote it by hand; ` +
-      'delete its epoch key, and the leader re-admits it'
+      'delete its epoch key if the leader does not re-admit it'
     );
   if (isNearEnd(view)) return `no term has reached its epoch ${view.epoch}: somebody wrote it by hand`;
   const lag = row.lag ?? 0;

@@ -29,7 +29,7 @@ export function epochResult(epochs: EpochView, target: string): Result {
               verdict: 'WARN' as const,
               reason:
                 `no term has reached the epoch of ${stray.map((row) => row.id).join(', ')} (the leader's is ` +
-                `${reference}): somebody wrote it by hand; delete that key, and the leader re-admits the node`,
+                `${reference}): somebody wrote it by hand; delete that key if the leader does not re-admit the node`,
               reasonCode: 'NODE_FENCED',
             }
           : above.length > 0 && leader !== null
