@@ -159,3 +159,14 @@ test('a stray epoch, and nobody re-admits → nobody follows it; status and doct
     (await view(r3)).admission === 'admitted' && (await view(r3)).epoch === (await view(r1)).epoch ? true : undefined,
   );
 }, 180_000);
+
+test('a stray epoch while nobody leads → `epoch heal` does not spread it', async () => {
+  const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
+  await initialise(nodes);
+  await client(nodes.r2).set('seq:epoch:token', 7);
+  await client(nodes.r3).set('seq:epoch:token', 2 ** 48 - 1);
+  const ask = () => runSeq(newHome(), ['epoch', 'heal', ...flagsOf(nodes), '--node-timeout', '2s']);
+  expect((await ask()).stderr).toContain('raise the epoch of r1 to 7 ');
+  await client(nodes.r3).set('seq:epoch:token', 2 ** 40);
+  expect((await ask()).stderr).toContain('raise the epoch of r1 to 7 ');
+}, 180_000);

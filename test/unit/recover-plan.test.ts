@@ -227,3 +227,22 @@ describe('recover: which servers end the old generation', () => {
     expect(decision.outcome === 'impossible' ? decision.nodes?.join() : decision.outcome).toBe(expected);
   });
 });
+
+test.each([
+  [[9, 9, 2 ** 47], { strayAt: 'redis://r3' }],
+  [[9, 9, 2 ** 48 - 1], { strayAt: 'redis://r3' }],
+  [[9, 2 ** 40, 2 ** 40], { outcome: 'plan' }],
+])('recover: the epochs %j → %j', (epochs, expected) => {
+  const nodes = epochs.map((epoch, i) => {
+    const one = node(`r${i + 1}`, 'r 5');
+    return { ...one, view: { ...one.view!, epoch } };
+  });
+  expect(decideRecovery({ nodes, stores: [] }, 'c.1')).toMatchObject(expected);
+});
+
+test('recover: too few nodes show what they hold → it says why', () => {
+  const nodes = [node('r1', 'r 5'), node('r2', '-'), node('r3', '-')];
+  expect(decideRecovery({ nodes, stores: [] }, 'c.1')).toMatchObject({
+    why: expect.stringContaining('r2: no answer at connect'),
+  });
+});

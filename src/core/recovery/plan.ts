@@ -15,7 +15,8 @@ import {
   type Member,
 } from '../protocol/configuration.js';
 import {
-  isNearEnd,
+  MAX_EPOCH_LEAP,
+  MAX_NUMBER,
   recoveryExpectation,
   type Epoch,
   type Hash,
@@ -206,7 +207,9 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
 
 /** The next generation begins above every epoch, and could never come down from this one. */
 function strayEpoch({ ours }: Scene): Impossible | null {
-  const stray = ours.find(({ view }) => isNearEnd({ epoch: reached(view.epoch), headEpoch: view.headEpoch }));
+  // A leap below the epochs that give no vote (`isNearEnd`): the first terms of the generation must not reach them.
+  const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
+  const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
   if (stray === undefined) return null;
   const why = `no term has reached the epoch ${stray.view.epoch} of ${stray.id}: delete its epoch key first`;
   return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
@@ -246,11 +249,12 @@ function notNeeded({ cluster, newest, ours, quorum }: Scene): RecoveryDecision |
 
 /** Too few nodes answered, or there is no cluster yet. */
 function nothingToDecide({ cluster, nodes, seen, ours, stores, quorum }: Scene): Impossible | null {
+  const silent = nodes.flatMap(({ id, view, why }) => (view === null ? [`; ${id}: ${why}`] : [])).join('');
   if (ours.length < quorum)
     return impossible(
       'NO_QUORUM',
       `${ours.length} of ${nodes.length} nodes show what they hold of this cluster, ${quorum} are needed: ` +
-        'a recovery on fewer could meet a quorum that still acts',
+        `a recovery on fewer could meet a quorum that still acts${silent}`,
     );
   const empty =
     ours.length === seen.length &&

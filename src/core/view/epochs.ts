@@ -1,5 +1,5 @@
 // Compares the epoch of every node with the leader's epoch, or with the highest one when nobody leads. Pure.
-import { MAX_EPOCH_LEAP, MAX_NUMBER, sequencerOf, type Epoch } from '../protocol/types.js';
+import { isNearEnd, MAX_EPOCH_LEAP, MAX_NUMBER, sequencerOf, type Epoch } from '../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe, NodeState } from './cluster-view.js';
 
 interface EpochRow {
@@ -18,7 +18,7 @@ interface EpochRow {
 export interface EpochView {
   view: ClusterView;
   leader: LeaderRow | null;
-  /** The leader's epoch, or the highest one on an admitted node. */
+  /** The leader's epoch, or the highest one on an admitted node that is not stray. */
   reference: Epoch;
   /** The highest epoch that a term can have reached. A stray epoch is left out. */
   highest: Epoch;
@@ -53,8 +53,10 @@ function prefixOf(target: string): string {
 
 export function epochsOf(view: ClusterView, probes: readonly NodeProbe[]): EpochView {
   const known = view.nodes.flatMap((n) => (n.epoch === null ? [] : [n.epoch]));
-  const ofAdmitted = view.nodes.flatMap((n) => (n.admitted && n.epoch !== null ? [n.epoch] : []));
-  const reference = view.leader?.epoch ?? Math.max(0, ...ofAdmitted);
+  const ofAdmitted = view.nodes.flatMap((n) => (n.admitted && n.epoch !== null && !isNearEnd(n) ? [n.epoch] : []));
+  const highestQuorum = [...ofAdmitted].sort((a, b) => b - a).slice(0, view.quorum);
+  const bound = Math.min(...highestQuorum) + MAX_EPOCH_LEAP;
+  const reference = view.leader?.epoch ?? Math.max(0, ...ofAdmitted.filter((epoch) => epoch <= bound));
   const rows = view.nodes.map((n): EpochRow => {
     const reply = probes.find((o) => o.id === n.id)?.reply;
     const claimant = reply?.outcome === 'accepted' ? reply.value.claimant : '';
