@@ -1,6 +1,6 @@
 // What one look at the nodes lets a follower conclude: who would vote for it, and when the lease is over.
 import { describe, expect, test } from 'vitest';
-import { untilFreeMs, votesOf, type ProbeResult } from '../../src/core/nodes/probe.js';
+import { leaderOf, untilFreeMs, votesOf, type ProbeResult } from '../../src/core/nodes/probe.js';
 import { generationOf } from '../../src/core/generation.js';
 import type { NodePort } from '../../src/core/ports.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
@@ -83,4 +83,14 @@ describe('the end of the lease', () => {
   ] as const)('look: %s → so many ms', (_name, probe, ms) => {
     expect(untilFreeMs(probe, 2, 500)).toBe(ms);
   });
+});
+
+test.each([
+  ['admitted', 'seq-a'],
+  ['foreign', undefined],
+])('locks on nodes that are %s → submissions are passed on to %s', (admission, id) => {
+  const probe = seen(900, 900, 900);
+  for (const reply of probe.replies)
+    if (reply?.outcome === 'accepted') Object.assign(reply.value, { admission, sequencers: [] });
+  expect(leaderOf(probe, 2)?.id).toBe(id);
 });

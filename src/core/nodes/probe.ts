@@ -227,7 +227,8 @@ export function leaderOf(
   const holders = new Map<string, { count: number; epoch: number }>();
   const urls = new Map<string, string>();
   for (const reply of seen.replies) {
-    if (reply?.outcome !== 'accepted') continue;
+    // Whoever leads there makes another chain: its receipts are none of this one.
+    if (reply?.outcome !== 'accepted' || reply.value.admission === 'foreign') continue;
     for (const presence of reply.value.sequencers) if (presence.url) urls.set(presence.id, presence.url);
     const owner = reply.value.lock?.owner;
     if (owner === undefined) continue;
