@@ -36,6 +36,8 @@ export interface HttpCall {
   signal?: AbortSignal;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
   agents?: Agents;
+  /** Called when a limit ends the call although the host took the connection, as it does for a paused process. */
+  onHang?: () => void;
 }
 
 export type HttpAnswer =
@@ -106,6 +108,7 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     const target = targetOf(call.url, call.path);
     if (typeof target === 'string') return resolve({ outcome: 'not-sent', why: target });
     let connected = false;
+    let taken = false;
     let settled = false;
     const settle = (answer: HttpAnswer) => {
       if (settled) return;
@@ -119,13 +122,18 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     const failed = (why: string) => settle(connected ? { outcome: 'unknown', why } : { outcome: 'not-sent', why });
     const aborted = () =>
       failed(typeof call.signal?.reason === 'string' ? call.signal.reason : 'given up by the caller');
+    const late = (why: string) => {
+      if (taken) call.onHang?.();
+      failed(why);
+    };
     const connecting = setTimeout(() => {
-      if (!connected) failed(`connecting to ${target.host} took longer than ${call.connectMs} ms`);
+      if (!connected) late(`connecting to ${target.host} took longer than ${call.connectMs} ms`);
     }, call.connectMs);
-    const deadline = setTimeout(() => failed(`${target.host} did not answer within ${call.limitMs} ms`), call.limitMs);
+    const deadline = setTimeout(() => late(`${target.host} did not answer within ${call.limitMs} ms`), call.limitMs);
 
     const request = openRequest(target, call);
     request.on('socket', (socket) => {
+      if (call.onHang) socket.once('connect', () => (taken = true));
       if (request.reusedSocket) connected = true;
       else
         socket.once(target.protocol === 'https:' ? 'secureConnect' : 'connect', () => {

@@ -2,7 +2,7 @@
 // changed. Real servers; every case is a process of its own.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server } from 'node:net';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -253,6 +253,25 @@ describe('run: refused, and why', () => {
       },
     });
     expect(old.code, old.stderr).toBe(0);
+  });
+
+  test('run: --bootstrap beside a peer that is paused → no cluster is made until that peer is gone', async () => {
+    const { url } = await start();
+    const paused = createServer((socket) => socket.on('error', () => {}).resume()).unref();
+    await new Promise<void>((resolve) => paused.listen(0, '127.0.0.1', resolve));
+    const peer = `http://127.0.0.1:${(paused.address() as AddressInfo).port}`;
+    const flags = ['--peer', peer, '--store', join(home, 'store-beside-paused'), '--http', '127.0.0.1:0'];
+    let keys: unknown;
+    await run([...nodes(`w1=${url}`), '--bootstrap', ...flags], {
+      during: async (child) => {
+        await until(child, /may be paused|made cluster/);
+        keys = await command(url, 'dbsize');
+        paused.close();
+        if (keys === 0) await until(child, /made cluster/);
+        child.kill('SIGTERM');
+      },
+    });
+    expect(keys).toBe(0);
   });
 
   test('run: --bootstrap without --store, and the usual place has a store with a chain → 76, it is named', async () => {

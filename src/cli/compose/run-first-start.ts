@@ -33,7 +33,16 @@ export async function firstBootstrap(
 ): Promise<void> {
   const name = cluster.identity.cluster || `${systemRandom.hex(8)}.1`;
   await cluster.close();
-  await refuseOldChain(settings, cluster.identity.cluster === '', familyOf(name), cluster.identity.lane);
+  const hanging = await refuseOldChain(
+    settings,
+    cluster.identity.cluster === '',
+    familyOf(name),
+    cluster.identity.lane,
+  );
+  if (hanging.length > 0) {
+    const text = `no answer from the peer ${hanging.join(', ')}, which may be paused and hold a chain`;
+    return log.line('warn', `bootstrap: ${text}; waiting until it answers or is stopped`, {}, 'peer-hangs');
+  }
   log.line('info', `the nodes are empty: watching ${WATCH_MS} ms for sequencers of an older chain`, {});
   await pause(systemClock, WATCH_MS, signal);
   if (signal.aborted) return;
@@ -61,13 +70,13 @@ export async function firstBootstrap(
   }
 }
 
-/** Throws when the store or a peer still holds blocks of an older chain. */
+/** Throws when the store or a peer still holds blocks of an older chain. Returns the peers that hang. */
 async function refuseOldChain(
   settings: RunSettings,
   anyCluster: boolean,
   clusterId: string,
   lane: string,
-): Promise<void> {
+): Promise<string[]> {
   const refuse = (where: string, recover = 'seq cluster recover --dry-run') =>
     new SeqError({
       code: 'ALREADY_INITIALISED',
@@ -107,8 +116,12 @@ async function refuseOldChain(
     ...(settings.files.token === undefined ? {} : { token: settings.files.token }),
     tls: settings.files.outgoing,
   };
-  for (const answer of await Promise.all(settings.peers.map((url) => askStatus(url, access, PEER_LIMIT_MS)))) {
+  // A peer that takes no connection is not waited for: at a first start, none listens before the cluster is made.
+  const hanging: string[] = [];
+  const ask = (url: string) => askStatus(url, { ...access, onHang: () => hanging.push(url) }, PEER_LIMIT_MS);
+  for (const answer of await Promise.all(settings.peers.map(ask))) {
     if (answer.answered && answer.status.height > 0)
       throw refuse(`the peer ${answer.url} holds ${answer.status.height} blocks of cluster ${answer.status.cluster}`);
   }
+  return hanging;
 }

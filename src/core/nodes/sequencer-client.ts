@@ -37,7 +37,7 @@ const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 /** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(
   url: string,
-  access: SequencerAccess,
+  access: SequencerAccess & { onHang?: () => void },
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
