@@ -205,6 +205,12 @@ describe('recover: which servers end the old generation', () => {
     return { ...one, view, url: text.includes('>') ? `${one.url}-new` : one.url };
   }
 
+  test('a member that nobody asked → it counts as silent', () => {
+    const decide = (...texts: string[]) => decideRecovery({ nodes: texts.map(placed), stores: [] }, 'c.1');
+    expect(decide('r 5')).toMatchObject({ code: 'NO_QUORUM' });
+    expect(decide('r 5', 'r 5')).toMatchObject({ plan: { doubts: [expect.stringMatching(/^r3 did not answer/)] } });
+  });
+
   test.each<[string, string[], string[], string]>([
     ['empty at the agreed addresses', ['a 5', 'w', 'w'], [], 'plan'],
     ['empty at new addresses', ['a 5', '>w', '>w'], [], 'r2,r3'],
@@ -219,5 +225,24 @@ describe('recover: which servers end the old generation', () => {
   ])('recover: %s', (_, nodes, oldGone, expected) => {
     const decision = decideRecovery({ nodes: nodes.map(placed), stores: [store('5', 0)], oldGone }, 'c.1');
     expect(decision.outcome === 'impossible' ? decision.nodes?.join() : decision.outcome).toBe(expected);
+  });
+});
+
+test.each([
+  [[9, 9, 2 ** 47], { strayAt: 'redis://r3' }],
+  [[9, 9, 2 ** 48 - 1], { strayAt: 'redis://r3' }],
+  [[9, 2 ** 40, 2 ** 40], { outcome: 'plan' }],
+])('recover: the epochs %j → %j', (epochs, expected) => {
+  const nodes = epochs.map((epoch, i) => {
+    const one = node(`r${i + 1}`, 'r 5');
+    return { ...one, view: { ...one.view!, epoch } };
+  });
+  expect(decideRecovery({ nodes, stores: [] }, 'c.1')).toMatchObject(expected);
+});
+
+test('recover: too few nodes show what they hold → it says why', () => {
+  const nodes = [node('r1', 'r 5'), node('r2', '-'), node('r3', '-')];
+  expect(decideRecovery({ nodes, stores: [] }, 'c.1')).toMatchObject({
+    why: expect.stringContaining('r2: no answer at connect'),
   });
 });

@@ -15,7 +15,8 @@ import {
   type Member,
 } from '../protocol/configuration.js';
 import {
-  isNearEnd,
+  MAX_EPOCH_LEAP,
+  MAX_NUMBER,
   recoveryExpectation,
   type Epoch,
   type Hash,
@@ -156,18 +157,23 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   return tooManyStandIns(scene) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
 }
 
-function sceneOf({ nodes, stores: shown, oldGone = [] }: Evidence, named: string): Scene {
+function sceneOf({ nodes: asked, stores: shown, oldGone = [] }: Evidence, named: string): Scene {
   const cluster = named !== '' ? named : (shown.find((store) => store.chain !== null)?.cluster ?? '');
   const stores = shown.map((store) =>
     store.chain === null || familyOf(store.cluster) === familyOf(cluster)
       ? store
       : { ...store, chain: null, why: `it belongs to cluster ${store.cluster}` },
   );
-  const seen = nodes.filter((node) => node.view !== null) as Shown[];
+  const seen = asked.filter((node) => node.view !== null) as Shown[];
   const ours = seen.filter(
     ({ id, view }) => view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id),
   );
   const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
+  // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
+  const unasked = (lastConfiguration(ours)?.members ?? [])
+    .filter(({ id }) => !asked.some((node) => node.id === id))
+    .map(({ id, url }) => ({ id, url, view: null, chain: null, why: 'not known as a member when this command began' }));
+  const nodes = [...asked, ...unasked];
   return { cluster, quorum: quorumOf(nodes.length), nodes, seen, ours, stores, newest, oldGone };
 }
 
@@ -201,7 +207,9 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
 
 /** The next generation begins above every epoch, and could never come down from this one. */
 function strayEpoch({ ours }: Scene): Impossible | null {
-  const stray = ours.find(({ view }) => isNearEnd({ epoch: reached(view.epoch), headEpoch: view.headEpoch }));
+  // A leap below the epochs that give no vote (`isNearEnd`): the first terms of the generation must not reach them.
+  const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
+  const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
   if (stray === undefined) return null;
   const why = `no term has reached the epoch ${stray.view.epoch} of ${stray.id}: delete its epoch key first`;
   return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
@@ -241,11 +249,12 @@ function notNeeded({ cluster, newest, ours, quorum }: Scene): RecoveryDecision |
 
 /** Too few nodes answered, or there is no cluster yet. */
 function nothingToDecide({ cluster, nodes, seen, ours, stores, quorum }: Scene): Impossible | null {
+  const silent = nodes.flatMap(({ id, view, why }) => (view === null ? [`; ${id}: ${why}`] : [])).join('');
   if (ours.length < quorum)
     return impossible(
       'NO_QUORUM',
       `${ours.length} of ${nodes.length} nodes show what they hold of this cluster, ${quorum} are needed: ` +
-        'a recovery on fewer could meet a quorum that still acts',
+        `a recovery on fewer could meet a quorum that still acts${silent}`,
     );
   const empty =
     ours.length === seen.length &&
