@@ -13,7 +13,7 @@ export interface HttpToken {
 }
 
 const MOST_BYTES = 64 * 1024;
-const READ_EVERY_MS = 500;
+const RETRY_MS = 500;
 
 /** The first line's token, for a caller. Throws SeqError 78. */
 export function readTokenFile(path: string): string {
@@ -24,7 +24,8 @@ export function readTokenFile(path: string): string {
 export class TokenFile {
   private tokens: readonly [HttpToken, ...HttpToken[]];
   private version: string;
-  private readAt = performance.now();
+  /** A file that is of no use is not read for every request. */
+  private refused: { version: string; until: number } | undefined;
 
   /** Throws SeqError 78. */
   constructor(private readonly path: string) {
@@ -32,15 +33,18 @@ export class TokenFile {
     this.tokens = this.read();
   }
 
-  /** A file that cannot be read now, or holds no tokens, changes nothing. */
+  /**
+   * Looks at the file each time: a script takes the next step of a rotation as soon as it has written it. A file that
+   * cannot be read now, or holds no tokens, changes nothing.
+   */
   current(): readonly [HttpToken, ...HttpToken[]] {
-    if (performance.now() - this.readAt < READ_EVERY_MS) return this.tokens;
-    this.readAt = performance.now();
+    const version = versionOf(this.path);
+    if (version === this.version) return this.tokens;
+    if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
     try {
-      const version = versionOf(this.path);
-      if (version !== this.version) this.reload();
+      this.reload();
     } catch {
-      return this.tokens;
+      this.refused = { version, until: performance.now() + RETRY_MS };
     }
     return this.tokens;
   }
