@@ -8,7 +8,7 @@ test.each([
   ['MDB_MAP_FULL: Environment mapsize limit reached', 'no space is left on its disk'],
   ['No space left on device', 'no space is left on its disk'],
   ['Read-only file system', 'its file system is read-only'],
-  ['Input/output error', 'its disk reports errors'],
+  ['Input/output error', 'its disk reports errors, or is full'],
   ['EACCES: permission denied', 'this user may not read and write it'],
   ['MDB_CORRUPTED: Located page was wrong type', 'its file is damaged'],
   ['something new 17', '--trace shows what the library says'],
@@ -34,8 +34,8 @@ test.each([
   }
 });
 
-test('store: a damaged file → it is moved aside', () => {
-  const { next } = readFailed('/store', new Error('MDB_CORRUPTED: Located page was wrong type'));
+test.each(['/store', '/store/', '/store/.'])('store: a damaged file in %s → it is moved aside', (dir) => {
+  const { next } = readFailed(dir, new Error('MDB_CORRUPTED: Located page was wrong type'));
   expect(next.join(' ')).toContain('mv /store /store.damaged');
 });
 

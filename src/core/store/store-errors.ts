@@ -1,4 +1,5 @@
 // What can be wrong with a store directory, as errors that an operator can act on. A refused store is not changed.
+import { resolve } from 'node:path';
 import { EXIT, SeqError } from '../errors.js';
 import { shellWord } from '../steps.js';
 
@@ -13,7 +14,8 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
     next: causeOf(cause)?.next(dir) ?? [
       'check that the directory is the right one and may be read and written by this user',
       'if so, move it aside and start again: the chain is fetched from the nodes and a peer',
-      `mv ${shellWord(dir)} ${shellWord(`${dir}.damaged`)}`,
+      // As given, `DIR/` and `.` would name a place inside the store.
+      `mv ${shellWord(resolve(dir))} ${shellWord(`${resolve(dir)}.damaged`)}`,
     ],
   });
 }
@@ -85,7 +87,8 @@ const CAUSES: readonly Cause[] = [
   },
   {
     says: /EIO\b|Input\/output error/i,
-    means: 'its disk reports errors',
+    // LMDB says the same of a write of which only a part found room.
+    means: 'its disk reports errors, or is full',
     next: (dir) => [
       `check the disk of ${dir}, then start this sequencer again`,
       'point --store to an empty directory on a good disk: the chain is fetched from the nodes and a peer',
