@@ -19,3 +19,9 @@ test.each<[string, Partial<ItemTrace>, number, string]>([
   const { exit: said, verdict } = traceResult({ ...none, ...given }, { key: 'k' });
   expect([said, verdict?.reasonCode]).toEqual([exit, code]);
 });
+
+test('not seen → it speaks for those that were asked alone', () => {
+  expect(traceResult(none, { key: 'k' }).verdict?.reason).toBe(
+    'no sequencer that was asked (seq-a) finds k in its chain, or remembers that it came',
+  );
+});

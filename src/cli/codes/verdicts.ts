@@ -243,8 +243,14 @@ export const VERDICTS = {
     todo: ['seq status'],
   },
   ITEM_NOT_SEEN: {
-    meaning: 'Every sequencer answered, and none has the item in its chain.',
-    causes: ['it was never submitted', 'it was refused', 'its key is older than what sequencers remember', 'a typo'],
+    meaning: 'Every sequencer that was asked answered, one of them as leader. None finds the item in its chain.',
+    causes: [
+      'it was never submitted',
+      'it was refused',
+      'a sequencer received it, and ended before it was committed',
+      'its key is older than what sequencers remember',
+      'a typo',
+    ],
     todo: ['submit it again under the same key'],
   },
   ITEM_UNKNOWN: {

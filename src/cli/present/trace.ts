@@ -87,10 +87,13 @@ function judge({ item, waits, leads, damaged, steps, witnesses, silent }: ItemTr
       reason: `${name} was received and is in no block yet`,
       exit: EXIT.no,
     };
+  // One that has ended announces nothing, so it is not asked. What it had received is not known.
+  const asked = witnesses.map(({ id }) => id).join(', ');
+  const came = steps.length > 0 ? '' : ', or remembers that it came';
   return {
     verdict: 'WARN',
     reasonCode: 'ITEM_NOT_SEEN',
-    reason: `no sequencer has ${name} in its chain${steps.length > 0 ? '' : ', or remembers that it came'}`,
+    reason: `no sequencer that was asked (${asked}) finds ${name} in its chain${came}`,
     exit: EXIT.no,
   };
 }
