@@ -191,6 +191,10 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // two nodes refuse us: only the sequencers can say whether they are refused, too
     ['x9@3 ! !', said([leads, waits]), 'UNKNOWN NODE_DENIED restart=no'],
     ['-x9@3 ! !', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r2: NOAUTH; r3: NOAUTH' } })]), 'CRIT NO_QUORUM restart=no'],
+    // an address stands for one sequencer that runs
+    ['x9@3 x9@3 x9@3', said([leads, waits].map((one) => ({ ...one, url: 'http://h' }))), 'WARN SAME_ADDRESS restart=yes'],
+    ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'stopping', { url: 'http://h' })]), 'OK OK restart=yes'],
+    ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'follower', { url: 'http://h', pttlMs: 400 })]), 'OK OK restart=yes'],
     // who would take over?
     ['x9@3 x9@3 x9@3', said([leads]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],

@@ -184,6 +184,11 @@ export const VERDICTS = {
     causes: ['the leader died in the middle of a write', 'a write is under way'],
     todo: ['nothing: the next leader settles it', 'seq stream inspect'],
   },
+  SAME_ADDRESS: {
+    meaning: 'Several sequencers announce one address. What is forwarded to one of them may not reach it.',
+    causes: ['--advertise was copied from another host', '--advertise names a balancer'],
+    todo: ['seq status -o wide', 'start each with --advertise http://HOST:PORT, an address of its own'],
+  },
   CONFIG_DRIFT: {
     meaning: 'Sequencers of one cluster run with different node lists or limits.',
     causes: ['a configuration was changed on some of them only'],

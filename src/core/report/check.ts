@@ -42,6 +42,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   NO_STANDBY: 'leader',
   HELD: 'leader',
   CONFIG_DRIFT: 'leader',
+  SAME_ADDRESS: 'leader',
   CONFLICT: 'stream',
   NODES_SET_BACK: 'stream',
   DIVERGED: 'stream',

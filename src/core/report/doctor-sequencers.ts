@@ -87,7 +87,6 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
       'start every sequencer of this lane with the same --producer',
     ),
     ...ofProducer(nodes),
-    ...ofAddresses(all.map(({ one }) => one)),
     ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
     ...all.flatMap(({ one }) => ofStore(one, all)),
   ];
@@ -108,22 +107,6 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
       fix: 'start a sequencer that has the producer of this lane',
     },
   ];
-}
-
-/** An address stands for one sequencer, and means the same from every host. */
-function ofAddresses(all: readonly Presence[]): DoctorFinding[] {
-  const fix = 'start each with --advertise http://HOST:PORT, an address that every sequencer reaches';
-  const at = new Map<string, Presence[]>();
-  for (const one of all) if (one.url !== '') at.set(one.url, [...(at.get(one.url) ?? []), one]);
-  return [...at]
-    .filter(([, those]) => those.length > 1)
-    .map(([url, those]) => ({
-      severity: 'CRIT' as const,
-      check: 'sequencers',
-      node: '',
-      what: `${those.map(({ id }) => id).join(' and ')} announce one address, ${url}`,
-      fix,
-    }));
 }
 
 /** Uses the sequencer's own statement, which it measured. Without one, uses the time that its record states. */

@@ -49,6 +49,7 @@ export type ReasonCode =
   | 'PENDING_BLOCK'
   | 'HELD'
   | 'CONFIG_DRIFT'
+  | 'SAME_ADDRESS'
   | 'CLOCK_OFF'
   | 'RETENTION_NARROWED'
   | 'RETENTION_CLOSING'

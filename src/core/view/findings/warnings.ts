@@ -14,6 +14,7 @@ export function softFindings(facts: Facts, target: string, options: SummarizeOpt
     ...facts.sequencers.flatMap((one) => sequencerFindings(one, facts.leader, target)),
     ...clockFindings(facts, target),
     ...driftFindings(facts, target),
+    ...addressFindings(facts),
   ];
 }
 
@@ -89,4 +90,15 @@ function driftFindings({ sequencers }: Facts, target: string): Finding[] {
     ),
     ...drift('different producers', (one) => one.producer, producerText),
   ];
+}
+
+/** An address stands for one sequencer. One that has ended may have left its address to another. */
+function addressFindings({ sequencers }: Facts): Finding[] {
+  const at = new Map<string, string[]>();
+  for (const { id, url, alive, role } of sequencers)
+    if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
+  const fix = 'start each with --advertise http://HOST:PORT, an address that every sequencer reaches';
+  return [...at]
+    .filter(([, ids]) => ids.length > 1)
+    .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} announce one address, ${url}`, [], fix));
 }
