@@ -52,6 +52,7 @@ export const LONG = {
   'test/integration/lab-processes.test.ts': COMBINATIONS,
   'test/integration/lab.test.ts': COMMANDS,
   'test/integration/lanes-registry.test.ts': LEASES,
+  'test/integration/lanes-disk.test.ts': LEASES,
   'test/integration/lanes-run.test.ts': LEASES,
   'test/integration/lanes-steer.test.ts': COMMANDS,
   'test/integration/lanes.test.ts': COMMANDS,

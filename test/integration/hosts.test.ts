@@ -105,6 +105,13 @@ describe('ports', () => {
     expect(await alone.ended).toBe(64);
     expect(alone.stderr()).toMatch(/--admin needs --http/);
   });
+
+  test('run --lanes: --admin → the log names its port', async () => {
+    const one = start(['--lanes', '*', '--http', '127.0.0.1:0', '--admin', '127.0.0.1:0']);
+    const { admin } = await one.line(/^health and metrics alone on /);
+    expect((await fetch(`${String(admin)}/livez`)).status).toBe(200);
+    expect(await one.stop()).toBe(0);
+  });
 });
 
 describe('environment', () => {

@@ -128,6 +128,12 @@ test.each([
   expect((await set.failure).code).toBe(code);
 });
 
+test('lane set: the disk is full when a lane starts → that concerns all lanes, and no retry is promised', async () => {
+  const { set, update } = laneSet('*', () => 'STORE_WRITE_FAILED');
+  expect(await update({ a: 'open' })).toEqual([]);
+  expect((await set.failure).code).toBe('STORE_WRITE_FAILED');
+});
+
 test('lane set: a process of this id that runs one lane alone → that lane ends, and is tried again', async () => {
   const { clock, set, said, settled, update } = laneSet('*');
   await update({ a: 'open', b: 'open' });

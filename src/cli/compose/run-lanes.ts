@@ -105,6 +105,8 @@ export async function runLanes(
       callers = () => http.callers();
       starter.url = await advertise(settings.advertise, { listen, http, cluster }, log);
       log.line('info', `listening on ${http.url}`, { url: http.url });
+      if (http.adminUrl !== '')
+        log.line('info', `health and metrics alone on ${http.adminUrl}`, { admin: http.adminUrl });
       onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log, http }));
     } else onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log }));
     const watching = new AbortController();
@@ -139,10 +141,11 @@ function laneSet(settings: RunSettings, starter: LaneStarter, log: SeqLog): Lane
     wanted: lanePattern(settings.lanes),
     start: (lane) => starter.start(lane),
     failed: (lane, error, retryMs) => {
-      const code = (error as Partial<SeqError>).code ?? 'BUG';
+      const { code = 'BUG', why, next = [] } = error as Partial<SeqError>;
+      const what = why ? `${error.message} (${why})` : error.message;
       const again = `it is tried again in ${Math.round(retryMs / 1000)} s; the other lanes go on`;
       const name = lane || 'the default lane';
-      log.line('error', `${name}: ${error.message}; ${again}`, { lane, code }, `${lane} ${code}`);
+      log.line('error', `${name}: ${what}; ${again}`, { lane, code, next }, `${lane} ${code}`);
     },
     changed: () => undefined,
   });

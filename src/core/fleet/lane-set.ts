@@ -156,7 +156,8 @@ export class LaneSet<L extends RunningLane> {
     const { clock, failed } = this.options;
     slot.pauseMs = Math.min(MOST_PAUSE_MS, Math.max(FIRST_PAUSE_MS, slot.pauseMs * 2));
     slot.retryAt = clock.now() + slot.pauseMs;
-    failed(name, error, slot.pauseMs);
+    if (isOfAll(error as SeqError)) this.settle(error as SeqError);
+    else failed(name, error, slot.pauseMs);
   }
 
   private end(name: string, slot: Slot<L>, code: StopCode, reason: string): Promise<void> {

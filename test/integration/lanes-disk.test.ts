@@ -1,0 +1,72 @@
+// The one disk under all lanes of a process hangs, is full, or changes a bit. Real processes on real servers.
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { STANDSTILL_MS } from '../support/patience.js';
+import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
+
+const home = newHome();
+const LANES = ['busy', 'resting'];
+const running: SequencerProcess[] = [];
+let lab: PrivateCluster;
+
+/** The disk is in a namespace of the process, and ends with it. */
+const SMALL_DISK = ['unshare', '-m', 'sh', '-c', 'mount -t tmpfs -o size=8m small /mnt && exec "$@"', 'sh'];
+const mayMount = spawnSync('env', [...SMALL_DISK, 'true']).status === 0;
+
+const nodeFlags = () => [...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '--node-timeout', '1s'];
+const until = <T>(what: () => Promise<T>) => vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
+
+function start(id: string, { priority = 0, store = `${home}/${id}`, before = [] as string[] } = {}): SequencerProcess {
+  const args = `--id ${id} --priority ${priority} --lanes * --http 127.0.0.1:0 --ttl 2s --block-time 300ms --eager`;
+  const one = startSequencer(home, [...args.split(' '), '--store', store, ...nodeFlags()], { before });
+  running.push(one);
+  return one;
+}
+const leadsAll = (one: SequencerProcess) =>
+  until(async () => {
+    const lanes = LANES.map(() => ({ role: 'leader' }));
+    expect(await (await fetch(`${await one.url()}/v1/lanes`)).json()).toMatchObject({ lanes });
+  });
+const submit = (one: SequencerProcess, key: string, body = key) =>
+  until(async () => {
+    const request = { method: 'POST', headers: { 'idempotency-key': key }, body };
+    expect((await fetch(`${await one.url()}/v1/lanes/busy/submit`, request)).status).toBe(200);
+  });
+
+beforeAll(async () => {
+  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  await lab.waitForLeader();
+  expect((await runSeq(home, ['lane', 'add', ...LANES, ...nodeFlags()])).code).toBe(0);
+}, 300_000);
+afterEach(async () => {
+  for (const one of running.splice(0)) await one.stop();
+});
+afterAll(async () => lab?.close());
+
+test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why, and another leads', async () => {
+  const [a, b] = [start('full', { store: '/mnt', before: SMALL_DISK }), start('spare', { priority: 1 })];
+  await leadsAll(a);
+  expect(() => writeFileSync(`/proc/${a.pid}/root/mnt/filler`, Buffer.alloc(8 << 20))).toThrow(/ENOSPC/);
+  await submit(b, 'large', 'x'.repeat(300_000));
+  expect(await a.ended).toBe(74);
+  await a.line(/^stopped: .*STORE_WRITE_FAILED/);
+  expect(JSON.stringify(a.lines())).not.toMatch(/written[^"]*the other lanes go on/);
+  await leadsAll(b);
+});
+
+test('run --lanes: the newest block of one lane is damaged → the log has cause and remedy', async () => {
+  const first = start('flip');
+  await submit(first, 'flipped', 'one bit of this changes');
+  first.child.kill('SIGKILL');
+  await first.ended;
+  const path = `${home}/flip/lanes.mdb`;
+  writeFileSync(path, readFileSync(path, 'latin1').replaceAll('one bit of', 'one bit og'), 'latin1');
+  const again = start('flip');
+  expect(await again.line(/^busy: .*does not match its hash.*STORE_UNREADABLE/)).toMatchObject({
+    next: expect.arrayContaining([`mv ${home}/flip ${home}/flip.damaged`]) as unknown,
+  });
+  await again.line(/^resting: promoting → leader/);
+});
