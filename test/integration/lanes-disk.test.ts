@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
@@ -69,4 +70,19 @@ test('run --lanes: the newest block of one lane is damaged → the log has cause
     next: expect.arrayContaining([`mv ${home}/flip ${home}/flip.damaged`]) as unknown,
   });
   await again.line(/^resting: promoting → leader/);
+});
+
+test.skipIf(!mayHang())('run --lanes: its disk hangs → a lane that rests leaves it too, and comes back', async () => {
+  const [a, b] = [start('hung'), start('well', { priority: 1 })];
+  await leadsAll(a);
+  const disk = await hangDisk(a.pid);
+  try {
+    await submit(b, 'hangs');
+    await leadsAll(b);
+    expect((await fetch(`${await a.url()}/leader`)).status).toBe(503);
+    await disk.heal();
+    await leadsAll(a);
+  } finally {
+    await disk.release();
+  }
 });

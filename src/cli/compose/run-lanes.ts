@@ -73,6 +73,8 @@ export async function runLanes(
       log.laneEvent(lane, event);
       metrics?.observe(event, lane);
       if (lane === '' && event.type === 'node') turns.soon();
+      if (event.type === 'alarm' && event.code === 'STORE_STALLED')
+        for (const other of set.running()) other.lane.api.disk.hear();
     };
     const facts = factsOf(settings);
     closers.push(await watchDisk(dir, facts));

@@ -21,7 +21,8 @@ export class DiskWatch {
   /** Blocks that wait for their sync, in order. */
   private readonly waiting: { height: Height; since: number }[] = [];
   private lastDone = -Infinity;
-  private late: { tookMs: number } | null = null;
+  /** `tookMs` is null where another lane has found the stall. */
+  private late: { tookMs: number | null } | null = null;
   private stalls = false;
   private timer = false;
   private checking = false;
@@ -40,7 +41,21 @@ export class DiskWatch {
     const sinceMs = Math.round(this.stillMs());
     if (first !== undefined && sinceMs > this.options.boundMs)
       return `its disk has not synced block ${first.height} for ${sinceMs} ms`;
+    if (this.heard) return 'its disk has stalled under another lane, and no sync has been in time since';
     return `its disk took ${Math.round(this.late?.tookMs ?? sinceMs)} ms for a sync, and none has been in time since`;
+  }
+
+  /** The stall is known from another lane. */
+  get heard(): boolean {
+    return this.late?.tookMs === null;
+  }
+
+  /** Another lane on this disk has found that it stalls. A lane that rests would not notice before work comes. */
+  hear(): void {
+    if (this.stalls) return;
+    this.late = { tookMs: null };
+    this.tell();
+    void this.check();
   }
 
   /** Measures the sync of one block. The blocks come in order, and so do their syncs. */

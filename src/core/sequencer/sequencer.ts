@@ -112,7 +112,7 @@ export class Sequencer implements SequencerApi {
   private readonly own: OwnPresence;
   private readonly twin: Twin;
   private readonly storeRepairs: StoreRepairs;
-  private readonly disk: DiskWatch;
+  readonly disk: DiskWatch;
   private readonly laneProducer: LaneProducer | null;
   private readonly ended = new AbortController();
   private stopping: Promise<void> | null = null;
@@ -642,7 +642,7 @@ export class Sequencer implements SequencerApi {
     const { why, stalled } = this.disk;
     if (this.stopping) return;
     if (stalled) {
-      this.options.emit({ type: 'alarm', code: 'STORE_STALLED', reason: why });
+      if (!this.disk.heard) this.options.emit({ type: 'alarm', code: 'STORE_STALLED', reason: why });
       this.eligibility.prevented(why);
       this.leadership.driver?.stepdown('STORE_STALLED', why);
     } else this.follower.probeNow();
