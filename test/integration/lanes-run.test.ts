@@ -108,6 +108,17 @@ test('run --lanes: a process leads every lane that fits, also one that is added 
   expect(await led([a])).toBeDefined();
 });
 
+test.each(['--lane', '--lanes'])('run %s: the leader announces a dead address → log, status, doctor', async (flag) => {
+  await start(`astray${flag}`, flag, 'tile-5', '--advertise', 'http://127.0.0.1:1').line(
+    /^(tile-5: )?promoting → leader/,
+  );
+  await start(`behind${flag}`, flag, 'tile-5', '--priority', '1').line(/LEADER_UNREACHED/);
+  for (const command of ['status', 'doctor'])
+    await until(async () =>
+      expect((await seq(command, flag, 'tile-5')).stdout).toContain(`cannot forward to the leader astray${flag}`),
+    );
+});
+
 test('run --lanes: an item comes by any process and any way, and is in its lane once', async () => {
   const [a, b] = [start('seq-a', '--lanes', 'tile-*'), start('seq-b', '--lanes', 'tile-*')];
   const leader = (await led([a, b])).get('tile-3')!;

@@ -195,6 +195,8 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 x9@3', said([leads, waits].map((one) => ({ ...one, url: 'http://h' }))), 'WARN SAME_ADDRESS restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'stopping', { url: 'http://h' })]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'follower', { url: 'http://h', pttlMs: 400 })]), 'OK OK restart=yes'],
+    ['x9@3 x9@3 x9@3', said([{ ...leads, url: 'http://h' }, { ...waits, extra: { unreached: 'seq-c,seq-a' } }]), 'WARN LEADER_UNREACHED restart=yes'],
+    ['x9@3 x9@3 x9@3', said([{ ...leads, url: 'http://h' }, { ...waits, extra: { unreached: 'seq-c' } }]), 'OK OK restart=yes'],
     // who would take over?
     ['x9@3 x9@3 x9@3', said([leads]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],

@@ -189,6 +189,11 @@ export const VERDICTS = {
     causes: ['--advertise was copied from another host', '--advertise names a balancer'],
     todo: ['seq status -o wide', 'start each with --advertise http://HOST:PORT, an address of its own'],
   },
+  LEADER_UNREACHED: {
+    meaning: 'A follower has never reached the leader at the address that it announces. It cannot forward submissions.',
+    causes: ['a wrong --advertise', 'a firewall', 'another token', 'a certificate that --http-ca does not cover'],
+    todo: ['seq status -o wide', 'read the log of that follower: it has the cause'],
+  },
   CONFIG_DRIFT: {
     meaning: 'Sequencers of one cluster run with different node lists or limits.',
     causes: ['a configuration was changed on some of them only'],

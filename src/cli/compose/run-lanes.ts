@@ -26,6 +26,7 @@ import type { Cluster } from './open-cluster.js';
 import { RegistryTurns } from './keep-lanes.js';
 import { laneAccess } from './lanes.js';
 import { watchLanes } from './watch-lanes.js';
+import { watchLeaders } from './watch-leaders.js';
 import { producersOf } from './fleet/producers.js';
 import { reload } from './reload.js';
 import { waitForCluster } from './run-preflight.js';
@@ -104,6 +105,7 @@ export async function runLanes(
       });
       const http = await serveLanes(settings, { directory, metrics, api: processApi(id, cluster, loop) });
       closers.push(() => http.close());
+      closers.push(watchLeaders(settings, () => set.running().map(({ lane }) => lane.api), facts, log));
       callers = () => http.callers();
       starter.url = await advertise(settings.advertise, { listen, http, cluster }, log);
       log.line('info', `listening on ${http.url}`, { url: http.url });

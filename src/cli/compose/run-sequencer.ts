@@ -25,6 +25,7 @@ import { closeStore } from './close-store.js';
 import { clusterReader } from './cluster-reading.js';
 import type { Cluster } from './open-cluster.js';
 import { waitForCluster } from './run-preflight.js';
+import { watchLeaders } from './watch-leaders.js';
 import { producersOf } from './fleet/producers.js';
 import { reload } from './reload.js';
 import type { RunSettings } from './run-settings.js';
@@ -83,6 +84,7 @@ export async function runSequencer(
       const readCluster = clusterReader(cluster, members, options.extra, cluster.identity.cluster);
       http = await serveHttp(settings, listen, { api: sequencer, readCluster });
       closers.push(() => http?.close());
+      closers.push(watchLeaders(settings, () => [sequencer], options.extra, log));
       options.url = await advertise(settings.advertise, { listen, http, cluster }, log);
       log.line('info', `listening on ${http.url}`, { url: http.url });
       if (http.adminUrl !== '')

@@ -55,6 +55,7 @@ export const FINDING_ALERTS = {
   HELD: see('No leader', 'warning', 'seq resume'),
   CONFIG_DRIFT: see(null, 'warning', 'seq status -o wide'),
   SAME_ADDRESS: see(null, 'warning', 'seq status -o wide'),
+  LEADER_UNREACHED: see(null, 'warning', 'seq status -o wide'),
   CLOCK_OFF: see('A clock was wrong', 'warning', 'seq doctor'),
   RETENTION_NARROWED: see('A node is out of memory', 'warning', 'seq doctor'),
   RETENTION_CLOSING: see('A node is out of memory', 'warning', 'seq status -o wide'),

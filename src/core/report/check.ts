@@ -43,6 +43,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   HELD: 'leader',
   CONFIG_DRIFT: 'leader',
   SAME_ADDRESS: 'leader',
+  LEADER_UNREACHED: 'leader',
   CONFLICT: 'stream',
   NODES_SET_BACK: 'stream',
   DIVERGED: 'stream',

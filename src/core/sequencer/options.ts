@@ -51,6 +51,8 @@ export interface SequencerOptions {
   /** Differs between any two processes. Absent: two processes of one id are not told apart. */
   instance?: string;
   extra: Record<string, string>;
+  /** The same, shared by the lanes of a process. They change while it runs. */
+  processFacts?: Record<string, string>;
   emit: EmitEvent;
   /** Peers named with --peer. Peers from presence records are asked, too. */
   peers: readonly string[];

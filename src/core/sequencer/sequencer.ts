@@ -894,6 +894,7 @@ export class Sequencer implements SequencerApi {
       // The nodes that count now: a change of the members reaches those who run, whatever list they were started with.
       configDigest: nodeListDigest(this.membership.nodes),
       extra: {
+        ...this.options.processFacts,
         ...extra,
         ready: ready ? 'yes' : 'no',
         // Who holds the lock would make every follower of a fleet write its record at every hand-over.
@@ -921,6 +922,7 @@ export class Sequencer implements SequencerApi {
       clusterState.changes,
       retention.shortage?.blocks,
       options.store.damaged?.size,
+      options.processFacts?.['unreached'],
     ];
   }
 

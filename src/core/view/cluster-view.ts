@@ -50,6 +50,7 @@ export type ReasonCode =
   | 'HELD'
   | 'CONFIG_DRIFT'
   | 'SAME_ADDRESS'
+  | 'LEADER_UNREACHED'
   | 'CLOCK_OFF'
   | 'RETENTION_NARROWED'
   | 'RETENTION_CLOSING'

@@ -23,6 +23,8 @@ export interface SequencerRow {
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
   storeDamaged: string;
+  /** The leaders to which it cannot forward. Absent when there are none. */
+  unreached?: string[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
   producer: string;
   /** Whether its store is inside the nodes' retained range, by its own statement. */
@@ -77,6 +79,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         host: presence.extra['host'] ?? '',
         retentionWhy: presence.extra['retentionWhy'] ?? '',
         storeDamaged: presence.extra['storeDamaged'] ?? '',
+        ...(presence.extra['unreached'] ? { unreached: presence.extra['unreached'].split(',') } : {}),
         producer: presence.extra['producer'] ?? '',
         margin:
           presence.extra['margin'] === 'falling' || presence.extra['margin'] === 'outside'

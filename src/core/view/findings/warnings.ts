@@ -15,6 +15,7 @@ export function softFindings(facts: Facts, target: string, options: SummarizeOpt
     ...clockFindings(facts, target),
     ...driftFindings(facts, target),
     ...addressFindings(facts),
+    ...reachFindings(facts),
   ];
 }
 
@@ -101,4 +102,13 @@ function addressFindings({ sequencers }: Facts): Finding[] {
   return [...at]
     .filter(([, ids]) => ids.length > 1)
     .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} announce one address, ${url}`, [], fix));
+}
+
+function reachFindings({ sequencers, leader }: Facts): Finding[] {
+  const leads = sequencers.find(({ id, url }) => id === leader?.id && url !== '');
+  if (leads === undefined) return [];
+  const ids = sequencers.filter(({ alive, unreached }) => alive && unreached?.includes(leads.id)).map(({ id }) => id);
+  if (ids.length === 0) return [];
+  const reason = `${list(ids)} cannot forward to the leader ${leads.id} at ${leads.url}`;
+  return [warning('LEADER_UNREACHED', reason, [], `check --advertise of ${leads.id}; the log of ${ids[0]} says why`)];
 }

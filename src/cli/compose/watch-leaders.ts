@@ -1,0 +1,40 @@
+// A sequencer that could not forward to its leader says so: in its log, and in its presence record for `seq status`.
+import { setMaxListeners } from 'node:events';
+import type { SeqLog } from '../../core/log/log.js';
+import { LeaderReach } from '../../core/nodes/leader-reach.js';
+import { askStatus } from '../../core/nodes/sequencer-client.js';
+import type { SequencerApi } from '../../core/ports.js';
+import type { RunSettings } from './run-settings.js';
+
+const EVERY_MS = 5000;
+const LIMIT_MS = 4000;
+
+/** Keeps `facts.unreached` up to date. Returns a function that stops it. */
+export function watchLeaders(
+  { id: own, files }: RunSettings,
+  lanes: () => readonly SequencerApi[],
+  facts: Record<string, string>,
+  log: SeqLog,
+): () => void {
+  const over = new AbortController();
+  setMaxListeners(0, over.signal);
+  const reach = new LeaderReach((url) => {
+    const token = files.tokens === undefined ? {} : { token: files.tokens.current()[0].token };
+    return askStatus(url, { ...token, tls: files.outgoing }, LIMIT_MS, over.signal);
+  });
+  const round = async (): Promise<void> => {
+    const leaders = lanes().flatMap((lane) => lane.status().leader ?? []);
+    const unreached = await reach.round(leaders.filter(({ id, url }) => id !== own && url !== ''));
+    if (over.signal.aborted) return;
+    const told = facts['unreached']?.split(',') ?? [];
+    for (const { id, url, why } of unreached.filter((one) => !told.includes(one.id)))
+      log.line('warn', `cannot forward to the leader ${id} at ${url}: ${why}`, { code: 'LEADER_UNREACHED' });
+    if (unreached.length === 0) delete facts['unreached'];
+    else facts['unreached'] = unreached.map(({ id }) => id).join();
+  };
+  const timer = setInterval(() => void round(), EVERY_MS);
+  return () => {
+    clearInterval(timer);
+    over.abort();
+  };
+}

@@ -1,0 +1,40 @@
+// Does a leader answer at the address that it announces? Only those who forward to it can know: the machine of an
+// operator may have other routes. An address that has answered once is not asked again, so this costs little.
+import type { StatusAnswer } from './sequencer-client.js';
+
+interface Leader {
+  id: string;
+  url: string;
+}
+
+export interface Unreached extends Leader {
+  why: string;
+}
+
+export class LeaderReach {
+  /** By id: the address at which it has answered. */
+  private readonly reached = new Map<string, string>();
+  private missed = new Set<string>();
+
+  constructor(private readonly ask: (url: string) => Promise<StatusAnswer>) {}
+
+  /** Those that failed in this round and in the one before. A single miss may be a leader that has just ended. */
+  async round(leaders: readonly Leader[]): Promise<Unreached[]> {
+    // One lane stands for all that a process leads.
+    const each = [...new Map(leaders.map((one) => [one.id, one])).values()];
+    const failed = (await Promise.all(each.map((one) => this.check(one)))).flat();
+    const before = this.missed;
+    this.missed = new Set(failed.map(({ id }) => id));
+    return failed.filter(({ id }) => before.has(id));
+  }
+
+  private async check({ id, url }: Leader): Promise<Unreached[]> {
+    if (this.reached.get(id) === url) return [];
+    // The address is another's word: none may end this process.
+    const answer = await this.ask(url).catch((error: unknown) => ({ answered: false as const, why: String(error) }));
+    if (!answer.answered) return [{ id, url, why: answer.why }];
+    if (answer.status.id !== id) return [{ id, url, why: `${answer.status.id} answers there` }];
+    this.reached.set(id, url);
+    return [];
+  }
+}

@@ -1,0 +1,20 @@
+// When does a follower say that it cannot reach its leader, and how often does it ask?
+import { expect, test } from 'vitest';
+import { LeaderReach } from '../../src/core/nodes/leader-reach.js';
+import type { RemoteStatus } from '../../src/core/nodes/sequencer-client.js';
+
+test('leader reach: said at the second miss; an address that has answered is left alone, a new one is asked', async () => {
+  const asked: string[] = [];
+  const reach = new LeaderReach(async (url) => {
+    asked.push(url);
+    if (url === 'dead') return { url, answered: false, why: 'silent' };
+    return { url, answered: true, status: { id: url === 'right' ? 'a' : 'b' } as RemoteStatus };
+  });
+  const said: string[] = [];
+  for (const url of ['dead', 'dead', 'right', 'right', 'other', 'other']) {
+    const leader = { id: 'a', url };
+    said.push((await reach.round([leader, leader])).map(({ why }) => why).join());
+  }
+  expect(said).toEqual(['', 'silent', '', '', '', 'b answers there']);
+  expect(asked).toEqual(['dead', 'dead', 'right', 'other', 'other']);
+});
