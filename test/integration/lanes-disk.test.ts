@@ -14,8 +14,8 @@ const running: SequencerProcess[] = [];
 let lab: PrivateCluster;
 
 /** The disk is in a namespace of the process, and ends with it. */
-const SMALL_DISK = ['unshare', '-m', 'sh', '-c', 'mount -t tmpfs -o size=8m small /mnt && exec "$@"', 'sh'];
-const mayMount = spawnSync('env', [...SMALL_DISK, 'true']).status === 0;
+const onDisk = (size: string) => ['unshare', '-m', 'sh', '-c', 'mount -t tmpfs -o size=$0 t /mnt && exec "$@"', size];
+const mayMount = spawnSync('env', [...onDisk('8m'), 'true']).status === 0;
 
 const nodeFlags = () => [...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '--node-timeout', '1s'];
 const until = <T>(what: () => Promise<T>) => vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
@@ -48,7 +48,7 @@ afterEach(async () => {
 afterAll(async () => lab?.close());
 
 test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why, and another leads', async () => {
-  const [a, b] = [start('full', { store: '/mnt', before: SMALL_DISK }), start('spare', { priority: 1 })];
+  const [a, b] = [start('full', { store: '/mnt', before: onDisk('8m') }), start('spare', { priority: 1 })];
   await leadsAll(a);
   expect(() => writeFileSync(`/proc/${a.pid}/root/mnt/filler`, Buffer.alloc(8 << 20))).toThrow(/ENOSPC/);
   await submit(b, 'large', 'x'.repeat(300_000));
@@ -85,4 +85,11 @@ test.skipIf(!mayHang())('run --lanes: its disk hangs → a lane that rests leave
   } finally {
     await disk.release();
   }
+});
+
+test.skipIf(!mayMount).each(['--lane', '--lanes'])('run %s: room for the lock alone → 78, no crash', async (flag) => {
+  const one = startSequencer(home, [flag, 'busy', '--store', '/mnt', ...nodeFlags()], { before: onDisk('8k') });
+  running.push(one);
+  expect(await one.ended).toBe(78);
+  await until(async () => expect(one.stderr()).toContain('make room on the disk of /mnt'));
 });

@@ -10,13 +10,15 @@ import {
   ftruncateSync,
   openSync,
   readSync,
+  rmSync,
   statfsSync,
   statSync,
   truncateSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { SeqError } from '../errors.js';
-import { unreadable } from './store-errors.js';
+import { readFailed, unreadable } from './store-errors.js';
 import { damagedPage, NO_ROOT, type Snapshot } from './tree-pages.js';
 import { takeWriterLock, type WriterLock } from './writer-lock.js';
 
@@ -36,6 +38,8 @@ const VERSION = 2;
 const FREE_TAIL_BYTES = 1024 * 1024;
 /** While another process writes, pages are given away and used again. So often the newest snapshot is tried. */
 const ATTEMPTS = 5;
+/** Room for the table of readers and the first pages. */
+const FIRST_BYTES = 64 * 1024;
 
 /**
  * How much address space to map: twice what the disk can hold, so that a store is hardly ever mapped again. A larger
@@ -63,6 +67,7 @@ export interface PageCheck {
 
 /** Throws STORE_UNREADABLE for a file that is not a database of `seq`. A writer accepts a missing or empty file. */
 export function checkPages(dir: string, path: string, { readOnly, mostPages }: PageCheck): void {
+  if (!readOnly && [path, `${path}-lock`].some(isEmpty)) mustHaveRoom(dir, path);
   if (!existsSync(path)) return;
   // Readers write to this file too: their slot in it tells which pages may not be reused yet. Never open it here:
   // closing it would drop the locks that this process may hold on it.
@@ -144,6 +149,20 @@ function lengthenForReader(dir: string, path: string, needed: number): void {
     throw unreadable(dir, (error as Error).message, error);
   } finally {
     lock.release(!lock.afterCrash);
+  }
+}
+
+const isEmpty = (path: string): boolean => !existsSync(path) || statSync(path).size === 0;
+
+/** LMDB ends the process when it cannot make its files. A write finds that out; free space does not show a quota. */
+function mustHaveRoom(dir: string, path: string): void {
+  const trial = `${path}-room`;
+  try {
+    writeFileSync(trial, Buffer.alloc(FIRST_BYTES));
+  } catch (error) {
+    throw readFailed(dir, error);
+  } finally {
+    rmSync(trial, { force: true });
   }
 }
 
