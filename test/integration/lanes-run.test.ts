@@ -270,3 +270,18 @@ test.each([
   const ran = await runSeq(home, ['run', '--id', 'x', ...nodeFlags(), ...args]);
   expect([ran.code, ran.stderr]).toEqual([code, expect.stringContaining(error)]);
 });
+
+test('run --lanes: with a child, it holds a default lane that has agreed on batches', async () => {
+  const own = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  try {
+    await own.waitForLeader();
+    await own.kill('seq-a', 'SIGTERM');
+    const nodes = own.nodeFlags.flatMap((flag) => ['--node', flag]);
+    const one = startSequencer(home, ['--lanes', '*', ...TIMING, ...nodes, '--producer', 'exec', '--', 'cat']);
+    running.push(one);
+    await one.line(/^the default lane: promoting → leader/);
+    await one.stop();
+  } finally {
+    await own.close();
+  }
+});

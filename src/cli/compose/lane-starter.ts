@@ -103,7 +103,8 @@ export class LaneStarter {
     if (shows !== 'made') throw cannotStart(lane, shows, views);
     return {
       found,
-      agreed: agreedBy(settings.agreed, views, settings.adoptProducer) ?? firstSettings(settings.agreed),
+      // The default lane is held without the child, so the producer of this process does not concern it.
+      agreed: agreedBy(settings.agreed, views, settings.adoptProducer || lane === '') ?? firstSettings(settings.agreed),
     };
   }
 }
