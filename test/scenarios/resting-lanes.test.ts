@@ -2,6 +2,7 @@
 // without a block, with the checks of a write. With work, only an accepted block renews it.
 import { expect, it } from 'vitest';
 import type { SubmitOutcome } from '../../src/core/ports.js';
+import { cloneNodeState } from '../support/memory-state.js';
 import { VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
 const TTL_MS = 1500;
@@ -125,3 +126,18 @@ it(
     expect(both).toBe(false);
   },
 );
+
+it('the nodes are set back in time while the lane rests → they get their blocks back without new work', async () => {
+  const { cluster, a } = await resting();
+  const saved = cluster.servers.map(({ state }) => cloneNodeState(state));
+  const height = a.store.head().height + 1;
+  const everywhere = () => cluster.servers.every((server) => cluster.chainOf(server).has(height));
+  void a.sequencer.submit([{ key: 'k', data: text('item') }]);
+  await cluster.until(everywhere, BLOCK_MS, 'the block');
+  await cluster.clock.advance(BLOCK_MS);
+  cluster.servers.forEach(({ state }, at) => Object.assign(state, saved[at]));
+  expect(everywhere()).toBe(false);
+  await cluster.until(everywhere, 4 * TTL_MS, 'the block again');
+  for (const server of cluster.servers) expect(cluster.chainOf(server).get(height)).toBe(a.store.header(height)?.hash);
+  expect(terms(a)).toEqual([]);
+});

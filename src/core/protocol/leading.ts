@@ -175,6 +175,8 @@ export function onExtended(
   if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted since it was claimed');
   clearFailures(progress);
   if (reply.value.request) out.push({ type: 'request', request: reply.value.request });
+  // It was set back in time. A write would learn that by GAP, but a lane that rests sends none.
+  if (reply.value.head < progress.head) headMoved(progress, reply.value.head);
   const { extending } = state;
   if (!extending) return; // work came meanwhile
   extending.ackedAt[node] = sentAt;
