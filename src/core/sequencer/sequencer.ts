@@ -53,7 +53,7 @@ import { Renewals } from './lead/term-renewal.js';
 import type { SequencerOptions } from './options.js';
 import { RetryBackoff } from './lead/retry-backoff.js';
 import { ClusterState } from './follow/cluster-state.js';
-import { describeTwin, Twin } from './twin.js';
+import { describeTwin, Twin } from '../nodes/twin.js';
 import { Retention, type MemoryFact } from './lead/retention.js';
 
 /** Equally eligible candidates try one after the other, this far apart, so that they do not split the votes. */

@@ -7,7 +7,7 @@ import { remainingText } from '../../../core/fleet/processes.js';
 import type { SeqLog } from '../../../core/log/log.js';
 import { systemClock, systemRandom } from '../../../core/nodes/system-clock.js';
 import { fatalError } from '../../../core/sequencer/fatal-error.js';
-import { describeTwin } from '../../../core/sequencer/twin.js';
+import { describeTwin } from '../../../core/nodes/twin.js';
 import { aborted } from '../run-sequencer.js';
 import type { RunSettings } from '../run-settings.js';
 

@@ -6,7 +6,7 @@ import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
-import { Twin } from '../../sequencer/twin.js';
+import { Twin } from '../../nodes/twin.js';
 import { drainOrder, liveProcesses, memberOf, orderIn, REREAD, type Remaining } from '../processes.js';
 import { Beats } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
