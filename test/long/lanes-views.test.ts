@@ -59,6 +59,19 @@ test.each<[string, object]>([
   ['lab demo --lanes 4', { code: 76 }],
 ])('%s', says);
 
+test('a server that takes no writes → every lane says so, and no other node may be restarted', async () => {
+  const redis = new Redis(urls['r2']!);
+  try {
+    await redis.config('SET', 'min-replicas-to-write', '1');
+    await says('status --lanes tile-*', { reason: text('NOREPLICAS'), counts: { OK: 0 } });
+    await says('check all --lanes tile-*', { code: 1 });
+    await says('wait --for restart-safe --lanes tile-* --timeout 200ms', { code: 1 });
+  } finally {
+    await redis.config('SET', 'min-replicas-to-write', '0').finally(() => redis.disconnect());
+  }
+  await says('check all --lanes tile-*', { code: 0 });
+});
+
 test('the address of a process and a lane → submit, trace and the client reach the lane', async () => {
   await says(`submit lines --key-prefix k --lane tile-0002 --http ${urls['seq-b']}`, { code: 0 });
   await says('trace k:2 --lane tile-0002', { code: 0, warnings: [] });

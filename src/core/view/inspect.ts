@@ -26,6 +26,8 @@ export interface InspectOptions extends SummarizeOptions {
   twice?: boolean;
   /** Leaves out what the servers say of themselves (INFO): one of many lanes on the same servers. */
   brief?: boolean;
+  /** Gives a brief answer its INFO, from a reading that many lanes share. */
+  infoOf?: (node: NodePort) => Promise<NodeView['info']>;
 }
 
 export async function inspectCluster(options: InspectOptions): Promise<ClusterView> {
@@ -112,7 +114,8 @@ export async function probeNodes({
   clock,
   known,
   brief = false,
-}: Pick<InspectOptions, 'nodes' | 'limitMs' | 'clock' | 'known' | 'brief'>): Promise<NodeProbe[]> {
+  infoOf,
+}: Pick<InspectOptions, 'nodes' | 'limitMs' | 'clock' | 'known' | 'brief' | 'infoOf'>): Promise<NodeProbe[]> {
   return Promise.all(
     nodes.map(async (node) => {
       const before = known?.get(node.id);
@@ -125,6 +128,7 @@ export async function probeNodes({
           : reply.outcome === 'unknown'
             ? null
             : Math.round((clock.now() - startedAt) * 10) / 10;
+      if (infoOf && reply.outcome === 'accepted') reply.value.info = await infoOf(node);
       return { id: node.id, url: node.url, reply, rttMs, askedAt: startedAt };
     }),
   );

@@ -2,7 +2,9 @@
 // `seq status --lane` judges it.
 import { SeqError } from '../../errors.js';
 import { clusterNamed, familyOf } from '../../generation.js';
+import { bounded } from '../../nodes/ask-all.js';
 import type { NodePort } from '../../ports.js';
+import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeProbe, StartCommands } from '../../view/cluster-view.js';
 import { inspectWithProbes } from '../../view/inspect.js';
 import { configurationAmong } from '../../view/membership.js';
@@ -48,6 +50,8 @@ const AT_ONCE = 64;
 export class LaneReader {
   private readonly hanging: HangingServers;
   private readonly access: LaneAccess;
+  /** By the address of the server, for one reading of the lanes. */
+  private readonly infos = new Map<string, Promise<NodeView['info']>>();
   private cluster: string;
 
   constructor(readonly options: LaneReaderOptions) {
@@ -99,6 +103,7 @@ export class LaneReader {
 
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
   each<R>(entries: readonly LaneEntry[], take: (lane: ReadLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
+    this.infos.clear();
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
       return take(await this.read(entry));
@@ -120,8 +125,30 @@ export class LaneReader {
 
   private async inspect(entry: LaneEntry, nodes: NodePort[], expectedCluster = ''): Promise<ReadLane> {
     const target = `${this.options.target} --lane ${entry.name}`.trim();
-    const { view, probes } = await inspectWithProbes({ expectedCluster, brief: true, ...this.options, nodes, target });
+    const { options, infoOf } = this;
+    const { view, probes } = await inspectWithProbes({
+      expectedCluster,
+      brief: true,
+      infoOf,
+      ...options,
+      nodes,
+      target,
+    });
     return { entry, nodes, view, probes, target };
+  }
+
+  /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */
+  private readonly infoOf = (node: NodePort): Promise<NodeView['info']> => {
+    if (!this.infos.has(node.url)) this.infos.set(node.url, this.askInfo(node));
+    return this.infos.get(node.url)!;
+  };
+
+  private async askInfo(node: NodePort): Promise<NodeView['info']> {
+    const { limitMs, clock } = this.options;
+    const reply = await bounded(node.call({ script: 'inspect' }, limitMs), limitMs, clock);
+    if (reply.outcome === 'accepted') return reply.value.info;
+    this.infos.delete(node.url);
+    return {};
   }
 }
 
