@@ -207,6 +207,9 @@ test(
     expect((await seq(nodes, 'cluster', 'recover', '--lane', 'x', ...stores, '--dry-run')).error?.code).toBe(
       'STORE_FOREIGN',
     );
+    expect(await seq(nodes, ...recover, ...stores, '--old-server-is-gone', 'r1,r2,r3', '--dry-run')).toMatchObject({
+      warnings: [expect.stringContaining('only stores know a, b, c: a lane that was removed comes back')],
+    });
     await recovered(...stores, '--old-server-is-gone', 'r1,r2,r3');
     expect(await done(nodes, 'lane', 'ls')).toEqual({ a: 'open', b: 'open', c: 'open' });
     const again = await fleet(nodes, running.store);

@@ -2,6 +2,7 @@
 // needs it. When every lane has a quorum again, the nodes are given the list of lanes back.
 import { setMaxListeners } from 'node:events';
 import { EXIT, SeqError } from '../../../core/errors.js';
+import { namesText } from '../../../core/fleet/add-lanes.js';
 import { relistLanes } from '../../../core/fleet/members/relist-lanes.js';
 import {
   changeEveryLane,
@@ -61,14 +62,25 @@ export async function recoverLanes(
   const stores = await openStores(request);
   const stored = stores.flatMap(({ folder }) => folder.lanes);
   const names = await lanesHeld(at, target, stored);
+  const cautions = stored.length === 0 ? [] : mayBeRemoved(names, new Set(await lanesHeld(at, target)));
   const done = await changeEveryLane({
     ...{ ...request, access: at, names, leavesLanes, again: `${unconfirmed(request.command)} --dry-run` },
     wanted: wantedAmong(names, pattern, target),
     change: recoverInLanes(at, request, stores, confirming),
-    confirm: (plan) => confirmAll(plan, confirming),
+    confirm: (plan) => confirmAll(plan, cautions, confirming),
     finish: () => relist(at, names, confirming.operator),
   });
-  return { ...done, digest: digestOfAll(done.lanes) };
+  return { ...done, warnings: [...cautions, ...done.warnings], digest: digestOfAll(done.lanes) };
+}
+
+/** A store keeps the chain of a removed lane. Only the nodes knew that it was removed. */
+function mayBeRemoved(names: readonly string[], onNodes: ReadonlySet<string>): string[] {
+  const unlisted = names.filter((name) => !onNodes.has(name));
+  if (unlisted.length === 0) return [];
+  return [
+    `only stores know ${namesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
+      'repeat seq lane rm before the sequencers start',
+  ];
 }
 
 async function relist(access: LaneAccess, names: readonly string[], { by }: Operator): Promise<void> {
@@ -83,10 +95,14 @@ function digestOfAll(plan: readonly LaneOutcome[]): string {
   );
 }
 
-async function confirmAll(plan: readonly LaneOutcome[], confirming: Confirming): Promise<void> {
+async function confirmAll(
+  plan: readonly LaneOutcome[],
+  cautions: readonly string[],
+  confirming: Confirming,
+): Promise<void> {
   const planned = plan.filter(({ state }) => state === 'planned');
   const doubted = planned.filter(({ doubts }) => doubts?.length);
-  if (confirming.confirm === undefined) for (const line of everyLaneLines(plan)) confirming.say(line);
+  if (confirming.confirm === undefined) for (const line of [...everyLaneLines(plan), ...cautions]) confirming.say(line);
   if (confirming.yes && doubted.length === 0) return;
   const rule = `an acknowledged block may be lost in ${laneNamesText(doubted)}`;
   await confirmChange(
