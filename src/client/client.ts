@@ -92,6 +92,7 @@ export class SequencerClient {
         urls: async () => [...this.#sequencers.urls],
         wanted: this.#sequencers.wanted,
         onlyThese: true,
+        forwarding: this.#sequencers.forwarding,
         agents: this.#agents,
         giveUpMs: this.#giveUpMs,
         signal: options.signal ?? new AbortController().signal,

@@ -112,13 +112,14 @@ function sourceOf(
 function feedOf(
   url: string,
   after: Position,
-  { access }: Sequencers,
+  { access, forwarding }: Sequencers,
   { to, idleMs, signal }: FollowOptions & { signal: AbortSignal },
 ): AsyncGenerator<CommittedBlock> {
   const { token, tls } = access;
   return fetchFromPeer({
     url,
     after,
+    onRefusal: (word) => forwarding.heed(url, word),
     idleMs: idleMs ?? IDLE_MS,
     signal,
     ...(to === undefined ? {} : { to }),

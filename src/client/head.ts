@@ -2,7 +2,8 @@
 import { EXIT, SeqError } from '../core/errors.js';
 import { errorWord, inBetween, parseObject } from '../core/http-answer.js';
 import { httpCall } from '../core/http-call.js';
-import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
+import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
+import { losesTls } from '../core/nodes/forwarding-addresses.js';
 import { Patience, noSequencer } from './retry.js';
 import { refuseHopeless, whyNobody, type Sequencers } from './sequencers.js';
 import type { ConfirmedHead } from './types.js';
@@ -25,8 +26,7 @@ export async function confirmedHead(
     refuseHopeless(answers);
     const up = answers.flatMap((answer) => (answer.answered ? [answer] : []));
     if (up[0]) sequencers.meet(up[0].status);
-    const leader = leaderOf(up);
-    const answer = leader === '' ? whyNobody(answers) : await askHead(leader, sequencers, signal);
+    const answer = (await askLeader(up, sequencers, signal)) ?? whyNobody(answers);
     if (typeof answer !== 'string') return answer;
     if (signal.aborted) throw interrupted();
     if (patience.isOver) {
@@ -45,19 +45,35 @@ export async function confirmedHead(
   }
 }
 
-/** The address of the leader: one that was given, or the one that a follower names. '' when nobody names one. */
-function leaderOf(up: readonly Up[]): string {
+/** Asks the leader: one that was given, or the one that a follower names. Null when nobody names one. */
+async function askLeader(
+  up: readonly Up[],
+  sequencers: Sequencers,
+  signal: AbortSignal,
+): Promise<ConfirmedHead | string | null> {
   const leading = up.filter(({ status }) => status.role === 'leader' && status.leaseMs > 0);
   const [first] = leading.sort((a, b) => b.status.epoch - a.status.epoch);
-  if (first) return first.url;
-  const seen = up.flatMap(({ status: { leader, id } }) =>
-    leader !== null && leader.id !== id && leader.url !== '' ? [leader] : [],
+  if (first) return askHead(first.url, sequencers, signal);
+  const seen = up.flatMap(({ url: from, status: { leader, id } }) =>
+    leader !== null && leader.id !== id && leader.url !== '' ? [{ ...leader, from }] : [],
   );
-  return seen.sort((a, b) => b.epoch - a.epoch)[0]?.url ?? '';
+  const [named] = seen.sort((a, b) => b.epoch - a.epoch);
+  if (named === undefined) return null;
+  // A process that is being drained answers with LANE_MOVED, and later calls need that when it has ended.
+  if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
+  if (sequencers.access.token !== undefined && losesTls(named.from, named.url))
+    return `${named.id} leads at ${named.url}, and the token is not sent without TLS`;
+  // A head does not say of which chain it is.
+  const there = await sequencers.askOne(named.url, signal);
+  return there.answered ? askHead(there.url, sequencers, signal) : whyNobody([there]);
 }
 
 /** The head, or why it is not known. */
-async function askHead(url: string, { access }: Sequencers, signal: AbortSignal): Promise<ConfirmedHead | string> {
+async function askHead(
+  url: string,
+  { access, forwarding }: Sequencers,
+  signal: AbortSignal,
+): Promise<ConfirmedHead | string> {
   const answer = await httpCall({
     url,
     path: '/v1/head',
@@ -70,6 +86,7 @@ async function askHead(url: string, { access }: Sequencers, signal: AbortSignal)
   if (answer.outcome !== 'answered') return answer.why;
   const said = parseObject(answer.body);
   const error = errorWord(said);
+  if (error) forwarding.heed(url, error);
   if (error) return `${error.message} (${error.why})`;
   const { height, hash, epoch } = said ?? {};
   return answer.status === 200 &&

@@ -8,6 +8,7 @@ import {
   type SequencerAccess,
   type StatusAnswer,
 } from '../core/nodes/sequencer-client.js';
+import { ForwardingAddresses, refuseRemoved } from '../core/nodes/forwarding-addresses.js';
 import { usage } from './errors.js';
 
 interface Wanted {
@@ -27,6 +28,7 @@ const STATUS_MS = 1000;
 export class Sequencers {
   readonly urls: readonly string[];
   readonly access: SequencerAccess;
+  readonly forwarding = new ForwardingAddresses();
   #wanted: Wanted;
 
   constructor({ urls, access, wanted }: SequencersOptions) {
@@ -49,13 +51,18 @@ export class Sequencers {
     this.#wanted = { cluster, lane };
   }
 
-  /** All addresses, asked at once. A sequencer of another cluster or lane counts as one that gave no answer. */
+  /** All addresses, asked at once. */
   async ask(signal: AbortSignal): Promise<StatusAnswer[]> {
-    const answers = await Promise.all(this.urls.map((url) => askStatus(url, this.access, STATUS_MS, signal)));
-    return answers.map((answer) => {
-      const why = answer.answered ? this.#stranger(answer.status) : '';
-      return why === '' ? answer : { url: answer.url, answered: false, why, stranger: true };
-    });
+    const answers = await Promise.all(this.forwarding.besides(this.urls).map((url) => this.askOne(url, signal)));
+    if (!signal.aborted) this.forwarding.dropSilent(answers);
+    return answers;
+  }
+
+  /** A sequencer of another cluster or lane counts as one that gave no answer. */
+  async askOne(url: string, signal: AbortSignal): Promise<StatusAnswer> {
+    const answer = await askStatus(url, this.access, STATUS_MS, signal);
+    const why = answer.answered ? this.#stranger(answer.status) : '';
+    return why === '' ? answer : { url: answer.url, answered: false, why, stranger: true };
   }
 
   #stranger({ id, cluster, lane }: RemoteStatus): string {
@@ -68,8 +75,9 @@ export class Sequencers {
   }
 }
 
-/** Throws where asking again is useless: every address is of another cluster, or wants a token. */
+/** Throws where waiting is useless: the lane is removed, or every address is of another cluster or wants a token. */
 export function refuseHopeless(answers: readonly StatusAnswer[]): void {
+  refuseRemoved(answers, 'nothing');
   if (answers.every((answer) => !answer.answered && answer.stranger))
     throw new SeqError({
       code: 'WRONG_CLUSTER',

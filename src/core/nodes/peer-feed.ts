@@ -8,7 +8,7 @@ import type { IncomingMessage } from 'node:http';
 import { blockHash } from '../chain/block.js';
 import { MAX_BLOCK_BYTES } from '../config.js';
 import { EXIT, SeqError } from '../errors.js';
-import { errorWord, inBetween, parseObject } from '../http-answer.js';
+import { errorWord, inBetween, parseObject, type ErrorWord } from '../http-answer.js';
 import { openRequest, targetOf, type ClientTls } from '../http-call.js';
 import type { CommittedBlock } from '../ports.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -32,6 +32,8 @@ export interface PeerRange {
   idleMs?: number;
   /** Payload bytes kept while proving. A longer range is fetched a second time and compared with the proven hashes. */
   keepBytes?: number;
+  /** Hears the peer's own words when it refuses or ends the feed, before the error is thrown. */
+  onRefusal?(word: ErrorWord): void;
 }
 
 /**
@@ -139,6 +141,7 @@ async function* linked(
     const block = blockOf(line);
     if (!block) {
       const error = errorWord(parseObject(line));
+      if (error) range.onRefusal?.(error);
       if (error)
         throw peerError(
           range.url,
@@ -212,10 +215,18 @@ function isNdjson({ headers }: IncomingMessage): boolean {
 }
 
 /** A sequencer's refusal in its own words, or whoever answered in its place. */
-function notAFeed(url: string, { statusCode: status = 0, headers }: IncomingMessage, body: Buffer): SeqError {
+function notAFeed(
+  { url, onRefusal }: PeerRange,
+  { statusCode: status = 0, headers }: IncomingMessage,
+  body: Buffer,
+): SeqError {
   const error = errorWord(parseObject(body));
   if (!error)
     return peerError(url, 'PEER_UNREACHABLE', 'somebody in between answers', inBetween({ status, headers, body }));
+  onRefusal?.(error);
+  // A process that does not run the lane now says nothing about its blocks.
+  if (error.code === 'LANE_NOT_FOUND' || error.code === 'LANE_REMOVED')
+    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why);
   const code: Failure =
     status === 404
       ? 'PEER_LACKS_BLOCKS'
@@ -285,7 +296,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     }
     // A feed that ends is told by its reader, who knows what is missing.
     if (isFeed && (lines > 0 || isNdjson(response))) return;
-    throw notAFeed(range.url, response, Buffer.concat(parts));
+    throw notAFeed(range, response, Buffer.concat(parts));
   } catch (error) {
     if (error instanceof SeqError || range.signal.aborted) throw error;
     throw peerError(

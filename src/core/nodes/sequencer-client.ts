@@ -32,7 +32,7 @@ export type StatusAnswer =
   | { url: string; answered: false; why: string; code?: string; stranger?: true };
 
 const MAX_STATUS_BYTES = 256 * 1024;
-const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
+export const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 
 /** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(

@@ -1,10 +1,11 @@
 // Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
 // is checked up to the nodes' floor.
-import { errorWord, inBetween, parseObject } from '../http-answer.js';
+import { errorWord, inBetween, parseObject, type ErrorWord } from '../http-answer.js';
 import { httpCall, type ClientTls } from '../http-call.js';
 import type { CommittedBlock } from '../ports.js';
 import type { Height } from '../protocol/types.js';
-import { fetchFromPeer } from '../nodes/peer-feed.js';
+import { movedTo } from '../nodes/forwarding-addresses.js';
+import { fetchFromPeer, type PeerRange } from '../nodes/peer-feed.js';
 import { NotReached, type Archive } from './tail-archive.js';
 
 export interface PeerAccess {
@@ -14,9 +15,28 @@ export interface PeerAccess {
   limitMs: number;
 }
 
+const MOST_MOVES = 3;
+
 export function peerArchive(id: string, url: string, access: PeerAccess): Archive {
   const { token, tls, limitMs } = access;
   const secrets = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+  /** Goes on behind the last block where a drained process says that the lane is now. Later reads begin there. */
+  async function* feed(range: Omit<PeerRange, 'url'>): AsyncGenerator<CommittedBlock> {
+    let { after } = range;
+    for (let moves = 0; ; moves += 1) {
+      const asked = url;
+      const onRefusal = (word: ErrorWord): void => void (url = movedTo(asked, word) ?? url);
+      try {
+        for await (const block of fetchFromPeer({ ...range, url, after, onRefusal })) {
+          after = block;
+          yield block;
+        }
+        return;
+      } catch (error) {
+        if (url === asked || moves >= MOST_MOVES) throw error;
+      }
+    }
+  }
   return {
     name: id === '' ? `the peer at ${url}` : `${id} at ${url}`,
     id: id === '' ? url : id,
@@ -41,8 +61,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }
-      yield* fetchFromPeer({
-        url,
+      yield* feed({
         after: { height: from - 1, hash: parent },
         to,
         ...secrets,

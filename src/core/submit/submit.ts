@@ -13,6 +13,7 @@ import { EXIT, SeqError, type ExitCode } from '../errors.js';
 import { errorWord, inBetween, parseObject, refusedOnTheWay, type Answered, type ErrorWord } from '../http-answer.js';
 import { Agents, httpCall, TRUST_IT, type ClientTls, type HttpAnswer } from '../http-call.js';
 import type { Receipt } from '../ports.js';
+import { ForwardingAddresses, laneRemoved, refuseRemoved } from '../nodes/forwarding-addresses.js';
 import { ItemQueue } from './item-queue.js';
 import { readItems, type RawItem } from './item-reader.js';
 import { askStatus, chooseSequencer, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
@@ -84,6 +85,8 @@ export interface SubmitOptions {
   wanted?: { cluster?: string; lane?: string };
   /** The addresses were given by hand, so no others will come. */
   onlyThese?: boolean;
+  /** Of a caller who outlives this submission. */
+  forwarding?: ForwardingAddresses;
   token?: string;
   tls?: ClientTls;
   /**
@@ -154,6 +157,7 @@ export async function submitItems(options: SubmitOptions): Promise<SubmitSummary
 
 class Submission {
   readonly #timing: SubmitTiming;
+  readonly #forwarding: ForwardingAddresses;
   #agents: Agents;
   #proofs: { token?: string; tls?: ClientTls };
   readonly #startedAt = performance.now();
@@ -183,6 +187,7 @@ class Submission {
 
   constructor(private readonly options: SubmitOptions) {
     this.#timing = { ...TIMING, ...options.timing };
+    this.#forwarding = options.forwarding ?? new ForwardingAddresses();
     this.#agents = options.agents ?? new Agents(options.tls);
     this.#proofs = {
       ...(options.token === undefined ? {} : { token: options.token }),
@@ -443,6 +448,7 @@ class Submission {
       return { settled, problem: '', retryMs: 0 };
     }
     const left = items.slice(settled);
+    if (refusal) this.#forwarding.heed(this.#target!.url, refusal);
     if (refusal) return { settled, ...this.#refusal(left, answer, refusal) };
     return { settled, problem: this.#noWord(left, answer, settled), retryMs: 0 };
   }
@@ -555,6 +561,9 @@ class Submission {
         changed,
         next: [proof.flags],
       });
+    if (code === 'LANE_REMOVED') throw laneRemoved(this.#target!.url, changed);
+    // The lane ran there a moment ago: its process is ending, or has been started again.
+    if (code === 'LANE_NOT_FOUND') return { problem: said, retryMs: 0 };
     if (status >= 400 && status < 500 && ![408, 421, 429].includes(status)) {
       throw new SeqError({
         code: isErrorCode(code) ? code : 'REFUSED',
@@ -626,7 +635,7 @@ class Submission {
     for (let failures = 1; ; failures += 1) {
       this.#checkCancelled();
       this.#readAgain();
-      const urls = [...new Set(await this.options.urls())];
+      const urls = this.#forwarding.besides(await this.options.urls());
       const { target, answers } = await chooseSequencer(
         urls,
         this.#access(),
@@ -635,6 +644,8 @@ class Submission {
         (status) => this.#stranger(status),
       );
       this.#checkCancelled();
+      this.#forwarding.dropSilent(answers);
+      refuseRemoved(answers, this.#changed());
       if (target) {
         const { cluster, lane } = target.status;
         this.#cluster ??= { cluster, lane };

@@ -1,0 +1,56 @@
+// Where a caller goes on when a drained process says that its lane has moved (docs/LANES.md). Such an address is
+// checked like one that was given: by the cluster and lane of its status, or by the links of its blocks.
+import { EXIT, SeqError } from '../errors.js';
+import type { ErrorWord } from '../http-answer.js';
+import { targetOf } from '../http-call.js';
+import type { StatusAnswer } from './sequencer-client.js';
+
+const MOST_KEPT = 4;
+
+export class ForwardingAddresses {
+  #urls: string[] = [];
+
+  heed(from: string, word: ErrorWord): void {
+    const url = movedTo(from, word);
+    if (url !== null) this.#urls = [...new Set([url, ...this.#urls])].slice(0, MOST_KEPT);
+  }
+
+  besides(given: readonly string[]): string[] {
+    return [...new Set([...given, ...this.#urls])];
+  }
+
+  /** Behind a proxy a named address may be out of reach. It must not delay every later search. */
+  dropSilent(answers: readonly StatusAnswer[]): void {
+    if (!answers.some(({ answered }) => answered)) return;
+    this.#urls = this.#urls.filter((kept) => !answers.some(({ url, answered }) => url === kept && !answered));
+  }
+}
+
+/** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may be anybody's word. */
+export function movedTo(from: string, { code, facts: { url } }: ErrorWord): string | null {
+  if (code !== 'LANE_MOVED' || typeof url !== 'string') return null;
+  return typeof targetOf(url, '') === 'string' || losesTls(from, url) ? null : url;
+}
+
+export function losesTls(from: string, to: string): boolean {
+  const isSecure = (url: string): boolean => URL.canParse(url) && new URL(url).protocol === 'https:';
+  return isSecure(from) && !isSecure(to);
+}
+
+/** Throws when the lane goes on nowhere: one process knows that it is closed, and none runs it. */
+export function refuseRemoved(answers: readonly StatusAnswer[], changed: SeqError['changed']): void {
+  const knowing = answers.find((answer) => !answer.answered && answer.code === 'LANE_REMOVED');
+  if (knowing === undefined || answers.some(({ answered }) => answered)) return;
+  throw laneRemoved(knowing.url, changed);
+}
+
+export function laneRemoved(url: string, changed: SeqError['changed']): SeqError {
+  return new SeqError({
+    code: 'LANE_REMOVED',
+    exit: EXIT.precondition,
+    message: `${url}: the lane is closed or removed`,
+    why: 'seq lane rm has closed it, so no process runs it',
+    changed,
+    next: ['seq lane ls'],
+  });
+}
