@@ -153,6 +153,8 @@ function directoryOf(set: LaneSet<FleetLane>): LaneDirectory {
     get: (lane) => (lane === '' ? undefined : set.get(lane)?.api),
     list: () => set.running().flatMap(({ name, lane }) => (name === '' ? [] : [{ name, api: lane.api }])),
     wanted: () => set.size,
+    failed: () => set.failed,
+    isListed: () => set.isListed,
     isClosed: (lane) => set.isClosed(lane),
   };
 }

@@ -55,6 +55,8 @@ export class LaneSet<L extends RunningLane> {
   private runningNow: { name: string; lane: L }[] | null = null;
   private stopping = false;
   private starting = 0;
+  /** The registry has been read. */
+  isListed = false;
   private settle!: (error: SeqError) => void;
   /** Resolves with an error that concerns all lanes. */
   readonly failure: Promise<SeqError>;
@@ -83,6 +85,12 @@ export class LaneSet<L extends RunningLane> {
     return this.open.size - (this.open.has('') ? 1 : 0);
   }
 
+  /** How many of those have failed, and wait for their next try. */
+  get failed(): number {
+    const waiting = [...this.slots].filter(([, { running, pauseMs }]) => running === null && pauseMs > 0);
+    return waiting.filter(([name]) => name !== '' && this.open.has(name)).length;
+  }
+
   /**
    * What the registry says now. Also starts again what failed, when its pause is over. `holdsDefault`: the default
    * lane, which no registry lists, is run as well.
@@ -90,6 +98,7 @@ export class LaneSet<L extends RunningLane> {
   update(lanes: Lanes, holdsDefault = false): void {
     if (this.stopping) return;
     this.listed = lanes;
+    this.isListed = true;
     const open = [...lanes.values()].filter(({ name, state }) => state === 'open' && this.options.wanted(name));
     this.open = new Set([...(holdsDefault ? [''] : []), ...open.map(({ name }) => name)]);
     this.unstarted = new Set(this.open);

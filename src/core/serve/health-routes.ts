@@ -1,7 +1,8 @@
 // Health and metrics. Health has three separate questions. Is the process alive (/livez: its event loop runs, whatever
 // Redis does)? Could it lead (/readyz)? Does it lead right now (/leader: by remaining validity)?
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { SequencerApi } from '../ports.js';
+import { quorumOf } from '../config.js';
+import type { SequencerApi, SequencerStatus } from '../ports.js';
 import { retryAfter } from './envelope.js';
 import { countLanes, type LaneDirectory } from './lanes.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
@@ -19,13 +20,14 @@ export interface HealthRouteOptions {
 
 export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
   const { api, metrics, feeds, loopAgeLimitMs, lanes } = options;
+  const lanesReady = lanes && readinessOf(lanes);
   app.get('/livez', async (_request, reply) => {
     const { loopAgeMs } = api.status();
     const live = loopAgeMs <= loopAgeLimitMs;
     return health(reply, live, { live, loopAgeMs, limitMs: loopAgeLimitMs, pid: process.pid });
   });
   app.get('/readyz', async (_request, reply) => {
-    if (lanes) return lanesReady(reply, lanes);
+    if (lanesReady) return lanesReady(reply);
     const { ready, why, blocked } = api.status();
     const could = ready && blocked === '';
     return health(reply, could, { ready: could, why: ready ? blocked || why : why });
@@ -43,13 +45,27 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
   });
 }
 
-/** Every lane that should run here runs, and is led here or could be. */
-function lanesReady(reply: FastifyReply, lanes: LaneDirectory): FastifyReply {
-  const { wanted, running, ready, why } = countLanes(lanes);
-  if (lanes.draining?.aborted)
-    return health(reply, false, { ready: false, why: 'it is being drained', lanes: { wanted, running, ready } });
-  const could = running === wanted && ready === running;
-  return health(reply, could, { ready: could, why: could ? '' : why, lanes: { wanted, running, ready } });
+/**
+ * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold or damaged is so in every
+ * process: if it counted, a balancer would take the whole fleet out for it.
+ */
+function readinessOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyReply {
+  let caughtUp = false;
+  return (reply) => {
+    const { wanted, running, ready, why } = countLanes(lanes);
+    const started = running + (lanes.failed?.() ?? 0) >= wanted;
+    caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()));
+    const draining = lanes.draining?.aborted === true;
+    const could = !draining && (wanted === 0 ? lanes.isListed?.() !== false : caughtUp && ready > 0);
+    const counts = { wanted, running, ready };
+    return health(reply, could, { ready: could, why: draining ? 'it is being drained' : why, lanes: counts });
+  };
+}
+
+/** It is ready, or the lane's nodes say that nobody can be. */
+function hasDoneItsPart({ ready, nodes }: SequencerStatus): boolean {
+  const mayVote = nodes.filter(({ state }) => state === 'admitted' || state === 'unknown');
+  return ready || (nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
 }
 
 /** It leads one lane at least. */

@@ -13,6 +13,10 @@ export interface LaneDirectory {
   list(): { name: string; api: SequencerApi }[];
   /** How many should run here. */
   wanted(): number;
+  /** How many of those have failed, and wait for their next try. */
+  failed?(): number;
+  /** False until the process has read which lanes there are. */
+  isListed?(): boolean;
   /** Whether `seq lane rm` has closed or removed it. */
   isClosed?(lane: string): boolean;
   /** Aborted when the process begins to hand all its lanes over. */
@@ -105,5 +109,6 @@ export function countLanes(directory: LaneDirectory): LaneCounts {
     inboxBytes += status.inbox.bytes;
   }
   if (counts.running < counts.wanted) why ||= `${counts.wanted - counts.running} lanes do not run yet`;
+  if (directory.isListed?.() === false) why = 'it has not read the list of lanes yet';
   return { ...counts, why, inboxItems, inboxBytes };
 }
