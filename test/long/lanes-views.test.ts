@@ -145,7 +145,9 @@ test('a changed block in one lane → verify and plan find that lane, and its ne
 });
 
 test('no quorum, then no node → CRITICAL as for one lane, and wait says no', async () => {
-  for (const node of ['r1', 'r2']) await seq(`lab kill ${node}`);
+  await seq('lab kill r1');
+  await says('stream verify --lanes tile-*', { warnings: expect.arrayContaining([text('nothing of it is verified')]) });
+  await seq('lab kill r2');
   await says('status --lanes tile-*', { code: 0, reasonCode: 'NO_QUORUM', counts: { CRIT: 3 } });
   await says('check all --lanes tile-*', { code: 2 });
   await seq('lab kill r3');

@@ -3,6 +3,7 @@
 import { EXIT, SeqError } from '../../../core/errors.js';
 import { lanePattern } from '../../../core/fleet/pattern.js';
 import { LaneReader, type LaneList, type ReadLane } from '../../../core/fleet/report/reader.js';
+import { whichLanes } from '../../../core/fleet/report/whole.js';
 import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
 import type { Result } from '../../present/result.js';
 import { fleetOf, laneAccess } from '../lanes.js';
@@ -77,10 +78,15 @@ export class Fleet {
     { progress, brief }: { progress: (done: number, total: number) => void; brief: boolean },
   ): Promise<Result> {
     let done = 0;
+    const warned = new Map<string, { name: string; lanes: number }>();
     const answer = async (lane: ReadLane): Promise<LaneAnswer> => {
       const { name } = lane.entry;
       try {
-        const { verdict, next = [], exit = EXIT.ok } = await work(this.clusterOf(lane));
+        const { verdict, next = [], exit = EXIT.ok, warnings = [] } = await work(this.clusterOf(lane));
+        for (const text of warnings) {
+          const first = warned.get(text) ?? { name, lanes: 0 };
+          warned.set(text, { ...first, lanes: first.lanes + 1 });
+        }
         const { verdict: word, reason, reasonCode } = verdict ?? lane.view;
         return { name, verdict: word, reason, reasonCode, next, exit };
       } catch (error) {
@@ -92,7 +98,8 @@ export class Fleet {
         progress((done += 1), entries.length);
       }
     };
-    return eachLaneResult(await this.reader.each(entries, answer, STREAMS_AT_ONCE), doubt, brief);
+    const result = eachLaneResult(await this.reader.each(entries, answer, STREAMS_AT_ONCE), doubt, brief);
+    return { ...result, warnings: [...warned].map(([text, lanes]) => `${whichLanes(lanes)}: ${text}`) };
   }
 
   /** One lane as `--lane` would open it, for reading. */
