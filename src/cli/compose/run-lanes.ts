@@ -80,11 +80,11 @@ export async function runLanes(
     const makeProducer = await producersOf(settings, log);
     const access = { ...(await laneAccess(cluster)), seeksNodes: settings.seeksNodes };
     const home = new DefaultLaneNodes(access, cluster.identity.cluster);
-    let callers: HttpServer['callers'] = () => ({ submissions: 0, readers: 0 });
+    let server: HttpServer | undefined;
     const fleet: FleetRun = new FleetRun(settings, log, {
       home: () => home.now.nodes,
       lanes: () => set.running().map(({ name, lane }) => ({ name, sequencer: lane.api })),
-      callers: () => callers(),
+      callers: () => server?.callers() ?? { submissions: 0, readers: 0 },
       reread: () => turns.soon(),
     });
     closers.push(() => fleet.stop());
@@ -102,7 +102,7 @@ export async function runLanes(
       });
       const http = await serveLanes(settings, { directory, metrics, api: processApi(id, cluster, loop) });
       closers.push(() => http.close());
-      callers = () => http.callers();
+      server = http;
       starter.url = await advertise(settings.advertise, { listen, http, cluster }, log);
       log.line('info', `listening on ${http.url}`, { url: http.url });
       onHangup(() => void reload({ files: settings.files, nodes: cluster.addresses, log, http }));
@@ -117,7 +117,7 @@ export async function runLanes(
     // A service manager limits the time after STOPPING, and an operator's drain has no limit.
     signal.addEventListener('abort', () => manager?.stopping());
     const failed = await Promise.race([
-      fleet.drained(signal).then(() => null),
+      fleet.drained(signal, () => server?.quietMs() ?? Infinity).then(() => null),
       set.failure,
       fleet.failure,
       unexpected(closers),

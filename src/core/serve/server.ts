@@ -106,6 +106,8 @@ export interface HttpServer {
   observe(event: SeqEvent): void;
   /** Who waits for this process now. */
   callers(): { submissions: number; readers: number };
+  /** The time since a client's submission that was taken in got its answer. */
+  quietMs(): number;
   /** Ends feeds, lets requests finish for closeMs, then cuts the remaining ones. */
   close(): Promise<void>;
 }
@@ -121,7 +123,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const closing = new AbortController();
   const app = createApp(options, bounds, bounds.connections, true);
   const feeds = { open: 0 };
-  const submissions = { open: 0 };
+  const submissions = { open: 0, answeredAt: -Infinity };
   const bodies = new BodyReader(limits);
   const recent = new RecentSubmissions();
   const directory = options.lanes ?? onlyLane(options.api);
@@ -178,6 +180,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       },
       observe: (event) => metrics.observe(event),
       callers: () => ({ submissions: submissions.open, readers: feeds.open }),
+      quietMs: () => performance.now() - submissions.answeredAt,
       // Health is answered until the end.
       close: () =>
         (closed ??= closeApp(app, closing, bounds.closeMs).finally(() => admin && closeApp(admin, closing, 0))),

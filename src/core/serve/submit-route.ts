@@ -27,8 +27,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   metrics: ProcessMetrics;
   /** Told of every submission. */
   recent: RecentSubmissions;
-  /** How many wait for their answer now. */
-  submissions: { open: number };
+  /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
+  submissions: { open: number; answeredAt: number };
 }
 
 const NDJSON = 'application/x-ndjson';
@@ -82,6 +82,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         throw error;
       } finally {
         options.submissions.open -= 1;
+        if (!hopped) options.submissions.answeredAt = performance.now();
         reply.raw.off('close', gone);
       }
     });

@@ -5,6 +5,7 @@ import { PROCESS_LANE, type HandOver } from '../../../core/fleet-share.js';
 import { FleetProcess, type FleetProcessOptions } from '../../../core/fleet/process/fleet-process.js';
 import { remainingText } from '../../../core/fleet/processes.js';
 import type { SeqLog } from '../../../core/log/log.js';
+import { pause } from '../../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../../core/nodes/system-clock.js';
 import { fatalError } from '../../../core/sequencer/fatal-error.js';
 import { describeTwin } from '../../../core/sequencer/twin.js';
@@ -12,6 +13,8 @@ import { aborted } from '../run-sequencer.js';
 import type { RunSettings } from '../run-settings.js';
 
 const PROGRESS_MS = 250;
+/** A receipt does not say that the lane has moved. A busy client hears that with its next request. */
+const NEXT_REQUEST_MS = 500;
 
 export class FleetRun {
   readonly instance = systemRandom.hex(8);
@@ -45,7 +48,7 @@ export class FleetRun {
   /**
    * Resolves when a drain is over. A signal begins one and limits it to --drain-timeout. An operator's has no limit.
    */
-  async drained(signal: AbortSignal): Promise<void> {
+  async drained(signal: AbortSignal, quietMs: () => number): Promise<void> {
     const { asked, over, settings, log } = this;
     await Promise.race([aborted(signal), aborted(asked.signal)]);
     if (over.signal.aborted) return;
@@ -56,6 +59,8 @@ export class FleetRun {
     await Promise.race([this.process.drain(over.signal, () => !signal.aborted), aborted(over.signal)]);
     clearInterval(progress);
     this.tellRemaining();
+    const leftMs = NEXT_REQUEST_MS - quietMs();
+    if (leftMs > 0 && this.process.remaining().lanes === 0) await pause(systemClock, leftMs, over.signal);
   }
 
   /** After the lanes have stopped. */

@@ -148,9 +148,13 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
     code: 'LANES_NOT_MOVED',
     exit: EXIT.partial,
     message: `${id} still has ${told} after ${timeoutMs} ms`,
-    why: 'it keeps a lane until another process could lead it, and goes on draining; its log says why a lane stays',
+    why: 'it goes on draining until another process leads each lane, also one that nobody leads; see its log',
     changed: 'some',
-    next: [commandIn(options, `seq lane ls --leader ${id}`), options.command],
+    next: [
+      commandIn(options, `seq lane ls --leader ${id}`),
+      commandIn(options, 'seq lane ls --sort trouble'),
+      options.command,
+    ],
     retryable: true,
   });
 }
