@@ -13,6 +13,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
   CERTIFICATE_NEEDED: ['pass `certificate`: a certificate of the authority that seq run has as --http-client-ca'],
   TOKEN_NEEDED: ['pass `token`: the content of the file that seq run has as --http-token-file'],
   WRONG_CLUSTER: ['name sequencers of one cluster in `urls`', 'or leave out `cluster` and `lane`'],
+  LANE_NOT_FOUND: ['name one of their lanes in `lane`: GET /v1/lanes lists them'],
   KEY_CONFLICT: ['give this item a key of its own: its key was used for other bytes'],
   ITEM_TOO_LARGE: ['split the item, or raise --max-block-bytes on every sequencer'],
   BODY_TOO_LARGE: ['raise the limit of request bodies of the proxy', 'or name the sequencers themselves in `urls`'],

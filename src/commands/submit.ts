@@ -12,7 +12,6 @@ import { SubmitMeter } from '../cli/submit/progress.js';
 import { submitItems } from '../core/submit/submit.js';
 import { targetOf } from '../core/http-call.js';
 import { requireLane } from '../cli/compose/fleet/require-lane.js';
-import { laneAddresses } from '../core/nodes/sequencer-client.js';
 import { CALLER_FLAGS, readCallerFiles } from '../cli/compose/caller.js';
 
 export default class Submit extends SeqCommand {
@@ -127,7 +126,7 @@ export default class Submit extends SeqCommand {
         ...access,
         readProofs: () => readCallerFiles(files),
       });
-      const http = await laneAddresses(flags.http?.slice(0, 1) ?? [], { ...access, lane: flags.lane }, 1000);
+      const http = cluster || summary.url === undefined ? [] : [summary.url];
       return {
         ...submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http })),
         ...(cluster ? { meta: { nodesAnswered: answering } } : {}),

@@ -94,6 +94,14 @@ test.each(CALLS)('%s of a removed lane → LANE_REMOVED', async (_, call) => {
   await expect(call(client)).rejects.toMatchObject({ code: 'LANE_REMOVED', exit: 76 });
 });
 
+test.each([{}, { lane: 'typo', giveUpMs: 0 }])('submit to a fleet with %o → LANE_NOT_FOUND', async (options) => {
+  const { server, lanes } = await start('a');
+  lanes.get = () => undefined;
+  const client = new SequencerClient({ urls: [server.url], ...options });
+  closers.push(() => client.close());
+  await expect(client.submit({ key: 'k', data: '' })).rejects.toMatchObject({ code: 'LANE_NOT_FOUND', exit: 66 });
+});
+
 test.each([
   ['https://a', 'https://b', true],
   ['http://a', 'https://b', true],

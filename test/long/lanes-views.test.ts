@@ -59,6 +59,11 @@ test.each<[string, object]>([
   ['lab demo --lanes 4', { code: 76 }],
 ])('%s', says);
 
+test('run of a lane that is not there → the advice is to add it, not to make another cluster', async () => {
+  const { code, stderr } = await runSeq(home, ['run', '--id', 'x', '--lane', 'nowhere', '-c', 'lab'], { env });
+  expect([code, stderr]).toEqual([76, text('seq lane add nowhere -c lab\n')]);
+});
+
 test('a server that takes no writes → every lane says so, and no other node may be restarted', async () => {
   const redis = new Redis(urls['r2']!);
   try {

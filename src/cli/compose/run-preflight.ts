@@ -91,7 +91,7 @@ async function usable(
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
-    if (!settings.bootstrap) throw notInitialised();
+    if (!settings.bootstrap) throw notInitialised(cluster.identity.lane);
     await firstBootstrap(cluster, settings, log, signal);
     return false; // opened again, under the identity it now has
   }
@@ -199,15 +199,18 @@ function silenceOf(reply: NodeReply<NodeView>): string {
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 
-function notInitialised(): SeqError {
+function notInitialised(lane: string): SeqError {
   return new SeqError({
     code: 'NOT_INITIALISED',
     exit: EXIT.precondition,
-    message: 'the nodes are empty: no cluster has been made of them yet',
+    message:
+      lane === ''
+        ? 'the nodes are empty: no cluster has been made of them yet'
+        : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
     why: 'a sequencer never admits nodes by itself: an empty node may be one that lost its memory',
     changed: 'nothing',
     next: [
-      'seq cluster init',
+      ...(lane === '' ? ['seq cluster init'] : ['seq lane ls', `seq lane add ${lane}`]),
       'or seq run --bootstrap, when all of this is new',
       "or, when the nodes lost what sequencers' stores still hold: seq cluster recover --store DIR --dry-run",
     ],

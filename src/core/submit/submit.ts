@@ -16,7 +16,13 @@ import type { Receipt } from '../ports.js';
 import { ForwardingAddresses, laneRemoved, refuseRemoved } from '../nodes/forwarding-addresses.js';
 import { ItemQueue } from './item-queue.js';
 import { readItems, type RawItem } from './item-reader.js';
-import { askStatus, chooseSequencer, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
+import {
+  askStatus,
+  chooseSequencer,
+  LANE_ADDRESS,
+  type RemoteStatus,
+  type StatusAnswer,
+} from '../nodes/sequencer-client.js';
 
 /** Everything before this point has been sequenced. `--resume` goes on from here. */
 export interface Checkpoint {
@@ -136,6 +142,8 @@ export interface SubmitSummary {
   first: Receipt | null;
   last: Receipt | null;
   retries: number;
+  /** The address that was used last. */
+  url?: string | undefined;
   elapsedMs: number;
 }
 
@@ -232,6 +240,7 @@ class Submission {
       first: this.#done.first,
       last: this.#done.last,
       retries: this.#retries,
+      url: this.#target?.url,
       elapsedMs: performance.now() - this.#startedAt,
     };
   }
@@ -686,9 +695,29 @@ class Submission {
           next: [wanted.flags],
         });
       }
+      this.#refuseUnknownLane(answers, problem);
       this.#checkPatience(problem, !answers.some((answer) => answer.answered));
       await this.#pause(this.#backOff(failures), problem);
     }
+  }
+
+  /** A process may be about to start a lane that is named, so that one is waited for. */
+  #refuseUnknownLane(answers: readonly StatusAnswer[], why: string): void {
+    if (!this.options.onlyThese || this.#sending || answers.length === 0) return;
+    if (!answers.every((answer) => !answer.answered && answer.code === 'LANE_NOT_FOUND')) return;
+    const named = answers.some(({ url }) => LANE_ADDRESS.test(url));
+    if (named && performance.now() - this.#progressAt < this.options.giveUpMs) return;
+    throw new SeqError({
+      code: 'LANE_NOT_FOUND',
+      exit: EXIT.notFound,
+      message: named
+        ? 'no process at these addresses runs the lane'
+        : 'the processes run many lanes, and none is named',
+      why,
+      changed: 'nothing',
+      next: ['name one of their lanes with --lane: GET /v1/lanes lists them'],
+      retryable: named,
+    });
   }
 
   /** Why nothing may be sent to this sequencer. '' for one of the wanted cluster and lane. */
