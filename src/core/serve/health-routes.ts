@@ -63,9 +63,9 @@ function readinessOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyRepl
 }
 
 /** It is ready, or the lane's nodes say that nobody can be. */
-function hasDoneItsPart({ ready, nodes }: SequencerStatus): boolean {
+function hasDoneItsPart({ ready, role, nodes }: SequencerStatus): boolean {
   const mayVote = nodes.filter(({ state }) => state === 'admitted' || state === 'unknown');
-  return ready || (nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
+  return ready || (role === 'follower' && nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
 }
 
 /** It leads one lane at least. */
