@@ -54,7 +54,7 @@ export class Sequencers {
   /** All addresses, asked at once. */
   async ask(signal: AbortSignal): Promise<StatusAnswer[]> {
     const answers = await Promise.all(this.forwarding.besides(this.urls).map((url) => this.askOne(url, signal)));
-    if (!signal.aborted) this.forwarding.dropSilent(answers);
+    if (!signal.aborted) this.forwarding.skipSilent(answers);
     return answers;
   }
 

@@ -60,6 +60,18 @@ test('the lane moves under an open feed → each height once', async () => {
   expect(heights).toEqual([2, 3]);
 });
 
+test('the named address is silent while the drained process ends → it is asked again', async () => {
+  const { a, b, client, move } = await fleet();
+  move();
+  await client.head();
+  b.lanes.get = () => undefined;
+  a.api.become({ lane: 'x' });
+  await client.head();
+  await a.server.close();
+  b.lanes.get = () => b.api;
+  expect(await client.head()).toMatchObject({ height: 2 });
+});
+
 test('--peer names a drained process → its blocks come from the new leader', async () => {
   const { a, move } = await fleet();
   move();

@@ -8,21 +8,23 @@ import type { StatusAnswer } from './sequencer-client.js';
 const MOST_KEPT = 4;
 
 export class ForwardingAddresses {
-  #urls: string[] = [];
+  #kept: { url: string; skipped: boolean }[] = [];
 
   heed(from: string, word: ErrorWord): void {
     const url = movedTo(from, word);
-    if (url !== null) this.#urls = [...new Set([url, ...this.#urls])].slice(0, MOST_KEPT);
+    if (url === null) return;
+    this.#kept = [{ url, skipped: false }, ...this.#kept.filter((one) => one.url !== url)].slice(0, MOST_KEPT);
   }
 
   besides(given: readonly string[]): string[] {
-    return [...new Set([...given, ...this.#urls])];
+    return [...new Set([...given, ...this.#kept.flatMap(({ url, skipped }) => (skipped ? [] : url))])];
   }
 
-  /** Behind a proxy a named address may be out of reach. It must not delay every later search. */
-  dropSilent(answers: readonly StatusAnswer[]): void {
-    if (!answers.some(({ answered }) => answered)) return;
-    this.#urls = this.#urls.filter((kept) => !answers.some(({ url, answered }) => url === kept && !answered));
+  /** Behind a proxy a named address may be out of reach. While others answer, it must not delay every search. */
+  skipSilent(answers: readonly StatusAnswer[]): void {
+    const somebody = answers.some(({ answered }) => answered);
+    for (const one of this.#kept)
+      one.skipped = somebody && (one.skipped || answers.some(({ url, answered }) => url === one.url && !answered));
   }
 }
 

@@ -653,7 +653,7 @@ class Submission {
         (status) => this.#stranger(status),
       );
       this.#checkCancelled();
-      this.#forwarding.dropSilent(answers);
+      this.#forwarding.skipSilent(answers);
       refuseRemoved(answers, this.#changed());
       if (target) {
         const { cluster, lane } = target.status;
