@@ -8,10 +8,10 @@ import { FakeSequencer } from '../support/fake-sequencer.js';
 
 const STATES: Record<string, Partial<SequencerStatus>> = {
   ready: {},
-  behind: { ready: false },
+  behind: { role: 'follower', ready: false },
   held: { blocked: 'on hold' },
-  unasked: { ready: false, nodes: [{ id: 'r1', state: 'unknown', why: '' }] },
-  damaged: { ready: false, nodes: [{ id: 'r1', state: 'damaged', why: '' }] },
+  unasked: { role: 'follower', ready: false, nodes: [{ id: 'r1', state: 'unknown', why: '' }] },
+  damaged: { role: 'follower', ready: false, nodes: [{ id: 'r1', state: 'damaged', why: '' }] },
 };
 
 // Each step names the state of every lane.

@@ -20,7 +20,7 @@ export interface HealthRouteOptions {
 
 export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
   const { api, metrics, feeds, loopAgeLimitMs, lanes } = options;
-  const lanesReady = lanes && readinessOf(lanes);
+  const lanesReady = lanes && lanesReadyOf(lanes);
   app.get('/livez', async (_request, reply) => {
     const { loopAgeMs } = api.status();
     const live = loopAgeMs <= loopAgeLimitMs;
@@ -49,7 +49,7 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
  * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold or damaged is so in every
  * process: if it counted, a balancer would take the whole fleet out for it.
  */
-function readinessOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyReply {
+function lanesReadyOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyReply {
   let caughtUp = false;
   return (reply) => {
     const { wanted, running, ready, why } = countLanes(lanes);
