@@ -72,6 +72,14 @@ test('the named address is silent while the drained process ends → it is asked
   expect(await client.head()).toMatchObject({ height: 2 });
 });
 
+test('the lane has moved to a process without --http → submit says so', async () => {
+  const { a, client } = await fleet(300);
+  a.api.become({ lane: 'x', role: 'follower', leader: { id: 'b', epoch: 8, url: '' } });
+  await expect(client.submit({ key: 'k', data: '' })).rejects.toMatchObject({
+    why: expect.stringContaining('b leads, and announces no address'),
+  });
+});
+
 test('--peer names a drained process → its blocks come from the new leader', async () => {
   const { a, move } = await fleet();
   move();

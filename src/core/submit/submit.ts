@@ -822,13 +822,13 @@ function isBehind(one: Receipt, other: Receipt): boolean {
 
 function noTarget(urls: readonly string[], answers: readonly StatusAnswer[]): string {
   if (urls.length === 0) return 'no sequencer has announced an address';
-  return answers
-    .map(
-      (answer) =>
-        `${answer.url}: ` +
-        `${answer.answered ? `${answer.status.id} is ${answer.status.role} and sees no leader` : answer.why}`,
-    )
-    .join('; ');
+  const clauses = answers.map((answer) => `${answer.url}: ${answer.answered ? whyUseless(answer.status) : answer.why}`);
+  return [...new Set(clauses)].join('; ');
+}
+
+function whyUseless({ id, role, leader }: RemoteStatus): string {
+  const hidden = leader !== null && leader.id !== id && leader.url === '';
+  return hidden ? `${leader.id} leads, and announces no address (--http)` : `${id} is ${role} and sees no leader`;
 }
 
 function receiptOf(value: Record<string, unknown> | undefined): Receipt | undefined {
