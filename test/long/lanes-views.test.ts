@@ -59,6 +59,24 @@ test.each<[string, object]>([
   ['lab demo --lanes 4', { code: 76 }],
 ])('%s', says);
 
+test('run of a lane that is not there → the advice is to add it, not to make another cluster', async () => {
+  const { code, stderr } = await runSeq(home, ['run', '--id', 'x', '--lane', 'nowhere', '-c', 'lab'], { env });
+  expect([code, stderr]).toEqual([76, text('seq lane add nowhere -c lab\n')]);
+});
+
+test('a server that takes no writes → every lane says so, and no other node may be restarted', async () => {
+  const redis = new Redis(urls['r2']!);
+  try {
+    await redis.config('SET', 'min-replicas-to-write', '1');
+    await says('status --lanes tile-*', { reason: text('NOREPLICAS'), counts: { OK: 0 } });
+    await says('check all --lanes tile-*', { code: 1 });
+    await says('wait --for restart-safe --lanes tile-* --timeout 200ms', { code: 1 });
+  } finally {
+    await redis.config('SET', 'min-replicas-to-write', '0').finally(() => redis.disconnect());
+  }
+  await says('check all --lanes tile-*', { code: 0 });
+});
+
 test('the address of a process and a lane → submit, trace and the client reach the lane', async () => {
   await says(`submit lines --key-prefix k --lane tile-0002 --http ${urls['seq-b']}`, { code: 0 });
   await says('trace k:2 --lane tile-0002', { code: 0, warnings: [] });
@@ -132,7 +150,9 @@ test('a changed block in one lane → verify and plan find that lane, and its ne
 });
 
 test('no quorum, then no node → CRITICAL as for one lane, and wait says no', async () => {
-  for (const node of ['r1', 'r2']) await seq(`lab kill ${node}`);
+  await seq('lab kill r1');
+  await says('stream verify --lanes tile-*', { warnings: expect.arrayContaining([text('nothing of it is verified')]) });
+  await seq('lab kill r2');
   await says('status --lanes tile-*', { code: 0, reasonCode: 'NO_QUORUM', counts: { CRIT: 3 } });
   await says('check all --lanes tile-*', { code: 2 });
   await seq('lab kill r3');

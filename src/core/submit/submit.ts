@@ -13,9 +13,16 @@ import { EXIT, SeqError, type ExitCode } from '../errors.js';
 import { errorWord, inBetween, parseObject, refusedOnTheWay, type Answered, type ErrorWord } from '../http-answer.js';
 import { Agents, httpCall, TRUST_IT, type ClientTls, type HttpAnswer } from '../http-call.js';
 import type { Receipt } from '../ports.js';
+import { ForwardingAddresses, laneRemoved, refuseRemoved } from '../nodes/forwarding-addresses.js';
 import { ItemQueue } from './item-queue.js';
 import { readItems, type RawItem } from './item-reader.js';
-import { askStatus, chooseSequencer, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
+import {
+  askStatus,
+  chooseSequencer,
+  LANE_ADDRESS,
+  type RemoteStatus,
+  type StatusAnswer,
+} from '../nodes/sequencer-client.js';
 
 /** Everything before this point has been sequenced. `--resume` goes on from here. */
 export interface Checkpoint {
@@ -84,6 +91,8 @@ export interface SubmitOptions {
   wanted?: { cluster?: string; lane?: string };
   /** The addresses were given by hand, so no others will come. */
   onlyThese?: boolean;
+  /** Of a caller who outlives this submission. */
+  forwarding?: ForwardingAddresses;
   token?: string;
   tls?: ClientTls;
   /**
@@ -133,6 +142,8 @@ export interface SubmitSummary {
   first: Receipt | null;
   last: Receipt | null;
   retries: number;
+  /** The address that was used last. */
+  url?: string | undefined;
   elapsedMs: number;
 }
 
@@ -154,6 +165,7 @@ export async function submitItems(options: SubmitOptions): Promise<SubmitSummary
 
 class Submission {
   readonly #timing: SubmitTiming;
+  readonly #forwarding: ForwardingAddresses;
   #agents: Agents;
   #proofs: { token?: string; tls?: ClientTls };
   readonly #startedAt = performance.now();
@@ -183,6 +195,7 @@ class Submission {
 
   constructor(private readonly options: SubmitOptions) {
     this.#timing = { ...TIMING, ...options.timing };
+    this.#forwarding = options.forwarding ?? new ForwardingAddresses();
     this.#agents = options.agents ?? new Agents(options.tls);
     this.#proofs = {
       ...(options.token === undefined ? {} : { token: options.token }),
@@ -227,6 +240,7 @@ class Submission {
       first: this.#done.first,
       last: this.#done.last,
       retries: this.#retries,
+      url: this.#target?.url,
       elapsedMs: performance.now() - this.#startedAt,
     };
   }
@@ -443,6 +457,7 @@ class Submission {
       return { settled, problem: '', retryMs: 0 };
     }
     const left = items.slice(settled);
+    if (refusal) this.#forwarding.heed(this.#target!.url, refusal);
     if (refusal) return { settled, ...this.#refusal(left, answer, refusal) };
     return { settled, problem: this.#noWord(left, answer, settled), retryMs: 0 };
   }
@@ -555,6 +570,9 @@ class Submission {
         changed,
         next: [proof.flags],
       });
+    if (code === 'LANE_REMOVED') throw laneRemoved(this.#target!.url, changed);
+    // The lane ran there a moment ago: its process is ending, or has been started again.
+    if (code === 'LANE_NOT_FOUND') return { problem: said, retryMs: 0 };
     if (status >= 400 && status < 500 && ![408, 421, 429].includes(status)) {
       throw new SeqError({
         code: isErrorCode(code) ? code : 'REFUSED',
@@ -626,7 +644,7 @@ class Submission {
     for (let failures = 1; ; failures += 1) {
       this.#checkCancelled();
       this.#readAgain();
-      const urls = [...new Set(await this.options.urls())];
+      const urls = this.#forwarding.besides(await this.options.urls());
       const { target, answers } = await chooseSequencer(
         urls,
         this.#access(),
@@ -635,6 +653,8 @@ class Submission {
         (status) => this.#stranger(status),
       );
       this.#checkCancelled();
+      this.#forwarding.skipSilent(answers);
+      refuseRemoved(answers, this.#changed());
       if (target) {
         const { cluster, lane } = target.status;
         this.#cluster ??= { cluster, lane };
@@ -675,9 +695,29 @@ class Submission {
           next: [wanted.flags],
         });
       }
+      this.#refuseUnknownLane(answers, problem);
       this.#checkPatience(problem, !answers.some((answer) => answer.answered));
       await this.#pause(this.#backOff(failures), problem);
     }
+  }
+
+  /** A process may be about to start a lane that is named, so that one is waited for. */
+  #refuseUnknownLane(answers: readonly StatusAnswer[], why: string): void {
+    if (!this.options.onlyThese || this.#sending || answers.length === 0) return;
+    if (!answers.every((answer) => !answer.answered && answer.code === 'LANE_NOT_FOUND')) return;
+    const named = answers.some(({ url }) => LANE_ADDRESS.test(url));
+    if (named && performance.now() - this.#progressAt < this.options.giveUpMs) return;
+    throw new SeqError({
+      code: 'LANE_NOT_FOUND',
+      exit: EXIT.notFound,
+      message: named
+        ? 'no process at these addresses runs the lane'
+        : 'the processes run many lanes, and none is named',
+      why,
+      changed: 'nothing',
+      next: ['name one of their lanes with --lane: GET /v1/lanes lists them'],
+      retryable: named,
+    });
   }
 
   /** Why nothing may be sent to this sequencer. '' for one of the wanted cluster and lane. */
@@ -782,13 +822,13 @@ function isBehind(one: Receipt, other: Receipt): boolean {
 
 function noTarget(urls: readonly string[], answers: readonly StatusAnswer[]): string {
   if (urls.length === 0) return 'no sequencer has announced an address';
-  return answers
-    .map(
-      (answer) =>
-        `${answer.url}: ` +
-        `${answer.answered ? `${answer.status.id} is ${answer.status.role} and sees no leader` : answer.why}`,
-    )
-    .join('; ');
+  const clauses = answers.map((answer) => `${answer.url}: ${answer.answered ? whyUseless(answer.status) : answer.why}`);
+  return [...new Set(clauses)].join('; ');
+}
+
+function whyUseless({ id, role, leader }: RemoteStatus): string {
+  const hidden = leader !== null && leader.id !== id && leader.url === '';
+  return hidden ? `${leader.id} leads, and announces no address (--http)` : `${id} is ${role} and sees no leader`;
 }
 
 function receiptOf(value: Record<string, unknown> | undefined): Receipt | undefined {
