@@ -112,7 +112,10 @@ export class RunningFleet {
       return owners.every((owner, at) => sequencerOf(owner ?? '') === firsts[at]);
     });
     for (const { port } of this.processes.values())
-      await until('every process is ready', async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
+      await until('every process is ready', async () => {
+        const answer = await fetch(`http://127.0.0.1:${port}/readyz`);
+        return ((await answer.json()) as { lanes: { ready: number } }).lanes.ready === this.lanes.length;
+      });
   }
 
   /** The lines about lanes since then, of all processes. */

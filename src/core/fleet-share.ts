@@ -25,8 +25,8 @@ export interface FleetShare {
   tick(run: () => void, withinMs: number): () => void;
   /** Calls `run`, possibly at once, when a follower's probe may be sent. It resolves when a quorum has answered. */
   probe(run: () => Promise<void>, haste: Haste): () => void;
-  /** The same for a presence record. */
-  announce(run: () => Promise<void>): () => void;
+  /** The same for a presence record. `needed`: it is the first, which has the address. No rush puts it off. */
+  announce(run: () => Promise<void>, needed?: boolean): () => void;
   /** The same for a leader's probe of a node that it has lost. This paces re-admissions. */
   regain(run: () => void, urgent: boolean): () => void;
   /** The same for a promotion. It calls `done` when it leads or has failed. */

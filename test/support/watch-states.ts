@@ -31,7 +31,7 @@ export function observe(word: string, index: number, name = `r${index + 1}`, seq
     role: i === 0 ? 'leader' : 'follower',
     height: Number(height),
     version: '0.1.0',
-    url: 'http://127.0.0.1:1',
+    url: `http://127.0.0.1:${i + 1}`,
     pid: 10 + i,
     configDigest: 'd',
     pttlMs: 2900,

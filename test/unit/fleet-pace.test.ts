@@ -48,14 +48,15 @@ test.each([
 });
 
 test.each([
-  [15, 400],
-  [16, 32],
-])('pace: %i lanes change their leader → %i presence records in that second', async (lanes, most) => {
+  [15, 400, 'later'],
+  [16, 32, 'later'],
+  [16, 400, 'first'],
+])('pace: %i lanes change their leader → %i %s presence records in that second', async (lanes, most, which) => {
   const clock = new ManualClock();
   const { gates } = new Pace(clock);
   for (let lane = 0; lane < lanes; lane++) gates.promotion((done) => done(), false);
   let sent = 0;
-  for (let lane = 0; lane < 1000; lane++) gates.announce(async () => void (sent += 1));
+  for (let lane = 0; lane < 1000; lane++) gates.announce(async () => void (sent += 1), which === 'first');
   await clock.advance(990);
   expect(sent).toBe(most);
 });

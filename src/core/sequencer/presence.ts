@@ -88,7 +88,7 @@ export class Presences {
       this.written = { news: fleet.news(), at: this.options.clock.now() };
       this.awaitNews(fleet);
       await new Promise<void>((resolve) => void this.announce(KEPT_MS, {}, resolve).then(resolve));
-    });
+    }, this.written.at === -Infinity);
   }
 
   private awaitNews(fleet: InFleet): void {

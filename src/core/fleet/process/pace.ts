@@ -16,6 +16,7 @@ export class Pace {
   private readonly prompt = new Slots(16);
   private readonly polls = new Slots(16);
   private readonly records = new Slots(16);
+  private readonly neededRecords = new Slots(16);
   private readonly regains = new Slots(8);
   private readonly promotions = new Slots(16);
   /** When the last lanes were taken over or handed over here. */
@@ -30,7 +31,7 @@ export class Pace {
 
   readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'inRush'> = {
     probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),
-    announce: (tell) => this.routine(this.records, tell),
+    announce: (tell, needed) => this.routine(needed ? this.neededRecords : this.records, tell),
     promotion: (run, urgent) =>
       this.promotions.take((done) => {
         this.laneChanges();
@@ -64,7 +65,7 @@ export class Pace {
     return slots.take((done) => {
       const since = clock.now();
       void ask().finally(() => {
-        const leastMs = this.gates.inRush() ? RUSH.restMs : ROUTINE.leastMs;
+        const leastMs = slots !== this.neededRecords && this.gates.inRush() ? RUSH.restMs : ROUTINE.leastMs;
         clock.after(Math.max(leastMs, (ROUTINE.times - 1) * (clock.now() - since)), done);
       });
     }, false);
