@@ -39,7 +39,9 @@ interface Seat {
 
 const BALANCE_AT_ONCE = 2;
 const BALANCE_PAUSE_MS = 20;
-const DRAIN_AT_ONCE = 6;
+const DRAIN_AT_ONCE = 9;
+/** The hand-overs of a drain begin at multiples of this time. Those of one moment share their calls and syncs. */
+const DRAIN_STEP_MS = 25;
 /** A lane that stayed away for so many leases has not come back for a fault of its successor. */
 const STAYED_LEASES = 20;
 
@@ -76,10 +78,13 @@ export class Mover {
   /** Tries every lane once. False: no other process runs any of them. */
   async drain(over: AbortSignal): Promise<boolean> {
     const { roster } = this;
+    const { clock } = this.options;
     const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
     await inTurns(lanes, DRAIN_AT_ONCE, async ({ name, sequencer }) => {
       const seat = this.seatOf(name, sequencer);
-      if (over.aborted || this.options.clock.now() < seat.notBefore) return;
+      if (clock.now() < seat.notBefore) return;
+      await pause(clock, DRAIN_STEP_MS - (clock.now() % DRAIN_STEP_MS));
+      if (over.aborted) return;
       this.note(name, seat, await sequencer.handOver(roster.order(name), 'this process is drained', false));
     });
     return lanes.length > 0;
