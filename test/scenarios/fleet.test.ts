@@ -2,6 +2,7 @@
 // default timing, in virtual time.
 import { expect, it } from 'vitest';
 import { placementOrder } from '../../src/core/fleet/placement.js';
+import { LaneReader } from '../../src/core/fleet/report/reader.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY } from '../support/virtual-cluster.js';
 import { VirtualFleet, type VirtualProcess } from '../support/virtual-fleet.js';
@@ -158,6 +159,28 @@ it('a drain → every lane goes to the next in rank at once, and none comes back
   await fleet.clock.advance(5 * LEASE_MS);
   expectPlaced(fleet, 'b', 'c');
   expect(movedSince(fleet, since)).toEqual(shareOf('a', 'a', 'b', 'c'));
+});
+
+it.each([
+  ['takes it', false, 'OK'],
+  ['is dead', true, 'NO_LEADER'],
+])('a lane is read in the middle of a hand-over, and its successor %s', async (_, dead, expected) => {
+  const { fleet, a, b } = await settled('a', 'b');
+  const lane = shareOf('a', 'a', 'b')[0]!;
+  const options = { cluster: '', target: '', limitMs: 100, clock: fleet.clock, signal: new AbortController().signal };
+  const reader = new LaneReader({
+    ...options,
+    openLane: (name) => portsOf(fleet, name),
+    nodes: [],
+    wanted: () => true,
+    openLaneNode: () => Promise.reject(new Error('no other member')),
+  });
+  b.dead = dead;
+  void a.lanes.get(lane)!.handOver(['b'], 'test', false);
+  for (let turn = 0; turn < 100 && fleet.leaderOf(lane) === 'a'; turn++) await Promise.resolve();
+  const read = reader.each([fleet.entries.get(lane)!], ({ view }) => view.reasonCode);
+  await fleet.clock.advance(300);
+  expect(await read).toEqual([expected]);
 });
 
 it('all processes get a signal together → nothing is handed to and fro, and every drain ends', async () => {

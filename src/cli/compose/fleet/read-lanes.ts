@@ -6,6 +6,7 @@ import { LaneReader, type LaneList, type ReadLane } from '../../../core/fleet/re
 import { whichLanes } from '../../../core/fleet/report/whole.js';
 import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
 import type { Result } from '../../present/result.js';
+import { optimizeLater } from '../../support/late-optimizer.js';
 import { fleetOf, laneAccess } from '../lanes.js';
 import type { Cluster } from '../open-cluster.js';
 import { startCommands, targetFlags } from '../target.js';
@@ -39,6 +40,7 @@ export class Fleet {
       wanted: lanePattern(pattern),
       openLane: lanes.open,
     });
+    optimizeLater();
     return new Fleet(cluster, reader, pattern);
   }
 

@@ -3,6 +3,7 @@
 import { SeqError } from '../../errors.js';
 import { clusterNamed, familyOf } from '../../generation.js';
 import { bounded } from '../../nodes/ask-all.js';
+import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../ports.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeProbe, StartCommands } from '../../view/cluster-view.js';
@@ -46,6 +47,7 @@ export interface ReadLane {
 }
 
 const AT_ONCE = 64;
+const HAND_OVER_MS = 200;
 
 export class LaneReader {
   private readonly hanging: HangingServers;
@@ -106,6 +108,9 @@ export class LaneReader {
     this.infos.clear();
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
+      const lane = await this.read(entry);
+      if (!isChangingHands(lane)) return take(lane);
+      await pause(this.options.clock, HAND_OVER_MS);
       return take(await this.read(entry));
     });
   }
@@ -150,6 +155,11 @@ export class LaneReader {
     this.infos.delete(node.url);
     return {};
   }
+}
+
+/** While a fleet is balanced or drained, some lane is between two leaders at every moment. That is no alarm. */
+function isChangingHands({ view, probes }: ReadLane): boolean {
+  return view.verdict !== 'OK' && probes.some(({ reply }) => reply.outcome === 'accepted' && reply.value.handover);
 }
 
 /** As a rule a lane stands on the servers of the default lane, and one reading is enough. */
