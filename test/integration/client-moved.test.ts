@@ -6,6 +6,7 @@ import { startHttpServer } from '../../src/core/serve/server.js';
 import { peerArchive } from '../../src/core/stream/tail-peer.js';
 import { SequencerClient } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
+import { askStores } from '../../src/core/repair/store-copies.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -84,9 +85,16 @@ test('--peer names a drained process → its blocks come from the new leader', a
   const { a, move } = await fleet();
   move();
   const heights = [];
-  for await (const { height } of peerArchive('', a.url, { limitMs: 60_000 }).read(1, 2, undefined))
+  for await (const { height } of peerArchive('', a.url, { limitMs: 60_000, followsMoves: true }).read(1, 2, undefined))
     heights.push(height);
   expect(heights).toEqual([1, 2]);
+});
+
+test('a repair asks the store of a drained process → no answer, and never the block of another store', async () => {
+  const { a, move } = await fleet();
+  move();
+  const copies = await askStores([peerArchive('a', a.url, { limitMs: 60_000 })], [1], undefined);
+  expect(copies).toMatchObject([{ id: 'a', hash: null, answered: false }]);
 });
 
 test.each([{ lane: 'y' }, { lane: 'x', cluster: 'other.1' }])(
@@ -128,6 +136,8 @@ test.each([
   ['HTTPS://a', 'http://b', false],
   ['http://a', 'file:///etc', false],
   ['http://a', '', false],
+  ['http://127.0.0.1:1', 'http://[::1]:2', true],
+  ['http://localhost:1', 'http://b', false],
 ])('%s names %s → followed: %s', (from, url, followed) => {
   expect(movedTo(from, { code: 'LANE_MOVED', message: '', why: '', facts: { url } })).toBe(followed ? url : null);
 });

@@ -9,11 +9,12 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { SeqError } from '../../src/core/errors.js';
 import type { SubmitOutcome } from '../../src/core/ports.js';
-import { checkListen, isLoopback, parseListen } from '../../src/core/serve/listen.js';
+import { checkListen, parseListen } from '../../src/core/serve/listen.js';
 import { readTokenFile, TokenFile } from '../../src/core/serve/tokens.js';
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../src/core/serve/server.js';
 import { makeAuthority } from '../support/certificates.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { isLoopback } from '../../src/core/nodes/loopback.js';
 
 const running: HttpServer[] = [];
 const sockets: Server[] = [];

@@ -5,7 +5,8 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { EXIT, SeqError } from '../../core/errors.js';
 import { targetOf } from '../../core/http-call.js';
-import { isLoopback, type Listen } from '../../core/serve/listen.js';
+import type { Listen } from '../../core/serve/listen.js';
+import { isLoopback } from '../../core/nodes/loopback.js';
 
 export interface Advertised {
   /** '' when there is none that others could use. */

@@ -16,6 +16,8 @@ export interface ArchiveOptions {
    * archive that cannot answer.
    */
   announced: boolean | 'all';
+  /** See PeerAccess. */
+  followsMoves?: boolean;
   /** Read only where a sequencer is asked. */
   access: () => Promise<CallerAccess>;
   view: ClusterView;
@@ -39,7 +41,7 @@ export async function openArchives(options: ArchiveOptions): Promise<Archive[]> 
       },
     });
   }
-  const access = { limitMs: PEER_LIMIT_MS, ...(await options.access()) };
+  const access = { limitMs: PEER_LIMIT_MS, followsMoves: options.followsMoves ?? false, ...(await options.access()) };
   const peers = await laneAddresses(options.peers, { ...access, lane: options.lane }, PEER_LIMIT_MS);
   const announced = options.view.sequencers.filter((s) => s.url !== '').sort((a, b) => b.height - a.height);
   if (options.announced === 'all') {

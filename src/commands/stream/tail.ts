@@ -83,6 +83,7 @@ export default class StreamTail extends SeqCommand {
       onWait: (reason) => this.note(`waiting: ${reason}`),
       archives: (view) =>
         openArchives({
+          followsMoves: true,
           lane: cluster.identity.lane,
           store: flags.store,
           announced: flags['from-bundle'] === undefined,

@@ -4,6 +4,7 @@ import { EXIT, SeqError } from '../errors.js';
 import type { ErrorWord } from '../http-answer.js';
 import { targetOf } from '../http-call.js';
 import type { StatusAnswer } from './sequencer-client.js';
+import { isLoopback } from './loopback.js';
 
 const MOST_KEPT = 4;
 
@@ -31,7 +32,16 @@ export class ForwardingAddresses {
 /** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may be anybody's word. */
 export function movedTo(from: string, { code, facts: { url } }: ErrorWord): string | null {
   if (code !== 'LANE_MOVED' || typeof url !== 'string') return null;
-  return typeof targetOf(url, '') === 'string' || losesTls(from, url) ? null : url;
+  return typeof targetOf(url, '') === 'string' || losesTls(from, url) || (isPrivate(from) && !isPrivate(url))
+    ? null
+    : url;
+}
+
+/** Nobody on the network reads a token that is sent there. Loopback may be the near end of a tunnel. */
+function isPrivate(url: string): boolean {
+  if (!URL.canParse(url)) return false;
+  const { protocol, hostname } = new URL(url);
+  return protocol === 'https:' || isLoopback(hostname.replace(/[[\]]/g, ''));
 }
 
 export function losesTls(from: string, to: string): boolean {

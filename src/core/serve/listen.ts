@@ -2,8 +2,8 @@
 // token or TLS, because everybody who reaches the port can put items into the chain. Refused before anything is bound
 // (exit 78).
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { EXIT, SeqError } from '../errors.js';
+import { isLoopback } from '../nodes/loopback.js';
 
 export interface Listen {
   host: string;
@@ -33,13 +33,6 @@ export function parseListen(text: string, flag = '--http'): Listen {
     });
   }
   return { host, port };
-}
-
-export function isLoopback(host: string): boolean {
-  if (host === 'localhost') return true;
-  const version = isIP(host);
-  if (version === 4) return host.startsWith('127.');
-  return version === 6 && (/^(0{0,4}:){2,7}0{0,3}1$/.test(host) || /^::ffff:127\./i.test(host));
 }
 
 /** Throws SeqError 78 HTTP_NOT_LOOPBACK when a wider address has neither token nor TLS. */

@@ -14,7 +14,7 @@ import { mostConnections, limitConnections } from './connections.js';
 import { envelope, failureFrom, HttpError, retryAfter } from './envelope.js';
 import { ID_HEADER } from './forward.js';
 import { httpLimits, type HttpLimits } from './limits.js';
-import { checkListen, isLoopback, listenError, type Listen } from './listen.js';
+import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { LANE_PREFIX, laneNeeded, laneOf, lanesRoute, laneUrl, type LaneDirectory } from './lanes.js';
 import { Metrics } from './metrics/metrics.js';
@@ -25,6 +25,7 @@ import { healthRoutes } from './health-routes.js';
 import type { HttpToken, Scope } from './tokens.js';
 import { submitRoute } from './submit-route.js';
 import { traceRoute } from './trace-route.js';
+import { isLoopback } from '../nodes/loopback.js';
 
 export interface HttpServerOptions {
   /** Of one lane. Of a process that runs many, `status` alone is asked: who it is, and whether its loop turns. */

@@ -13,6 +13,8 @@ export interface PeerAccess {
   tls?: ClientTls;
   /** Time limit to connect, and between two blocks. */
   limitMs: number;
+  /** The blocks may come from the sequencer that a drained one names. Never where they are evidence of one store. */
+  followsMoves?: boolean;
 }
 
 const MOST_MOVES = 3;
@@ -25,7 +27,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
     let { after } = range;
     for (let moves = 0; ; moves += 1) {
       const asked = url;
-      const onRefusal = (word: ErrorWord): void => void (url = movedTo(asked, word) ?? url);
+      const onRefusal = (word: ErrorWord): void => void (url = (access.followsMoves && movedTo(asked, word)) || url);
       try {
         for await (const block of fetchFromPeer({ ...range, url, after, onRefusal })) {
           after = block;
