@@ -47,8 +47,13 @@ const configurations = (nodes: Nodes) =>
 test('two sequencers with different lists → nobody leads, until one adopts all nodes', async () => {
   const nodes = await formerCluster();
   const a = await start('a', only(nodes, 'r1', 'r2', 'r3'));
+  await waits(a);
+  // Beside the record of a, b would not start at all.
+  a.child.kill('SIGSTOP');
+  await until('its record to expire', async () => (await view(nodes['r3']!)).sequencers.length === 0 || undefined);
   const b = await start('b', only(nodes, 'r3', 'r4', 'r5'));
-  await Promise.all([waits(a), waits(b)]);
+  await waits(b);
+  a.child.kill('SIGCONT');
   expect(await configurations(nodes), 'neither of them made one').toEqual(['', '', '', '', '']);
 
   const drift = await start('c', nodes, ['--adopt-nodes']);

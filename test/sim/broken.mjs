@@ -38,8 +38,8 @@ export const broken = [
   {
     name: 'trimmed-before-sync',
     file: 'sequencer/local-chain.ts',
-    from: 'next.height - 2, synced()',
-    to: 'next.height - 2',
+    from: 'Math.min(due, synced())',
+    to: 'due',
     args: ['--seed', '13006'],
     by: 'liveness',
   },
