@@ -387,7 +387,8 @@ export class Sequencer implements SequencerApi {
     this.clusterState.leadsItself();
     this.options.inbox.open(this.leadership.driver?.state.epoch ?? 0);
     this.tellLeadership();
-    if (first && !this.named && this.options.fleet?.inRush()) this.blockBuilder.postpone();
+    if (first && !this.named && this.options.fleet?.inRush())
+      this.blockBuilder.postpone(this.leadership.driver?.leaseMs() ?? 0);
   }
 
   start(): void {

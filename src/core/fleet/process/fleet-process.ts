@@ -55,6 +55,7 @@ export class FleetProcess {
   private readonly startedAtMs: number;
   private turnedAt: number;
   private joined = false;
+  private heardQuorum = false;
   private rereadToken = '';
   private readonly twin: Twin;
 
@@ -74,7 +75,7 @@ export class FleetProcess {
     this.pace = new Pace(clock, options.rushLanes);
     this.shared = {
       ...this.pace.gates,
-      isGone: (other) => this.roster.isGone(other),
+      isGone: (other) => this.heardQuorum && this.roster.isGone(other),
       tick: this.beats.tick,
       announcesOn: (nodes) => this.nodes.use(nodes),
       loopAgeMs: () => clock.now() - this.turnedAt,
@@ -174,13 +175,14 @@ export class FleetProcess {
   private async read(): Promise<boolean> {
     const { id, instance, clock } = this.options;
     const views = await this.pace.timed(this.nodes.ask({ script: 'inspect', brief: true }));
+    this.heardQuorum = views.length >= this.nodes.quorum;
     const live = liveProcesses(views);
     const own = memberOf({ ...this.record(), pttlMs: 0 })!;
     this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
     this.heedOrders(views);
     const twin = live.find((one) => one.id === id && one.instance !== instance);
     if (twin !== undefined) this.heedTwin(twin.record);
-    return twin === undefined && views.length >= this.nodes.quorum;
+    return twin === undefined && this.heardQuorum;
   }
 
   private heedOrders(views: readonly NodeView[]): void {

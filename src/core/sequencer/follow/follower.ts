@@ -541,8 +541,8 @@ export class Follower {
   private leaseOverInFleet(eve: ProbeResult): void {
     const { fleet, membership, clock, onProbe } = this.options;
     const leader = leaderOf(eve, membership.quorum);
-    const whole = admittedViews(eve).length >= membership.quorum;
-    if (!leader || !whole || !fleet?.share.isGone(leader.id) || this.turnMs() > 0) return this.probeNow();
+    const usable = this.lastProbe === eve && admittedViews(eve).length >= membership.quorum;
+    if (!leader || !usable || !fleet?.share.isGone(leader.id) || this.turnMs() > 0) return this.probeNow();
     this.pollLater();
     onProbe(eve, clock.now() + 1); // a timer may fire a moment early
   }

@@ -79,8 +79,11 @@ export class BlockBuilder {
   }
 
   /** Unless work comes, the first block of the term that begins is made a block time from now. */
-  postpone(): void {
-    if (this.options.inbox.queued === 0) this.lastAt = this.options.clock.now();
+  postpone(leaseMs: number): void {
+    const { inbox, clock, blockTimeMs, nodeTimeoutMs } = this.options;
+    // A slow promotion has used up the lease that the wait would need.
+    if (inbox.queued > 0 || leaseMs <= 2 * blockTimeMs + nodeTimeoutMs) return;
+    this.lastAt = clock.now();
     this.resting = false;
   }
 
