@@ -14,7 +14,7 @@ import { readTokenFile, TokenFile } from '../../src/core/serve/tokens.js';
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../src/core/serve/server.js';
 import { makeAuthority } from '../support/certificates.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
-import { isLoopback } from '../../src/core/nodes/loopback.js';
+import { isLoopback } from '../../src/core/loopback.js';
 
 const running: HttpServer[] = [];
 const sockets: Server[] = [];

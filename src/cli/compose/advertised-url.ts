@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import { EXIT, SeqError } from '../../core/errors.js';
 import { targetOf } from '../../core/http-call.js';
 import type { Listen } from '../../core/serve/listen.js';
-import { isLoopback } from '../../core/nodes/loopback.js';
+import { isLoopback } from '../../core/loopback.js';
 
 export interface Advertised {
   /** '' when there is none that others could use. */

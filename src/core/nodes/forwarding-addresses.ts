@@ -4,7 +4,7 @@ import { EXIT, SeqError } from '../errors.js';
 import type { ErrorWord } from '../http-answer.js';
 import { targetOf } from '../http-call.js';
 import type { StatusAnswer } from './sequencer-client.js';
-import { isLoopback } from './loopback.js';
+import { isLoopback } from '../loopback.js';
 
 const MOST_KEPT = 4;
 

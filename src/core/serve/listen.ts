@@ -3,7 +3,7 @@
 // (exit 78).
 import { readFileSync } from 'node:fs';
 import { EXIT, SeqError } from '../errors.js';
-import { isLoopback } from '../nodes/loopback.js';
+import { isLoopback } from '../loopback.js';
 
 export interface Listen {
   host: string;

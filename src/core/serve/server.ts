@@ -25,7 +25,7 @@ import { healthRoutes } from './health-routes.js';
 import type { HttpToken, Scope } from './tokens.js';
 import { submitRoute } from './submit-route.js';
 import { traceRoute } from './trace-route.js';
-import { isLoopback } from '../nodes/loopback.js';
+import { isLoopback } from '../loopback.js';
 
 export interface HttpServerOptions {
   /** Of one lane. Of a process that runs many, `status` alone is asked: who it is, and whether its loop turns. */
