@@ -382,6 +382,7 @@ describe('found by simulation', () => {
     ['only a retired server knew the new member, and nobody could lead', 310006575],
     ['a recovery did not ask the newest member, and did not say so', 320014701],
     ['a lane began to rest while trimming waited for the disk, and kept too many blocks', 320026948],
+    ['a replacement that the leader had finished was refused when it was repeated', 331014343],
   ])('%s', async (_, seed) => {
     const { history } = await run(drawScenario(seed, { memory: seed % 2 === 1, members: true }));
     expect(check(history)).toEqual([]);

@@ -120,11 +120,18 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     );
   requireExpected(view.leader, options.expect, [status]);
   refuseMoved(options, probes);
-  const leader = leaderThatAdmits(view, id, target);
+  const member = memberOf(configuration, id);
+  // The leader has finished what an earlier run began. The rest needs no quorum of other nodes.
+  const counts =
+    reply.outcome === 'accepted' &&
+    reply.value.admission === 'admitted' &&
+    member?.url === successor.url &&
+    member.since !== undefined &&
+    member.memory === reply.value.incarnation;
+  const leader = counts ? view.leader : leaderThatAdmits(view, id, target);
   const fresh = successorView(successor, reply);
   const was = probes.find((one) => one.id === id)!.reply;
   // An earlier run has got so far that the node is found at its new address.
-  const member = memberOf(configuration, id);
   const moved = member?.since !== undefined && member.url === successor.url && old.url === successor.url;
   if (!moved) refuseSameServer({ old, successor, was, fresh }, status);
   refuseUnfit([
@@ -147,7 +154,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     oldMemory: was.outcome === 'accepted' ? was.value.pending || was.value.incarnation : '',
     successor: begun ? ('begun' as const) : ('empty' as const),
     version: fresh.info['redis_version'] ?? '',
-    leader: leader.id,
+    leader: leader?.id ?? '',
     margin: view.margin,
     marginMeanwhile: view.margin - (counted ? 1 : 0),
   };

@@ -15,7 +15,7 @@ export function replaceEffect(plan: ReplacePlan): string[] {
     `  old: ${plan.from} (${OLD[plan.old]})`,
     `  new: ${plan.to}, Redis ${plan.version || 'of unknown version'}, ` +
       `${plan.successor === 'empty' ? 'empty' : 'begun with already'}`,
-    `  margin ${plan.margin} → ${plan.marginMeanwhile} until ${plan.leader} has filled and admitted it`,
+    `  margin ${plan.margin} → ${plan.marginMeanwhile} until ${plan.leader || 'a leader'} has filled and admitted it`,
     `digest ${plan.digest.slice(0, 16)}`,
   ];
 }
