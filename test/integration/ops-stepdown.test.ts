@@ -185,7 +185,7 @@ describe('stepdown', () => {
           '--reason',
           'it hangs',
         );
-        expect([code, error, data]).toMatchObject([0, null, { from: leader, to: other }]);
+        expect([code, error, data], error?.message).toMatchObject([0, null, { from: leader, to: other }]);
       } finally {
         lab.unpause(leader);
       }

@@ -131,7 +131,7 @@ export async function harmless(line: string): Promise<string[] | null> {
     ...(has('follow') ? ['--timeout', '100ms'] : []),
     ...(ENDLESS[id] ?? []),
   ];
-  return [...words, ...more.filter((word, at) => !(word.startsWith('--') && has(word.slice(2))) || at > 0)];
+  return [...words, ...more.filter((word, at) => !words.includes(word.startsWith('--') ? word : more[at - 1]!))];
 }
 
 /** A test file runs lines with the same command and the same flags only once. */
