@@ -82,7 +82,7 @@ export class Mover {
     const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
     await inTurns(lanes, DRAIN_AT_ONCE, async ({ name, sequencer }) => {
       const seat = this.seatOf(name, sequencer);
-      if (clock.now() < seat.notBefore) return;
+      if (over.aborted || clock.now() < seat.notBefore) return;
       await pause(clock, DRAIN_STEP_MS - (clock.now() % DRAIN_STEP_MS));
       if (over.aborted) return;
       this.note(name, seat, await sequencer.handOver(roster.order(name), 'this process is drained', false));
