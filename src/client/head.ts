@@ -3,7 +3,7 @@ import { EXIT, SeqError } from '../core/errors.js';
 import { errorWord, inBetween, parseObject } from '../core/http-answer.js';
 import { httpCall } from '../core/http-call.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
-import { losesTls } from '../core/nodes/forwarding-addresses.js';
+import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
 import { Patience, noSequencer } from './retry.js';
 import { refuseHopeless, whyNobody, type Sequencers } from './sequencers.js';
 import type { ConfirmedHead } from './types.js';
@@ -61,7 +61,7 @@ async function askLeader(
   if (named === undefined) return null;
   // A process that is being drained answers with LANE_MOVED, and later calls need that when it has ended.
   if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
-  if (sequencers.access.token !== undefined && losesTls(named.from, named.url))
+  if (sequencers.access.token !== undefined && isLessPrivate(named.from, named.url))
     return `${named.id} leads at ${named.url}, and the token is not sent without TLS`;
   // A head does not say of which chain it is.
   const there = await sequencers.askOne(named.url, signal);

@@ -51,11 +51,12 @@ export class Sequencers {
     this.#wanted = { cluster, lane };
   }
 
-  /** All addresses, asked at once. */
+  /** All addresses, asked at once. Where all given ones lead to strangers, a silent named one is left out. */
   async ask(signal: AbortSignal): Promise<StatusAnswer[]> {
     const answers = await Promise.all(this.forwarding.besides(this.urls).map((url) => this.askOne(url, signal)));
     if (!signal.aborted) this.forwarding.skipSilent(answers);
-    return answers;
+    const allStrange = answers.slice(0, this.urls.length).every((one) => !one.answered && one.stranger);
+    return allStrange ? answers.filter((one) => one.answered || one.stranger) : answers;
   }
 
   /** A sequencer of another cluster or lane counts as one that gave no answer. */

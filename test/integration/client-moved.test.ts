@@ -73,6 +73,23 @@ test('the named address is silent while the drained process ends → it is asked
   expect(await client.head()).toMatchObject({ height: 2 });
 });
 
+test('the named address is dead, and the given one is of another cluster now → WRONG_CLUSTER', async () => {
+  const { a, b, client, move } = await fleet(5000);
+  move();
+  await client.head();
+  await b.server.close();
+  a.api.become({ lane: 'x', cluster: 'other.1' });
+  await expect(client.head()).rejects.toMatchObject({ code: 'WRONG_CLUSTER' });
+});
+
+test('a follower on loopback names a leader on another host → the token stays here', async () => {
+  const { api, server } = await start('a');
+  api.become({ lane: 'x', role: 'follower', leader: { id: 'b', epoch: 8, url: 'http://b.invalid' } });
+  const client = new SequencerClient({ urls: [server.url], lane: 'x', token: 'secret', giveUpMs: 0 });
+  closers.push(() => client.close());
+  await expect(client.head()).rejects.toMatchObject({ why: expect.stringContaining('the token is not sent') });
+});
+
 test('the lane has moved to a process without --http → submit says so', async () => {
   const { a, client } = await fleet(300);
   a.api.become({ lane: 'x', role: 'follower', leader: { id: 'b', epoch: 8, url: '' } });

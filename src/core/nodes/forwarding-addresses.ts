@@ -32,9 +32,7 @@ export class ForwardingAddresses {
 /** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may be anybody's word. */
 export function movedTo(from: string, { code, facts: { url } }: ErrorWord): string | null {
   if (code !== 'LANE_MOVED' || typeof url !== 'string') return null;
-  return typeof targetOf(url, '') === 'string' || losesTls(from, url) || (isPrivate(from) && !isPrivate(url))
-    ? null
-    : url;
+  return typeof targetOf(url, '') === 'string' || isLessPrivate(from, url) ? null : url;
 }
 
 /** Nobody on the network reads a token that is sent there. Loopback may be the near end of a tunnel. */
@@ -44,9 +42,10 @@ function isPrivate(url: string): boolean {
   return protocol === 'https:' || isLoopback(hostname.replace(/[[\]]/g, ''));
 }
 
-export function losesTls(from: string, to: string): boolean {
+/** A token that is safe on its way to `from` could be read on its way to `to`. */
+export function isLessPrivate(from: string, to: string): boolean {
   const isSecure = (url: string): boolean => URL.canParse(url) && new URL(url).protocol === 'https:';
-  return isSecure(from) && !isSecure(to);
+  return (isSecure(from) && !isSecure(to)) || (isPrivate(from) && !isPrivate(to));
 }
 
 /** Throws when the lane goes on nowhere: one process knows that it is closed, and none runs it. */
