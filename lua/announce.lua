@@ -69,7 +69,11 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
 local memory = redis.pcall('INFO', 'memory')
-local function bytes(field) return type(memory) == 'string' and tonumber(string.match(memory, '\n' .. field .. ':(%d+)')) or 0 end
+-- A search for plain text is many times as fast as one for a pattern.
+local function bytes(field)
+  local at = type(memory) == 'string' and string.find(memory, '\n' .. field .. ':', 1, true)
+  return at and tonumber(string.match(memory, '^%d+', at + #field + 2)) or 0
+end
 -- Clients' buffers are gone in a moment, and trimming does not free them. So they do not count.
 local used = string.format('%d', math.max(0, bytes('used_memory') - bytes('mem_clients_normal')))
 

@@ -150,7 +150,7 @@ if record[1] then
     local head, head_epoch, floor = whole(record[6]), whole(record[7]), whole(record[9])
     local intact = record[3] == here and epoch and head and head_epoch and floor and record[4] and claimant and record[8]
       and record[10] and length == head - floor
-      and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', 1) == 0)
+      and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', '1') == 0)
     if intact then
       if config ~= '' then lock = owner end
       -- A stray epoch is damage, and no promise. A head of a later term shows that the caller was succeeded instead.
@@ -180,7 +180,7 @@ end
 local head, floor = whole(record[6]), whole(record[9])
 local keeps = pending and resume_head_text ~= '' and record[3] == here and record[6] == resume_head_text and record[8] == resume_hash
   and record[7] and head and floor and record[10] and length == head - floor
-  and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', 1) == 0)
+  and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', '1') == 0)
 
 local used = {}
 for old in string.gmatch(record[14] or '', '%S+') do used[#used + 1] = old end

@@ -148,7 +148,7 @@ elseif not (epoch and head and head_epoch and floor and record.incarnation and r
   admission, why = 'damaged', 'the admission record or the epoch key is incomplete or not a number'
 elseif length ~= head - floor then
   admission, why = 'damaged', string.format('the stream holds %d entries, the record says %d', length, head - floor)
-elseif length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', 1) > 0 then
+elseif length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', '1') > 0 then
   admission, why = 'damaged', string.format('the stream reaches above the head of the record, %d-%d', head, head_epoch)
 end
 

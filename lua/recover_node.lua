@@ -132,7 +132,7 @@ local actual = table.concat({ run_id(server, replication, record[3]), record[1] 
 if actual ~= expect then return { 'refused', 'EXPECTATION', 'why', 'moved', 'actual', actual } end
 if epoch > writer_epoch then return { 'refused', 'FENCING_ERROR', 'check', 'epoch', 'epoch', string.format('%d', epoch) } end
 if keep == '1' then
-  local last = length > 0 and redis.call('XREVRANGE', stream_key, '+', '-', 'COUNT', 1)[1]
+  local last = length > 0 and redis.call('XREVRANGE', stream_key, '+', '-', 'COUNT', '1')[1]
   local ends = last and last[1] == string.format('%d-%d', new_head, new_head_epoch)
   if length ~= new_head - new_floor or (length > 0 and not ends) then
     return { 'refused', 'NOT_READY', 'head', last and string.match(last[1], '^(%d+)') or '0' }

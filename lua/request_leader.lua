@@ -107,7 +107,7 @@ local incarnation, claimant, head_hash, floor_hash = record[4], record[5], recor
 local epoch, head, head_epoch, floor = whole(token), whole(record[6]), whole(record[7]), whole(record[9])
 if not (epoch and head and head_epoch and floor and incarnation and claimant and head_hash and floor_hash)
   or length ~= head - floor
-  or (length > 0 and #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', 1) > 0) then
+  or (length > 0 and #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', '1') > 0) then
   return { 'refused', 'NOT_ADMITTED', 'why', 'damaged' }
 end
 -- end common

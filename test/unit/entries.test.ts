@@ -80,3 +80,8 @@ test('entries: without payloads → the same, and no hash is checked', () => {
   ]);
   expect(damaged.map(({ why }) => why)).toEqual(['field hash is not 64 hex digits']);
 });
+
+test.each([8, 7 + 2 ** 32])('entries: a block that was just checked comes again as height %i → damaged', (height) => {
+  const read = parseEntries([raw(fieldsOf(block)), raw(but('height', String(height)), `${height}-3`)], { data: true });
+  expect(read.damaged).toMatchObject([{ height, why: 'its hash is not that of its content' }]);
+});

@@ -30,6 +30,7 @@ function hash(fields: Map<string, Buffer>, name: string): string {
 
 /** A block whose hash was checked recently. Its Buffers belong to the answer that it came with. */
 interface Checked {
+  height: number;
   rawHash: Buffer;
   rawParent: Buffer;
   hash: string;
@@ -47,17 +48,22 @@ let checkedBytes = 0;
 const MOST_CHECKED = 2048;
 const MOST_CHECKED_BYTES = 8 * 1024 * 1024;
 
-function remember(height: number, one: Checked): void {
-  const former = checked.get(height)?.data.length ?? 0;
+/** Lanes have the same heights, so the start of the hash tells their blocks apart. A collision costs one SHA-256. */
+function placeOf(height: number, rawHash: Buffer): number {
+  return rawHash.length < 4 ? 0 : (height ^ rawHash.readInt32LE(0)) & 0x3fffffff;
+}
+
+function remember(place: number, one: Checked): void {
+  const former = checked.get(place)?.data.length ?? 0;
   if (checked.size >= MOST_CHECKED || checkedBytes - former + one.data.length > MOST_CHECKED_BYTES) {
     checked.clear();
     checkedBytes = 0;
   } else {
     checkedBytes -= former;
-    checked.delete(height);
+    checked.delete(place);
   }
   if (one.data.length > MOST_CHECKED_BYTES) return;
-  checked.set(height, one);
+  checked.set(place, one);
   checkedBytes += one.data.length;
 }
 
@@ -152,9 +158,10 @@ function soundEntry(id: unknown, flat: readonly unknown[], withData: boolean): E
   if (height < 0 || epoch < 0 || timestamp < 0 || !isIdOf(id, rawHeight, rawEpoch)) return null;
   const owner = ownerOf(rawOwner);
   const size = data.length;
-  const known = checked.get(height);
+  const place = placeOf(height, rawHash);
+  const known = checked.get(place);
   if (
-    known !== undefined &&
+    known?.height === height &&
     known.timestamp === timestamp &&
     known.rawHash.equals(rawHash) &&
     known.rawParent.equals(rawParent)
@@ -168,7 +175,7 @@ function soundEntry(id: unknown, flat: readonly unknown[], withData: boolean): E
   if (!HASH.test(hash) || !HASH.test(parent)) return null;
   if (!withData) return { height, hash, parent, timestamp, epoch, owner, size };
   if (blockHash({ height, parent, timestamp, data }) !== hash) return null;
-  remember(height, { rawHash, rawParent, hash, parent, timestamp, data });
+  remember(place, { height, rawHash, rawParent, hash, parent, timestamp, data });
   return { height, hash, parent, timestamp, epoch, owner, size, data };
 }
 

@@ -49,6 +49,7 @@ import {
   memoryOf,
   parseErrorReply,
   parseInfo,
+  parseMemoryInfo,
   parseReply,
   list,
   readOrUnknown,
@@ -671,7 +672,7 @@ let lastInfo: { server: unknown; info: Record<string, string> } | undefined;
 /** All lanes of one shared read bring the same answer of INFO. It is parsed once. */
 function infoOf(server: unknown, replication: unknown): Record<string, string> {
   if (lastInfo === undefined || lastInfo.server !== server || !Buffer.isBuffer(server))
-    lastInfo = { server, info: parseInfo(`${text(server)}\n${text(replication)}`) };
+    lastInfo = { server, info: parseMemoryInfo(`${text(server)}\n${text(replication)}`) };
   return lastInfo.info;
 }
 

@@ -164,6 +164,15 @@ export function parseInfo(raw: string): Record<string, string> {
   return info;
 }
 
+const MEMORY_FIELDS = /^(role|run_id|master_replid2?|second_repl_offset):(.*)/gm;
+
+/** As `parseInfo`, with only the fields that `memoryOf` needs. Every read of a tail brings them. */
+export function parseMemoryInfo(raw: string): Record<string, string> {
+  const info: Record<string, string> = {};
+  for (const [, name, value] of raw.matchAll(MEMORY_FIELDS)) info[name!] = value!;
+  return info;
+}
+
 /**
  * Whose memory a server has, from INFO server and replication, in the form of the scripts (lua, "common: run id"). ''
  * for a replica. `noted` is the name in a record; a record of version 0.1.0 has another form.

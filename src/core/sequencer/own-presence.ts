@@ -14,6 +14,8 @@ const BLOCKS_TOLD = 32;
 export class OwnPresence {
   /** Commit latencies of the newest blocks of this term, ms. */
   private commits: readonly number[] = [];
+  /** The sizes that the last record summarised. They are not read from the store again. */
+  private told = { from: 0, sizes: [] as number[] };
 
   constructor(
     private readonly store: ChainStore,
@@ -61,9 +63,12 @@ export class OwnPresence {
     const { height } = store.head();
     const [first, last] = [store.header(Math.max(1, height - BLOCKS_TOLD + 1)), store.header(height)];
     if (!first || !last || last.height === first.height) return {};
-    let bytes = 0;
-    for (let at = first.height + 1; at <= last.height; at++) bytes += store.header(at)?.size ?? 0;
     const count = last.height - first.height;
+    const { from, sizes: known } = this.told;
+    const sizeAt = (at: number): number => known[at - from] ?? store.header(at)?.size ?? 0;
+    const sizes = Array.from({ length: count }, (_, i) => sizeAt(first.height + 1 + i));
+    this.told = { from: first.height + 1, sizes };
+    const bytes = sizes.reduce((sum, size) => sum + size);
     return {
       blockBytes: String(Math.round(bytes / count)),
       blockEveryMs: String(Math.max(1, Math.round((last.timestamp - first.timestamp) / count))),

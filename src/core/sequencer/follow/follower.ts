@@ -486,6 +486,7 @@ export class Follower {
         for (const anomaly of anomalies) this.options.onAnomaly(anomaly);
         return;
       }
+      if (this.views.every(({ entries }) => entries.size === 0)) return;
     }
   }
 
