@@ -194,7 +194,7 @@ export interface ClusterView {
 }
 
 /** How the processes of this cluster are started, where that is known. So all verbs that judge name one command. */
-export type StartCommands = Pick<SummarizeOptions, 'startCommand' | 'startSequencers' | 'complete'>;
+export type StartCommands = Pick<SummarizeOptions, 'startCommand' | 'startSequencers' | 'newId' | 'complete'>;
 
 export interface SummarizeOptions {
   /** Makes a command for the operator run as it stands (TLS and user of a node). */
@@ -217,4 +217,6 @@ export interface SummarizeOptions {
   startCommand?: (nodeId: string) => string | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */
   startSequencers?: (id?: string) => string[];
+  /** The id to suggest where no sequencer is known. */
+  newId?: string;
 }

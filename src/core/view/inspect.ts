@@ -26,8 +26,8 @@ export interface InspectOptions extends SummarizeOptions {
   twice?: boolean;
   /** Leaves out what the servers say of themselves (INFO): one of many lanes on the same servers. */
   brief?: boolean;
-  /** Gives a brief answer its INFO, from a reading that many lanes share. */
-  infoOf?: (node: NodePort) => Promise<NodeView['info']>;
+  /** Gives a brief answer its INFO, from a reading that many lanes share. If that fails, so does the answer. */
+  infoOf?: (node: NodePort) => Promise<NodeReply<NodeView>>;
 }
 
 export async function inspectCluster(options: InspectOptions): Promise<ClusterView> {
@@ -128,7 +128,11 @@ export async function probeNodes({
           : reply.outcome === 'unknown'
             ? null
             : Math.round((clock.now() - startedAt) * 10) / 10;
-      if (infoOf && reply.outcome === 'accepted') reply.value.info = await infoOf(node);
+      if (infoOf && reply.outcome === 'accepted') {
+        const full = await infoOf(node);
+        if (full.outcome !== 'accepted') return { id: node.id, url: node.url, reply: full, rttMs: null };
+        reply.value.info = full.value.info;
+      }
       return { id: node.id, url: node.url, reply, rttMs, askedAt: startedAt };
     }),
   );

@@ -35,6 +35,8 @@ export class Fleet {
       ...commands,
       // Whoever looks at many lanes does not want to start a process for each.
       complete: (line) => commands.complete!(line.replace(RUN_OF_ONE, `$1 --lanes '${pattern}'`)),
+      // seq-a may be running with another pattern.
+      newId: 'seq-new',
       cluster: identity.cluster,
       target: targetFlags(settings, nodes),
       wanted: lanePattern(pattern),

@@ -5,7 +5,7 @@ import { clusterNamed, familyOf } from '../../generation.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../ports.js';
-import type { NodeView } from '../../protocol/types.js';
+import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeProbe, StartCommands } from '../../view/cluster-view.js';
 import { inspectWithProbes } from '../../view/inspect.js';
 import { configurationAmong } from '../../view/membership.js';
@@ -53,7 +53,7 @@ export class LaneReader {
   private readonly hanging: HangingServers;
   private readonly access: LaneAccess;
   /** By the address of the server, for one reading of the lanes. */
-  private readonly infos = new Map<string, Promise<NodeView['info']>>();
+  private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private cluster: string;
 
   constructor(readonly options: LaneReaderOptions) {
@@ -143,17 +143,16 @@ export class LaneReader {
   }
 
   /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */
-  private readonly infoOf = (node: NodePort): Promise<NodeView['info']> => {
+  private readonly infoOf = (node: NodePort): Promise<NodeReply<NodeView>> => {
     if (!this.infos.has(node.url)) this.infos.set(node.url, this.askInfo(node));
     return this.infos.get(node.url)!;
   };
 
-  private async askInfo(node: NodePort): Promise<NodeView['info']> {
+  private async askInfo(node: NodePort): Promise<NodeReply<NodeView>> {
     const { limitMs, clock } = this.options;
     const reply = await bounded(node.call({ script: 'inspect' }, limitMs), limitMs, clock);
-    if (reply.outcome === 'accepted') return reply.value.info;
-    this.infos.delete(node.url);
-    return {};
+    if (reply.outcome !== 'accepted') this.infos.delete(node.url);
+    return reply;
   }
 }
 

@@ -89,7 +89,9 @@ function nobodyLeads(facts: Facts, target: string, options: SummarizeOptions): F
   const lanes = facts.committed?.height === 0 && !/ --lane /.test(target) ? [`seq lane ls${target}`] : [];
   return noLeader(
     `no sequencer announces itself${told}`,
-    steps.length > 0 ? steps : known(options.startSequencers?.(), `seq run --id seq-a${target}`, ...lanes),
+    steps.length > 0
+      ? steps
+      : known(options.startSequencers?.(), `seq run --id ${options.newId ?? 'seq-a'}${target}`, ...lanes),
   );
 }
 
