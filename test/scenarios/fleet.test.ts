@@ -48,6 +48,16 @@ async function viewOf(fleet: VirtualFleet, lane: string, node = 0) {
   return reply.value;
 }
 
+function readerOf({ clock }: VirtualFleet, ports: MemoryNode[]): LaneReader {
+  return new LaneReader({
+    ...{ cluster: '', target: '', limitMs: 100, clock, signal: new AbortController().signal },
+    openLane: () => ports,
+    nodes: [],
+    wanted: () => true,
+    openLaneNode: () => Promise.reject(new Error('no other member')),
+  });
+}
+
 it('quiet lanes → renewals and readings of the lease at shared moments, and nothing else', async () => {
   const { fleet, since } = await settled('a', 'b', 'c');
   await fleet.clock.advance(10_000);
@@ -55,7 +65,7 @@ it('quiet lanes → renewals and readings of the lease at shared moments, and no
   const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
   expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
   expect(count('extend_lock')).toBe(10);
-  expect(count('read_lease'), 'of both followers together').toBeLessThan(7);
+  expect(count('read_lease'), 'of both followers together').toBeLessThan(2.5);
   expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
   expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
 });
@@ -72,6 +82,26 @@ it('a process dies → each of its lanes goes to the next in rank when its lease
     absent: [{ id: 'a' }],
   });
 });
+
+it.each(['r1', 'r2', 'r3'])('a process dies while %s hangs → its lanes are led when their leases end', async (node) => {
+  const { fleet, a, b } = await settled('a', 'b');
+  b.unreached = [node];
+  a.dead = true;
+  await fleet.clock.advance(LEASE_MS + 100);
+  expectPlaced(fleet, 'b');
+});
+
+it.each(['r1', 'r2', 'r3'])(
+  'a process renews on %s alone, and dies → its lanes are led within two leases',
+  async (node) => {
+    const { fleet, a } = await settled('a', 'b');
+    a.unreached = ['r1', 'r2', 'r3'].filter((id) => id !== node);
+    await fleet.clock.advance(1900);
+    a.dead = true;
+    await fleet.clock.advance(2 * LEASE_MS - 1900);
+    expectPlaced(fleet, 'b');
+  },
+);
 
 it('a process with many lanes dies → all are led in time, work is committed at once, empty blocks follow', async () => {
   const fleet = new VirtualFleet(Array.from({ length: 150 }, (_, i) => `tile-${i}`));
@@ -167,20 +197,24 @@ it.each([
 ])('a lane is read in the middle of a hand-over, and its successor %s', async (_, dead, expected) => {
   const { fleet, a, b } = await settled('a', 'b');
   const lane = shareOf('a', 'a', 'b')[0]!;
-  const options = { cluster: '', target: '', limitMs: 100, clock: fleet.clock, signal: new AbortController().signal };
-  const reader = new LaneReader({
-    ...options,
-    openLane: (name) => portsOf(fleet, name),
-    nodes: [],
-    wanted: () => true,
-    openLaneNode: () => Promise.reject(new Error('no other member')),
-  });
+  const reader = readerOf(fleet, portsOf(fleet, lane));
   b.dead = dead;
   void a.lanes.get(lane)!.handOver(['b'], 'test', false);
   for (let turn = 0; turn < 100 && fleet.leaderOf(lane) === 'a'; turn++) await Promise.resolve();
   const read = reader.each([fleet.entries.get(lane)!], ({ view }) => view.reasonCode);
   await fleet.clock.advance(300);
   expect(await read).toEqual([expected]);
+});
+
+it('a server shows a lane, but not whether it takes writes → the lane is not called OK', async () => {
+  const { fleet } = await settled('a', 'b');
+  const ports = portsOf(fleet, 'tile-0');
+  const send = ports[0]!.call.bind(ports[0]);
+  ports[0]!.call = async (call, limitMs) =>
+    'brief' in call ? send(call, limitMs) : { outcome: 'unknown', step: 'call', cause: 'no answer', limitMs };
+  const read = readerOf(fleet, ports).each([fleet.entries.get('tile-0')!], ({ view }) => view.verdict);
+  await fleet.clock.advance(LEASE_MS);
+  expect(await read).toEqual(['WARN']);
 });
 
 it('all processes get a signal together → nothing is handed to and fro, and every drain ends', async () => {

@@ -6,6 +6,7 @@ import { PROCESS_LANE, type HandOver } from '../../src/core/fleet-share.js';
 import type { LaneEntry } from '../../src/core/fleet/entries.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { FleetProcess } from '../../src/core/fleet/process/fleet-process.js';
+import { pause } from '../../src/core/nodes/pause.js';
 import type { Clock, NodePort, Producer } from '../../src/core/ports.js';
 import { batchProducer, largestItem } from '../../src/core/produce/batch.js';
 import { Inbox } from '../../src/core/sequencer/lead/inbox.js';
@@ -24,6 +25,8 @@ export interface VirtualProcess {
   handed: HandOver[];
   /** Set it to kill the process: none of its timers and calls comes back. */
   dead: boolean;
+  /** Its calls to these nodes are lost. */
+  unreached?: string[];
   duplicate: boolean;
 }
 
@@ -146,6 +149,13 @@ export class VirtualFleet {
       const send = port.call.bind(port);
       port.call = (call, limitMs) => {
         if (one.dead) return new Promise(() => undefined);
+        if (one.unreached?.includes(port.id))
+          return pause(this.clockOf(one), limitMs).then(() => ({
+            outcome: 'unknown',
+            step: 'call',
+            cause: 'no answer',
+            limitMs,
+          }));
         if (lane !== PROCESS_LANE) this.calls.push({ script: call.script, at: this.clock.now() });
         return send(call, limitMs);
       };

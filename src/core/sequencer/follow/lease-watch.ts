@@ -11,7 +11,7 @@ import {
   type ProbeResult,
 } from '../../nodes/probe.js';
 import type { Random } from '../../ports.js';
-import { leaseState, type CallResult, type Height, type NodeView } from '../../protocol/types.js';
+import { leaseState, type CallResult, type Height, type NodeReply, type NodeView } from '../../protocol/types.js';
 
 type Lease = CallResult['read_lease'];
 
@@ -42,6 +42,8 @@ interface Watch {
   freeAt: number;
   /** The store must have reached this height by the next reading. */
   head: Height;
+  /** The nodes that are read one at a time, the next one first. Empty unless all members show one lock. */
+  turns: number[];
 }
 
 export class LeaseWatch {
@@ -56,7 +58,7 @@ export class LeaseWatch {
 
   /** False: the lane needs probes. */
   start(seen: ProbeResult): boolean {
-    const { mayRest, ttlMs, random } = this.options;
+    const { mayRest, ttlMs, random, membership } = this.options;
     this.stop();
     if (!mayRest()) return false;
     const lines = seen.replies.map((reply) =>
@@ -65,10 +67,11 @@ export class LeaseWatch {
         : '',
     );
     const until = seen.at + PROBE_EVERY_MS * (1 + random.unit());
-    return this.goOn(
-      { lines, until, views: admittedViews(seen), longestMs: longestLeaseMs(seen, ttlMs), freeAt: 0, head: 0 },
-      seen,
-    );
+    const views = admittedViews(seen);
+    const members = lines.flatMap((_, node) => (membership.asks(node) ? node : []));
+    const alike = views.length === members.length && views.every(({ lock }) => lock?.owner === views[0]!.lock?.owner);
+    const longestMs = longestLeaseMs(seen, ttlMs);
+    return this.goOn({ lines, until, views, longestMs, freeAt: 0, head: 0, turns: alike ? members : [] }, seen);
   }
 
   stop(): void {
@@ -78,15 +81,20 @@ export class LeaseWatch {
 
   /** False: the lease may end before the next beat. */
   private goOn(watch: Watch, seen: ProbeResult<Pick<Lease, 'lock' | 'head'>>): boolean {
-    const { membership, ttlMs, share, beatMs } = this.options;
+    const { membership, ttlMs } = this.options;
     const freeMs = Math.min(ttlMs, untilFreeMs(seen, membership.quorum, ttlMs));
     const heads = seen.replies.map((reply) => (reply?.outcome === 'accepted' ? reply.value.head : 0));
     watch.head = heads.sort((a, b) => b - a)[membership.quorum - 1] ?? 0;
-    watch.freeAt = seen.at + freeMs;
+    return this.waitFor(watch, seen.at, freeMs);
+  }
+
+  private waitFor(watch: Watch, readAt: number, freeMs: number): boolean {
+    const { share, beatMs } = this.options;
+    watch.freeAt = readAt + freeMs;
     if (freeMs <= beatMs + SLACK_MS) return false;
     this.watch = watch;
     // Halfway between two renewals. At a beat just before the leader's, each reading would find the shortest lease.
-    this.cancel = share.tick(() => this.due(watch, seen.at), freeMs - beatMs / 2 - SLACK_MS);
+    this.cancel = share.tick(() => this.due(watch, readAt), freeMs - beatMs / 2 - SLACK_MS);
     return true;
   }
 
@@ -98,27 +106,50 @@ export class LeaseWatch {
       mayRest() &&
       share.isBystander(watch.views);
     if (passes) this.cancel = share.beat(() => this.due(watch, readAt));
+    else if (watch.turns.length > 0) this.readOne(watch);
     else void this.read(watch);
   }
 
+  /** One node can show that all is as it was. Anything else is read from all, and so is a node that is late. */
+  private readOne(watch: Watch): void {
+    const { nodes, nodeTimeoutMs, share, clock, ttlMs, beatMs, head } = this.options;
+    const node = watch.turns.shift()!;
+    watch.turns.push(node);
+    let late = false;
+    this.cancel = share.tick(() => {
+      late = true;
+      void this.read(watch);
+    }, beatMs / 4);
+    void nodes[node]!.call({ script: 'read_lease' }, nodeTimeoutMs).then((reply) => {
+      if (late || this.watch !== watch) return;
+      this.cancel();
+      const at = clock.now();
+      const same = reply.outcome === 'accepted' && reply.value.head <= head().height && !differs(watch, reply, node);
+      const freeMs = same && !this.needsProbe(watch, at) ? Math.min(ttlMs, reply.value.lock?.pttlMs ?? 0) : 0;
+      if (!this.waitFor(watch, at, freeMs)) void this.read(watch);
+    });
+  }
+
+  private needsProbe(watch: Watch, at: number): boolean {
+    const { mayRest, head } = this.options;
+    return !mayRest() || at > watch.until || head().height < watch.head;
+  }
+
   private async read(watch: Watch): Promise<void> {
-    const { mayRest, head, wake } = this.options;
     const seen = await askMembers({ script: 'read_lease' }, this.options, FLEET_GRACE_MS);
     if (this.watch !== watch) return;
-    const changed = !mayRest() || seen.at > watch.until || head().height < watch.head || differs(watch, seen);
+    const changed = this.needsProbe(watch, seen.at) || seen.replies.some((reply, node) => differs(watch, reply, node));
     if (this.goOn(watch, seen) && !changed) return;
     this.stop();
-    wake(watch.freeAt, changed);
+    this.options.wake(watch.freeAt, changed);
   }
 }
 
-function differs({ lines, longestMs }: Watch, { replies }: ProbeResult<Lease>): boolean {
-  return replies.some((reply, node) => {
-    if (reply === null) return false;
-    if (reply.outcome !== 'accepted') return lines[node] !== '';
-    const pttlMs = reply.value.lock?.pttlMs ?? 0;
-    return lines[node] !== lineOf(reply.incarnation, reply.value) || pttlMs < 0 || pttlMs > longestMs;
-  });
+function differs({ lines, longestMs }: Watch, reply: NodeReply<Lease> | null, node: number): boolean {
+  if (reply === null) return false;
+  if (reply.outcome !== 'accepted') return lines[node] !== '';
+  const pttlMs = reply.value.lock?.pttlMs ?? 0;
+  return lines[node] !== lineOf(reply.incarnation, reply.value) || pttlMs < 0 || pttlMs > longestMs;
 }
 
 function lineOf(incarnation: string, { lock, state }: Omit<Lease, 'head'>): string {
