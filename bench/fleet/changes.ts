@@ -47,7 +47,8 @@ export async function killed(on: Measuring, fleet: RunningFleet, id: string): Pr
   const others = [...fleet.processes.keys()].flatMap((other) => (other === id ? [] : ledBy(fleet, other)[0]!));
   let stop = trickle(fleet, others);
   await setTimeout(4000);
-  const quietMs = quantile((await stop()).ms, 0.99);
+  const quiet = (await stop()).ms;
+  const quietMs = quantile(quiet, 0.99);
   const killedAt = Date.now();
   await fleet.signal(id, 'SIGKILL');
   const endAt = await leaseEnds(fleet, lanes);
@@ -84,6 +85,7 @@ export async function killed(on: Measuring, fleet: RunningFleet, id: string): Pr
     });
   }
   on.figure({ what: 'kill -9: commits of other lanes before, p99', value: quietMs, unit: 'ms' });
+  on.figure({ what: 'kill -9: commits of other lanes before, slowest', value: Math.max(...quiet), unit: 'ms' });
   on.figure({
     what: 'kill -9: commits of other lanes meanwhile, slowest',
     value: Math.max(...ms),

@@ -60,3 +60,17 @@ test.each([
   await clock.advance(990);
   expect(sent).toBe(most);
 });
+
+test('promotions: four begin together, more when they are slow; waiting work needs only a free slot', async () => {
+  const clock = new ManualClock();
+  const { promotion } = new Pace(clock).gates;
+  const running: (() => void)[] = [];
+  for (let lane = 0; lane < 40; lane++) promotion((done) => running.push(done), false);
+  expect(running).toHaveLength(4);
+  running.shift()!();
+  expect(running).toHaveLength(4);
+  promotion((done) => running.push(done), true);
+  expect(running).toHaveLength(5);
+  await clock.advance(1000);
+  expect(running).toHaveLength(16);
+});

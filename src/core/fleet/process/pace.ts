@@ -11,14 +11,19 @@ const ROUTINE = { times: 4, leastMs: 40 };
 const RUSH = { lanes: 16, withinMs: 1000, restMs: 600 };
 /** A re-admission is about so many round trips. */
 const REGAIN = { times: 6, leastMs: 60 };
+/**
+ * What begins together is answered together, and commits of other lanes wait behind it. So only a few begin within this
+ * time, unless they end sooner. Over a slow link all slots are still used.
+ */
+const BURST_MS = 20;
 
 export class Pace {
-  private readonly prompt = new Slots(16);
+  private readonly prompt: Slots;
   private readonly polls = new Slots(16);
   private readonly records = new Slots(16);
   private readonly neededRecords = new Slots(16);
   private readonly regains = new Slots(8);
-  private readonly promotions = new Slots(16);
+  private readonly promotions: Slots;
   /** When the last lanes were taken over or handed over here. */
   private changedAt: number[] = [];
   /** How long a prompt call has lately taken, its wait for a slot included; ms. */
@@ -27,7 +32,10 @@ export class Pace {
   constructor(
     private readonly clock: Clock,
     private readonly rushLanes = RUSH.lanes,
-  ) {}
+  ) {
+    this.prompt = new Slots(16, { most: 8, ms: BURST_MS, clock });
+    this.promotions = new Slots(16, { most: 4, ms: BURST_MS, clock });
+  }
 
   readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'inRush'> = {
     probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),

@@ -8,6 +8,8 @@ import type { FleetMember } from '../processes.js';
 
 /** A lane that nobody has led yet waits so many turns for a process that has not read of it. */
 const NEW_LANE_TURNS = 8;
+/** Each start may bring a new id. Only those that have just gone still hold leases. */
+const MOST_GONE = 64;
 
 export class Roster {
   private members: readonly FleetMember[] = [];
@@ -28,6 +30,11 @@ export class Roster {
     return `${this.digests.members}.${this.digests.places}`;
   }
 
+  /** How many processes live and are not being drained. */
+  get staying(): number {
+    return this.members.filter(({ draining }) => !draining).length;
+  }
+
   member(id: string): FleetMember | undefined {
     return this.members.find((one) => one.id === id);
   }
@@ -46,6 +53,7 @@ export class Roster {
     if (members.some((one) => one.draining) || members.length !== this.members.length) this.bystanding = new WeakMap();
     for (const { id } of this.members) this.gone.add(id);
     for (const { id } of members) this.gone.delete(id);
+    for (const id of this.gone) if (this.gone.size > MOST_GONE) this.gone.delete(id);
     this.members = members;
     const staying = members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
     if (this.note('members', staying)) this.changedAt = now;

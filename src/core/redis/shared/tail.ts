@@ -54,6 +54,8 @@ const MOST_REST_MS = 60;
 /** When one quiet lane after the other gets a block, as in a takeover, the quiet XREAD pauses so much longer. */
 const STIRRED_MS_A_STREAM = 0.5;
 const MOST_STIRRED_MS = 400;
+/** So many quiet lanes get their entries in one turn of the event loop. Commits of other lanes go in between. */
+const WOKEN_A_TURN = 16;
 const SLACK_MS = 1000;
 /** After an answer was cut off, reads stay smaller for this long. */
 const SHRUNK_MS = 5000;
@@ -161,13 +163,20 @@ export class SharedTail {
       const entries = again ? Math.ceil((count * asked.length) / 2) : Infinity;
       reader.shrunk = { entries, until: performance.now() + SHRUNK_MS };
     }
-    if (answer.answered) for (const { one, read } of answer.value) this.settle(one, { answered: true, value: read });
+    if (answer.answered) await this.deliver(answer.value, reader === this.quiet ? WOKEN_A_TURN : Infinity);
     else for (const one of asked) this.settle(one, answer);
     const brought = answer.answered ? answer.value.flatMap(({ read }) => read.entries?.length ?? []) : [];
     // A stream that brings many entries would fall behind.
     if (brought.length < 2 || brought.some((entries) => entries >= count / 2)) return 0;
     if (reader === this.quiet) return Math.min(MOST_STIRRED_MS, asked.length * STIRRED_MS_A_STREAM);
     return Math.min(MOST_REST_MS, brought.length * REST_MS_A_LANE);
+  }
+
+  private async deliver(reads: { one: Waiting; read: TailRead }[], aTurn: number): Promise<void> {
+    for (const [at, { one, read }] of reads.entries()) {
+      if (at > 0 && at % aTurn === 0) await new Promise((resolve) => setTimeout(resolve, GATHER_MS));
+      this.settle(one, { answered: true, value: read });
+    }
   }
 
   private settle(one: Waiting, answer: Answer<TailRead>): void {
