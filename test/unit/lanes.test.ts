@@ -22,6 +22,32 @@ const registry = (...entries: LaneEntry[]) => new Map(entries.map((one) => [one.
 const shown = (lanes: ReadonlyMap<string, LaneEntry>) =>
   [...lanes.values()].map(({ name, version, writer, state }) => `${name} ${version} ${writer} ${state}`);
 
+describe('a registry that is read again', () => {
+  const texts = (...entries: LaneEntry[]) => entries.map((one) => ({ name: one.name, text: entryText(one) }));
+
+  test('lanes: the same entries in another order → nothing is parsed, judged or merged anew', () => {
+    const first = entriesOf(texts(entry('b', 1), entry('a', 1)));
+    const again = entriesOf(texts(entry('a', 1), entry('b', 1)));
+    expect([...first.keys()]).toEqual(['a', 'b']);
+    expect(judgeLanes([first, again], 3).lanes).toBe(first);
+    expect(mergeLanes([registry(entry('a', 1)), again])).toBe(first);
+  });
+
+  test.each([
+    ['changed', [entry('a', 1), entry('b', 2)]],
+    ['gone', [entry('a', 1)]],
+    ['in the place of another', [entry('a', 1), entry('c', 1)]],
+  ])('lanes: an entry is %s → it is seen', (_, entries) => {
+    entriesOf(texts(entry('a', 1), entry('b', 1)));
+    expect([...entriesOf(texts(...entries)).values()]).toEqual(entries);
+  });
+
+  test('lanes: one node alone shows a removal, twice → it does not count', () => {
+    const lone = () => entriesOf(texts(entry('a', 3, 'aa', 'removed')));
+    expect([lone(), lone()].map((one) => judgeLanes([one], 3).lanes.size)).toEqual([0, 0]);
+  });
+});
+
 describe('an entry', () => {
   test('lanes: text and back → the same entry', () => {
     expect(parseEntry({ name: 'a', text: entryText(entry('a', 7, 'beef', 'closed')) })).toEqual(

@@ -1,5 +1,5 @@
 // One entry of the lane registry, and what the registries of several nodes say together (docs/decisions/0015). The
-// registry says which lanes there are. No rule of safety depends on it. Pure.
+// registry says which lanes there are. No rule of safety depends on it. Pure, but for a cache.
 import { quorumOf } from '../config.js';
 import { MAX_NUMBER, type LaneText } from '../protocol/types.js';
 
@@ -53,8 +53,24 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
 
 export type Lanes = ReadonlyMap<string, LaneEntry>;
 
+/**
+ * A cache. As a rule all nodes show the same registry, reading after reading. To parse and compare a thousand entries
+ * each time would hold up every lane of a process for a tenth of a second.
+ */
+let last = { texts: new Map<string, string>(), lanes: new Map() as Lanes };
+
+/** By name. The same texts as last time, in any order, give the same object. */
 export function entriesOf(texts: readonly LaneText[]): Lanes {
-  return new Map(texts.flatMap((one) => parseEntry(one) ?? []).map((entry) => [entry.name, entry]));
+  if (texts.length === last.texts.size && texts.every(({ name, text }) => last.texts.get(name) === text))
+    return last.lanes;
+  const lanes = byName(new Map(texts.flatMap((one) => parseEntry(one) ?? []).map((entry) => [entry.name, entry])));
+  last = { texts: new Map(texts.map(({ name, text }) => [name, text])), lanes };
+  return lanes;
+}
+
+/** The one registry that all of these are, if so. */
+function soleOf(registries: readonly Lanes[]): Lanes | undefined {
+  return registries.every((one) => one === registries[0]) ? registries[0] : undefined;
 }
 
 /** As lua/note_lanes.lua decides: the higher version, then the greater writer. */
@@ -63,12 +79,18 @@ function isNewer(entry: LaneEntry, than: LaneEntry | undefined): boolean {
   return entry.version > than.version || (entry.version === than.version && entry.writer > than.writer);
 }
 
-/** The newest entry of each lane, by name. */
+/** The newest entry of each lane. Where one of the registries has all of them, that one is returned. */
 export function mergeLanes(registries: readonly Lanes[]): Lanes {
+  const sole = soleOf(registries);
+  if (sole !== undefined) return sole;
   const merged = new Map<string, LaneEntry>();
   for (const lanes of registries)
     for (const entry of lanes.values()) if (isNewer(entry, merged.get(entry.name))) merged.set(entry.name, entry);
-  return byName(merged);
+  return registries.findLast((one) => isAllOf(one, merged)) ?? byName(merged);
+}
+
+function isAllOf(lanes: Lanes, merged: Lanes): boolean {
+  return lanes.size === merged.size && missingFrom(lanes, merged).length === 0;
 }
 
 function byName(lanes: Lanes): Lanes {
@@ -80,8 +102,8 @@ export interface Judged {
   lanes: Lanes;
   /** The newest change of each lane that may count, by the nodes that did not answer. At least that of `lanes`. */
   possible: Lanes;
-  /** The greatest version of each lane, whoever wrote it. */
-  highest: ReadonlyMap<string, number>;
+  /** The newest change of each lane, whoever wrote it. */
+  highest: Lanes;
 }
 
 /**
@@ -90,13 +112,15 @@ export interface Judged {
  */
 export function judgeLanes(registries: readonly Lanes[], members: number): Judged {
   const quorum = quorumOf(members);
+  const sole = registries.length >= quorum ? soleOf(registries) : undefined;
+  if (sole !== undefined) return { lanes: sole, possible: sole, highest: sole };
   const silent = members - registries.length;
   const lanes = new Map<string, LaneEntry>();
   const possible = new Map<string, LaneEntry>();
-  const highest = new Map<string, number>();
+  const highest = new Map<string, LaneEntry>();
   for (const name of new Set(registries.flatMap((one) => [...one.keys()]))) {
     const told = registries.flatMap((one) => one.get(name) ?? []).sort((a, b) => (isNewer(a, b) ? -1 : 1));
-    highest.set(name, told[0]!.version);
+    highest.set(name, told[0]!);
     // A node that has a later change has passed this one.
     const maybe = told[Math.max(0, quorum - silent - 1)];
     // A lane is made before it is listed. So a first entry that may have counted names a lane, and hides none.
@@ -112,11 +136,12 @@ export function judgeLanes(registries: readonly Lanes[], members: number): Judge
  * quorum passes it by.
  */
 export function nextVersion({ lanes, highest }: Judged, name: string): number {
-  const greatest = highest.get(name) ?? 0;
+  const greatest = highest.get(name)?.version ?? 0;
   return (greatest < MAX_NUMBER ? greatest : Math.min(lanes.get(name)?.version ?? 0, MAX_NUMBER - 1)) + 1;
 }
 
 /** The entries that a node lacks, or has in an older version. */
 export function missingFrom(lanes: Lanes, merged: Lanes): LaneEntry[] {
+  if (lanes === merged) return [];
   return [...merged.values()].filter((entry) => isNewer(entry, lanes.get(entry.name)));
 }

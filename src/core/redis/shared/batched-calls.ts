@@ -16,6 +16,8 @@ interface Call extends ScriptParts {
 const MOST_CALLS = 64;
 /** A larger payload goes alone: a server checks its memory limit before the first write of a script only. */
 const MOST_PAYLOAD_BYTES = 8 * 1024;
+/** These are read faster as JSON, even for one lane. */
+const LONG_ANSWERS: ReadonlySet<ScriptName> = new Set(['inspect', 'read_lanes']);
 
 export class BatchedCalls {
   private readonly gathered = new Map<ScriptName, Call[]>();
@@ -50,8 +52,7 @@ export class BatchedCalls {
 
   private flush(): void {
     for (const [script, calls] of this.gathered) {
-      // The long answer of `inspect` is read faster as JSON, even for one lane.
-      if (calls.length === 1 && script !== 'inspect') this.sendAlone(script, calls[0]!);
+      if (calls.length === 1 && !LONG_ANSWERS.has(script)) this.sendAlone(script, calls[0]!);
       else void this.sendTogether(script, calls);
     }
     this.gathered.clear();
