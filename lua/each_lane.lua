@@ -1,6 +1,7 @@
 -- each_lane: run one of the other scripts for many lanes in one call. It is no script of its own: the client puts the
 -- text of that script in the place of the line `-- the script`. So every lane passes the very same checks as alone.
--- The common passages that only define functions go to the line `-- its definitions`, so that they are made once.
+-- The common passages that only define functions go to the line `-- its definitions`, so that they are made once. So
+-- does a passage that begins with `-- for all lanes`.
 -- KEYS the keys of each call, one call after the other
 -- ARGV 1 keys of one call · then for each call the number of its arguments, and these
 -- The reply is one JSON list, with the reply of each call or {"err": …}. A call that fails does not stop the others.

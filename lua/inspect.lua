@@ -48,6 +48,7 @@ end
 local REPLICA = { err = 'READONLY a replica has no memory of its own' }
 -- end common
 
+-- for all lanes
 local INFO_FIELDS = {
   server = { 'redis_version', 'valkey_version', 'redis_mode', 'uptime_in_seconds', 'tcp_port' },
   memory = { 'used_memory', 'maxmemory', 'maxmemory_policy' },
@@ -56,6 +57,57 @@ local INFO_FIELDS = {
   replication = { 'role', 'connected_slaves' },
   cluster = { 'cluster_enabled' },
 }
+
+-- A retired server refuses every call, whoever asks.
+local function why_retired(named, moved_to)
+  if moved_to == 'removed' then return 'the lane was removed: its memory here is retired' end
+  local from = 'it was retired from cluster ' .. string.sub(named, 9)
+  return string.find(moved_to, '^%l+://') and from .. ': its successor is at ' .. moved_to or from .. ' and counts for nothing'
+end
+
+-- A process of many lanes writes a lane's record only when it changes, under `<id>+`. The record lives as long as the
+-- one record of that very process, and takes its age from there. Each process is read once in a call.
+local PROCESS, PROCESSES, FROM_PROCESS = 'seq:_fleet:sequencer:', 'seq:_fleet:sequencers', { 'seenAtMs', 'recordTtlMs', 'draining' }
+local processes = {}
+local function process_of(id)
+  if not processes[id] then
+    local process = redis.pcall('HMGET', PROCESS .. id, 'instance', unpack(FROM_PROCESS))
+    process.left = process[1] and redis.call('PTTL', PROCESS .. id)
+    processes[id] = process
+  end
+  return processes[id]
+end
+-- Returns the record's ms to live; nil when the process is gone.
+local function join_process(id, key, presence)
+  local role, instance
+  for i = 1, #presence, 2 do
+    if presence[i] == 'role' then role = presence[i + 1] elseif presence[i] == 'instance' then instance = presence[i + 1] end
+  end
+  -- The last record of a lane that stops stands by itself: it may say why the process has gone.
+  if role == 'stopping' then return redis.call('PTTL', key) end
+  local process = process_of(id)
+  if not process[1] or process[1] ~= instance then return nil end
+  for i, field in ipairs(FROM_PROCESS) do
+    presence[#presence + 1] = field
+    presence[#presence + 1] = process[i + 1] or ''
+  end
+  return process.left
+end
+local function process_ended_at(id)
+  if redis.pcall('EXISTS', PROCESS .. id) ~= 0 then return nil end
+  local index = redis.pcall('ZRANGE', PROCESSES, 0, -1, 'WITHSCORES')
+  for i = 1, #index, 2 do if index[i] == id then return index[i + 1] end end
+end
+
+local time_ms
+local function now()
+  if not time_ms then
+    local time = redis.call('TIME')
+    time_ms = string.format('%d', time[1] * 1000 + math.floor(time[2] / 1000))
+  end
+  return time_ms
+end
+-- end for all lanes
 
 local mistyped = nil
 local denied = nil
@@ -72,9 +124,13 @@ local pairs_of_record = ask(admission_key, 'HGETALL') or {}
 local lock = ask(lock_key, 'GET')
 local token = ask(epoch_key, 'GET')
 local length = ask(stream_key, 'XLEN') or 0
-local hold = ask(hold_key, 'HGETALL') or {}
-local handover = ask(handover_key, 'GET')
-local request = ask(request_key, 'HGETALL') or {}
+local hold, handover, request = {}, false, {}
+-- As a rule none of the three is there.
+if ask(hold_key, 'EXISTS', handover_key, request_key) ~= 0 then
+  hold = ask(hold_key, 'HGETALL') or {}
+  handover = ask(handover_key, 'GET')
+  request = ask(request_key, 'HGETALL') or {}
+end
 local ids = ask(sequencers_key, 'ZRANGE', 0, -1, 'WITHSCORES') or {}
 if denied then return denied end
 
@@ -104,13 +160,6 @@ if save_failed or (brief ~= '1' and string.find(replication, 'min_slaves_good_sl
     info[#info + 1] = 'write_refusal'
     info[#info + 1] = word
   end
-end
-
--- A retired server refuses every call, whoever asks.
-local function why_retired(named, moved_to)
-  if moved_to == 'removed' then return 'the lane was removed: its memory here is retired' end
-  local from = 'it was retired from cluster ' .. string.sub(named, 9)
-  return string.find(moved_to, '^%l+://') and from .. ': its successor is at ' .. moved_to or from .. ' and counts for nothing'
 end
 
 local record = {}
@@ -152,28 +201,6 @@ elseif length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(
   admission, why = 'damaged', string.format('the stream reaches above the head of the record, %d-%d', head, head_epoch)
 end
 
--- A process of many lanes writes a lane's record only when it changes, under `<id>+`. The record lives as long as the
--- one record of that very process, and takes its age from there. Returns its ms to live; nil when the process is gone.
-local PROCESS, PROCESSES, FROM_PROCESS = 'seq:_fleet:sequencer:', 'seq:_fleet:sequencers', { 'seenAtMs', 'recordTtlMs', 'draining' }
--- The last record of a lane that stops stands by itself: it may say why the process has gone.
-local function join_process(id, key, presence)
-  local own = {}
-  for i = 1, #presence, 2 do own[presence[i]] = presence[i + 1] end
-  if own.role == 'stopping' then return redis.call('PTTL', key) end
-  local process = redis.pcall('HMGET', PROCESS .. id, 'instance', unpack(FROM_PROCESS))
-  if not process[1] or process[1] ~= own.instance then return nil end
-  for i, field in ipairs(FROM_PROCESS) do
-    presence[#presence + 1] = field
-    presence[#presence + 1] = process[i + 1] or ''
-  end
-  return redis.call('PTTL', PROCESS .. id)
-end
-local function process_ended_at(id)
-  if redis.pcall('EXISTS', PROCESS .. id) ~= 0 then return nil end
-  local index = redis.pcall('ZRANGE', PROCESSES, 0, -1, 'WITHSCORES')
-  for i = 1, #index, 2 do if index[i] == id then return index[i + 1] end end
-end
-
 local sequencers, absent = {}, {}
 for i = 1, #ids, 2 do
   local key, seen_at, left = sequencer_key .. ids[i], ids[i + 1], nil
@@ -192,10 +219,9 @@ for i = 1, #ids, 2 do
   end
 end
 
-local time = redis.call('TIME')
 return { 'accepted', record.incarnation or '',
   'admission', admission, 'why', why, 'run', run,
-  'time_ms', string.format('%d', time[1] * 1000 + math.floor(time[2] / 1000)),
+  'time_ms', now(),
   'record', pairs_of_record,
   'lock', lock or '', 'lock_pttl', redis.call('PTTL', lock_key),
   'epoch', token or '', 'length', length,

@@ -7,7 +7,6 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { genesisHash } from '../chain/block.js';
 import { InvariantError } from '../errors.js';
-import { BY_PROCESS } from '../fleet-share.js';
 import { familyOf } from '../generation.js';
 import type { ClusterIdentity } from '../ports.js';
 import { whyStray } from '../protocol/configuration.js';
@@ -20,12 +19,12 @@ import type {
   LeaderRequest,
   NodeCall,
   NodeView,
-  Presence,
   ScriptName,
 } from '../protocol/types.js';
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
-import { eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
+import { parsePresence, presencePairs } from './wire/presence-record.js';
+import { list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../last-word.js';
 
 type Argument = string | Buffer;
@@ -104,59 +103,6 @@ function parseRequest(fields: Map<string, unknown>): LeaderRequest {
     by: of('by'),
     reason: of('reason'),
     epoch: whole(fields.get('epoch')),
-  };
-}
-
-const PRESENCE_FIELDS = ['role', 'height', 'version', 'url', 'pid', 'config_digest'] as const;
-const ROLES: ReadonlySet<string> = new Set(['follower', 'promoting', 'leader', 'stopping']);
-
-function presencePairs(presence: Omit<Presence, 'pttlMs'>): string[] {
-  const known: readonly string[] = PRESENCE_FIELDS;
-  const pairs = [
-    'role',
-    presence.role,
-    'height',
-    String(presence.height),
-    'version',
-    presence.version,
-    'url',
-    presence.url,
-    'pid',
-    String(presence.pid),
-    'config_digest',
-    presence.configDigest,
-  ];
-  for (const [name, value] of Object.entries(presence.extra)) if (!known.includes(name)) pairs.push(name, value);
-  if (!presence.id.endsWith(BY_PROCESS)) return pairs;
-  // A script pays for each field that it reads, and a fleet reads thousands of records. It needs these two alone.
-  return ['role', presence.role, 'instance', presence.extra['instance'] ?? '', 'packed', JSON.stringify(pairs)];
-}
-
-/** Null for a record that cannot be read. A key that somebody else wrote must not make `inspect` fail. */
-function parsePresence(raw: unknown): Presence | null {
-  const [id, left, rawFields] = list(raw);
-  const own = new Map<string, string>();
-  const extra: Record<string, string> = {};
-  const known: readonly string[] = PRESENCE_FIELDS;
-  const take = (name: string, value: unknown): void => {
-    if (known.includes(name)) own.set(name, text(value));
-    else if (name !== 'packed') extra[name] = text(value);
-  };
-  eachPair(rawFields, (name, value) => name === 'packed' && eachPair(JSON.parse(text(value)), take));
-  eachPair(rawFields, take);
-  const of = (name: string): string => own.get(name) ?? '';
-  const role = of('role');
-  if (!ROLES.has(role) || !/^\d{1,15}$/.test(of('height'))) return null;
-  return {
-    id: text(id),
-    role: role as Presence['role'],
-    height: whole(of('height')),
-    version: of('version'),
-    url: of('url'),
-    pid: /^\d{1,15}$/.test(of('pid')) ? Number(of('pid')) : 0,
-    configDigest: of('config_digest'),
-    pttlMs: pttl(left),
-    extra,
   };
 }
 
@@ -587,8 +533,9 @@ export function eachLaneText(name: ScriptName): ScriptText {
   return texts.get(key) ?? keep(key, forEachLane(luaFile(name)));
 }
 
-/** Common passages that only define functions. A server would make these anew for each lane. */
-const DEFINITIONS = /^-- common: (?:numbers|owners|hashes|refusals|run id|writes)\n[^]*?^-- end common\n/gm;
+/** Passages that define what is the same for all lanes. A server would make it anew for each. */
+const DEFINITIONS =
+  /^-- (?:common: (?:numbers|owners|hashes|refusals|run id|writes)|for all lanes)\n[^]*?^-- end (?:common|for all lanes)\n/gm;
 
 function forEachLane(lua: string): string {
   return luaFile('each_lane')

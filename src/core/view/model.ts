@@ -261,8 +261,8 @@ function nodeRow(
   const foreign = isForeign(view, expectedCluster);
   const admitted = !foreign && view.admission === 'admitted';
   const lag = admitted && lagAgainst !== null ? Math.max(0, lagAgainst.height - view.head) : null;
-  const row = {
-    ...blank,
+  // It is filled in, not copied: a fleet has thousands of rows.
+  const row: NodeRow = Object.assign(blank, {
     admitted,
     admission: view.admission,
     holder: view.lock === null ? null : sequencerOf(view.lock.owner),
@@ -280,7 +280,7 @@ function nodeRow(
     cluster: view.cluster,
     runId: view.runId,
     info: view.info,
-  };
+  });
   // Somebody made the server a replica by hand, or a failover did. Everything else about the node follows from that.
   const replica = view.info['role'] === 'slave' ? 'its server is a replica and takes no writes' : '';
   const said = (note: string): string => [note, replica].filter(Boolean).join('; ');
@@ -296,7 +296,9 @@ function nodeRow(
   const wrong = said(whyNoWrites(view) || admittedNote(view, row, committed, disputed, leader));
   // A healthy node that was busy for a moment: told, and no alarm.
   const late = o.firstTry === undefined ? '' : `answered at the second try (${o.firstTry})`;
-  return { ...row, state: wrong === '' ? 'OK' : 'WARN', note: [wrong, late].filter(Boolean).join('; ') };
+  row.state = wrong === '' ? 'OK' : 'WARN';
+  row.note = [wrong, late].filter(Boolean).join('; ');
+  return row;
 }
 
 /** The committed block at the node's own head, when another node has shown that it is another block. */

@@ -46,7 +46,8 @@ export interface ReadLane {
   target: string;
 }
 
-const AT_ONCE = 64;
+/** Two batches: the servers answer one while the other is judged. */
+const AT_ONCE = 128;
 const HAND_OVER_MS = 200;
 
 export class LaneReader {

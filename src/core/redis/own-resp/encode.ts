@@ -17,13 +17,19 @@ export function asciiBulk(part: string | number): string {
 
 /** A whole command. Payloads stay where they are in memory. */
 export function encoded(name: string, args: readonly Part[]): Piece[] {
+  // One look at the whole text costs less than to measure each of a thousand arguments.
+  const pieces = encodedBy(asciiBulk, name, args);
+  return pieces.every((piece) => typeof piece !== 'string' || Buffer.byteLength(piece) === piece.length)
+    ? pieces
+    : encodedBy(bulk, name, args);
+}
+
+function encodedBy(asBulk: (text: string) => string, name: string, args: readonly Part[]): Piece[] {
   const pieces: Piece[] = [];
-  let text = `*${1 + args.length}\r\n${bulk(name)}`;
+  let text = `*${1 + args.length}\r\n${asBulk(name)}`;
   for (const arg of args) {
-    if (typeof arg === 'string') {
-      text += bulk(arg);
-    } else if (typeof arg === 'number') {
-      text += bulk(String(arg));
+    if (typeof arg !== 'object') {
+      text += asBulk(String(arg));
     } else {
       pieces.push(`${text}$${arg.length}\r\n`, arg);
       text = '\r\n';

@@ -176,6 +176,7 @@ function joined(pieces: readonly Piece[]): Piece[] {
 
 /** Writes small pieces as one buffer, and large payloads without a copy. */
 function write(socket: Socket, pieces: readonly Piece[]): void {
+  if (pieces.length === 1) return void socket.write(pieces[0]!);
   let bytes = 0;
   let largest = 0;
   for (const piece of pieces) {
@@ -186,9 +187,7 @@ function write(socket: Socket, pieces: readonly Piece[]): void {
       if (piece.length > largest) largest = piece.length;
     }
   }
-  if (pieces.length === 1) {
-    socket.write(pieces[0]!);
-  } else if (largest >= JOIN_BYTES) {
+  if (largest >= JOIN_BYTES) {
     socket.cork();
     for (const piece of pieces) socket.write(typeof piece === 'string' ? Buffer.from(piece) : piece);
     socket.uncork();
