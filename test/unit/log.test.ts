@@ -31,6 +31,20 @@ async function memoryLog(options: Partial<LogOptions> = {}) {
 const failed = (reason: string): SeqEvent => ({ type: 'promotion-failed', code: 'PROMOTION_LOST', reason });
 
 describe('log', () => {
+  test('log: many lanes re-admit one node, each under its nonce → one line for each node', async () => {
+    const { log, lines } = await memoryLog();
+    for (const [lane, node, nonce] of [
+      ['tile-1', 'r3', '74912b34b704c7a9-120'],
+      ['tile-2', 'r3', 'c44d0aa7b11d1ce1-7'],
+      ['tile-2', 'r2', 'c44d0aa7b11d1ce1-9'],
+    ] as const)
+      log.laneEvent(lane, { type: 'node', node, state: 'unclaimed', why: `re-admission ${nonce} begun` });
+    expect(lines.map(({ lane, node }) => [lane, node])).toEqual([
+      ['tile-1', 'r3'],
+      ['tile-2', 'r2'],
+    ]);
+  });
+
   test.each<[SeqEvent, string, string]>([
     [
       { type: 'role', from: 'follower', to: 'promoting', epoch: 0, reason: 'lease ended' },

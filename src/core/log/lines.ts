@@ -18,6 +18,8 @@ const WANTED = /^(OK|SIGTERM|SIGINT|SIGHUP|STEPDOWN|REQUESTED|HANDOVER|STOPPED)$
 
 /** What a node says to a sequencer that loses an election, or wins it before this node has answered. */
 const ELECTION = /^(LOCK_HELD\b|its promotion was acknowledged after )/;
+/** Of a term or a re-admission. A thousand lanes that say the same of one node each have their own. */
+const NONCE = /\b[0-9a-f]{16}(?:-\d+)?\b/g;
 
 export function lineOf(event: SeqEvent): LogLine {
   const { type, ...facts } = event;
@@ -71,7 +73,7 @@ export function lineOf(event: SeqEvent): LogLine {
         level: event.why === '' || ELECTION.test(event.why) ? 'info' : 'warn',
         message: `node ${event.node} is ${event.state}${event.why ? `: ${event.why}` : ''}`,
         fields,
-        same: sameness(type, event.node, event.state, event.why),
+        same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
       };
     case 'backfill':
       return {
