@@ -39,6 +39,7 @@ interface Seat {
 
 const BALANCE_AT_ONCE = 2;
 const BALANCE_PAUSE_MS = 20;
+const DRAIN_FIRST = 3;
 const DRAIN_AT_ONCE = 9;
 /** The hand-overs of a drain begin at multiples of this time. Those of one moment share their calls and syncs. */
 const DRAIN_STEP_MS = 25;
@@ -80,13 +81,16 @@ export class Mover {
     const { roster } = this;
     const { clock } = this.options;
     const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
-    await inTurns(lanes, DRAIN_AT_ONCE, async ({ name, sequencer }) => {
+    const hand = async ({ name, sequencer }: (typeof lanes)[number]): Promise<void> => {
       const seat = this.seatOf(name, sequencer);
       if (over.aborted || clock.now() < seat.notBefore) return;
       await pause(clock, DRAIN_STEP_MS - (clock.now() % DRAIN_STEP_MS));
       if (over.aborted) return;
       this.note(name, seat, await sequencer.handOver(roster.order(name), 'this process is drained', false));
-    });
+    };
+    // The first hand-overs run code that has long rested, here and in the successors. Only few lanes wait for that.
+    await inTurns(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
+    await inTurns(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
     return lanes.length > 0;
   }
 

@@ -50,21 +50,26 @@ export class Roster {
 
   /** `members` includes this process. Capacity, priority and pattern of an instance never change. */
   takeMembers(members: readonly FleetMember[], now: number): void {
-    if (members.some((one) => one.draining) || members.length !== this.members.length) this.bystanding = new WeakMap();
+    if (members.length !== this.members.length || members.some(({ id }) => !this.member(id)))
+      this.bystanding = new WeakMap();
     for (const { id } of this.members) this.gone.add(id);
     for (const { id } of members) this.gone.delete(id);
     for (const id of this.gone) if (this.gone.size > MOST_GONE) this.gone.delete(id);
+    const [before, staying] = [stayingOf(this.members), stayingOf(members)];
     this.members = members;
-    const staying = members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
-    if (this.note('members', staying)) this.changedAt = now;
+    if (!this.note('members', staying)) return;
+    this.changedAt = now;
+    if (staying.some((one) => !before.includes(one))) return this.orders.clear();
+    // The others keep their order. To rank a thousand lanes anew would hold up the takeovers that come now.
+    const stays = (id: string): boolean => this.member(id)?.draining === false;
+    for (const [lane, order] of this.orders) this.orders.set(lane, order.filter(stays));
   }
 
   takeLanes(lanes: Lanes): void {
+    if (lanes === this.lanes) return;
     this.lanes = lanes;
-    this.note(
-      'places',
-      [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : [])),
-    );
+    const places = [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : []));
+    if (this.note('places', places)) this.orders.clear();
   }
 
   /** Ids, the first one first. */
@@ -113,8 +118,11 @@ export class Roster {
     const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);
     if (digest === this.digests[part]) return false;
     this.digests[part] = digest;
-    this.orders.clear();
     this.bystanding = new WeakMap();
     return true;
   }
+}
+
+function stayingOf(members: readonly FleetMember[]): string[] {
+  return members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
 }

@@ -18,7 +18,8 @@ export interface HandOverOptions extends Members {
 
 /** The lane is kept for the successor for this much of a lease. If it has just died, the others wait that long. */
 const KEPT_SHARE = 1 / 3;
-const FIRST_READ_MS = 12;
+/** A successor needs about this long for its first block. Earlier reads would only be in its way. */
+const FIRST_READ_MS = 24;
 
 /** To the first of `candidates` that could lead. `patient`: not while a node is admitted or the members change. */
 export async function handOver(
@@ -58,8 +59,8 @@ function showsReady({ sequencers }: NodeView, id: string): boolean {
 async function nextWriter(options: HandOverOptions, old: TermState): Promise<{ id: string; epoch: Epoch } | null> {
   const { clock, membership, ttlMs, ended } = options;
   const startedAt = clock.now();
-  while (clock.now() - startedAt < ttlMs) {
-    await pause(clock, Math.max(FIRST_READ_MS, (clock.now() - startedAt) / 4));
+  for (let pauseMs = FIRST_READ_MS; clock.now() - startedAt < ttlMs; pauseMs = FIRST_READ_MS / 2) {
+    await pause(clock, Math.max(pauseMs, (clock.now() - startedAt) / 4));
     if (ended.aborted) break;
     const { replies } = await askMembers({ script: 'read_lease' }, options);
     const writers = replies.flatMap((reply) =>
