@@ -21,6 +21,10 @@ export interface FleetShare {
    * others. So their calls reach each node as one.
    */
   beat(run: () => void, afterMs?: number): () => void;
+  /** As `beat`, for the renewals of a lane that rests. These beats may be further apart (docs/PROTOCOL.md 6.8). */
+  restBeat(run: () => void): () => void;
+  /** The time between two of them. */
+  restMs: number;
   /** Calls `run` at the last beat of any lane within `withinMs`, or at the next one. */
   tick(run: () => void, withinMs: number): () => void;
   /** Calls `run`, possibly at once, when a follower's probe may be sent. It resolves when a quorum has answered. */
@@ -31,7 +35,9 @@ export interface FleetShare {
   regain(run: () => void, urgent: boolean): () => void;
   /** The same for a promotion. It calls `done` when it leads or has failed. */
   promotion(run: (done: () => void) => void, urgent: boolean): () => void;
-  /** Many lanes are changing their leader. What nobody waits for is put off. */
+  /** This lane begins to re-admit a node. */
+  readmits(): void;
+  /** Many lanes are changing their leader, or re-admit a node. What nobody waits for is put off. */
   inRush(): boolean;
   /** How long this process leaves a free lane to those that come before it, ms. */
   turnMs(views: readonly NodeView[]): number;

@@ -60,14 +60,40 @@ function readerOf({ clock }: VirtualFleet, ports: MemoryNode[]): LaneReader {
 
 it('quiet lanes → renewals and readings of the lease at shared moments, and nothing else', async () => {
   const { fleet, since } = await settled('a', 'b', 'c');
-  await fleet.clock.advance(10_000);
+  await fleet.clock.advance(4 * LEASE_MS);
   const calls = fleet.calls.filter(({ at }) => at > since);
   const count = (script: string) => calls.filter((one) => one.script === script).length / LANES.length / 3;
   expect(new Set(calls.map(({ script }) => script))).toEqual(new Set(['extend_lock', 'read_lease']));
-  expect(count('extend_lock')).toBe(10);
-  expect(count('read_lease'), 'of both followers together').toBeLessThan(2.5);
-  expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(100);
+  expect(count('extend_lock'), 'twice a lease').toBe(8);
+  expect(count('read_lease'), 'of both followers together').toBeLessThanOrEqual(3.5);
+  expect(new Set(calls.map(({ at }) => at)).size).toBeLessThanOrEqual(160);
   expect((await viewOf(fleet, 'tile-0')).sequencers.map(({ id }) => id)).toEqual(['a', 'b', 'c']);
+});
+
+it('a quiet lane is read at any moment between two renewals → OK', async () => {
+  const { fleet } = await settled('a', 'b');
+  const reader = readerOf(fleet, portsOf(fleet, 'tile-0'));
+  for (let ms = 0; ms < LEASE_MS; ms += 50) {
+    const read = reader.each([fleet.entries.get('tile-0')!], ({ view }) => view.reasonCode);
+    await fleet.clock.advance(50);
+    expect(await read).toEqual(['OK']);
+  }
+});
+
+it('work comes to a quiet lane without --eager, at any moment → its block is made within a block time', async () => {
+  const fleet = new VirtualFleet(['tile-0']);
+  const a = fleet.start('a', { eager: false });
+  for (let afterMs = 0; afterMs < LEASE_MS / 2; afterMs += 100) {
+    await fleet.clock.advance(2 * LEASE_MS + afterMs);
+    let answered = false;
+    void a.lanes
+      .get('tile-0')!
+      .submit([{ data: Buffer.from('move') }])
+      .then(() => (answered = true));
+    await fleet.clock.advance(1000);
+    expect(answered, `after ${afterMs} ms`).toBe(true);
+  }
+  expect(fleet.takeovers(0)).toHaveLength(1);
 });
 
 it('a process dies → each of its lanes goes to the next in rank when its lease ends, and no other lane moves', async () => {
@@ -291,4 +317,23 @@ it('a server restarts empty → every lane is admitted there with its presence r
     expect(a.lanes.get(lane)!.status().hash).toBe(b.lanes.get(lane)!.status().hash);
   }
   expect(movedSince(fleet, since)).toEqual([]);
+});
+
+it('a server of many lanes restarts empty → re-admissions go before presence records, which follow', async () => {
+  const lanes = Array.from({ length: 150 }, (_, i) => `tile-${i}`);
+  const fleet = new VirtualFleet(lanes);
+  for (const id of ['a', 'b']) fleet.start(id);
+  await fleet.clock.advance(8 * LEASE_MS);
+  const since = fleet.clock.now();
+  for (const servers of fleet.servers.values()) servers[2]!.restart('none');
+  await fleet.clock.advance(4 * LEASE_MS);
+  const calls = fleet.calls.filter(({ at }) => at > since);
+  const admittedAt = calls.findLast(({ script }) => script === 'admit')!.at;
+  const records = calls.filter(({ script, at }) => script === 'announce' && at < admittedAt).length / 3;
+  expect(records).toBeLessThan(lanes.length / 2);
+  for (const lane of lanes)
+    expect(await viewOf(fleet, lane, 2)).toMatchObject({
+      admission: 'admitted',
+      sequencers: [{ id: 'a' }, { id: 'b' }],
+    });
 });

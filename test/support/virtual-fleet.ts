@@ -34,6 +34,7 @@ interface ProcessOptions {
   capacity?: number;
   pattern?: string;
   producer?: Partial<Producer>;
+  eager?: boolean;
 }
 
 export class VirtualFleet {
@@ -63,7 +64,8 @@ export class VirtualFleet {
     }
   }
 
-  start(id: string, { capacity = 1, pattern = '*', producer = {} }: ProcessOptions = {}): VirtualProcess {
+  start(id: string, options: ProcessOptions = {}): VirtualProcess {
+    const { capacity = 1, pattern = '*' } = options;
     const one = { id, lanes: new Map(), handed: [] as HandOver[], dead: false, duplicate: false } as VirtualProcess;
     const instance = this.random.hex(8);
     const home = this.ports(one, PROCESS_LANE);
@@ -81,7 +83,7 @@ export class VirtualFleet {
     one.fleet.takeLanes(new Map(this.entries));
     void one.fleet.join().then((joined) => {
       if (joined)
-        for (const lane of this.lanes.filter(lanePattern(pattern))) this.startLane(one, instance, lane, producer);
+        for (const lane of this.lanes.filter(lanePattern(pattern))) this.startLane(one, instance, lane, options);
     });
     this.processes.push(one);
     return one;
@@ -103,7 +105,8 @@ export class VirtualFleet {
     return this.events.filter(({ at, event }) => at >= since && event.type === 'role' && event.to === 'leader');
   }
 
-  private startLane(one: VirtualProcess, instance: string, lane: string, producer: Partial<Producer>): void {
+  private startLane(one: VirtualProcess, instance: string, lane: string, options: ProcessOptions): void {
+    const { producer = {}, eager = true } = options;
     const { id } = one;
     const clock = this.clockOf(one);
     const store = new MemoryStore({ cluster: CLUSTER, lane, clock });
@@ -112,14 +115,14 @@ export class VirtualFleet {
     const sequencer = new Sequencer({
       ...{ id, instance, store, clock, timing, limits: DEFAULT_LIMITS, random: this.random },
       ...{
-        eager: true,
+        eager,
         rests: true,
         readmit: true,
         priority: 0,
         version: 'test',
         url: '',
         pid: 1,
-        extra: {},
+        extra: { ttlMs: String(timing.ttlMs), blockTimeMs: String(timing.blockTimeMs) },
         peers: [],
       },
       nodes: this.ports(one, lane),

@@ -161,6 +161,7 @@ function shown(words: string, { sequencers, absent = {}, locks = [], ...options 
 }
 
 const leads = announced('seq-a', 'leader');
+const rests = { ...leads, extra: { ...leads.extra, restMs: '1500' } };
 const waits = announced('seq-b', 'follower');
 const HOUR = 3_590_000;
 const SET_BACK = { earlier: { committed: null, pending: null, announced: { id: 'seq-b', height: 12 } } };
@@ -173,6 +174,9 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [2400, 2400, 2400] }), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'WARN LEASE_CLOSING restart=no'],
     ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 2400, 2400] }), 'OK OK restart=yes'],
+    // a lane of a fleet that rests: renewed a second and a half apart
+    ['x9@3 x9@3 x9@3', said([rests, waits], { locks: [1400, 1400, 1400] }), 'OK OK restart=yes'],
+    ['x9@3 x9@3 x9@3', said([rests, waits], { locks: [700, 700, 700] }), 'WARN LEASE_CLOSING restart=no'],
     // the holder announces nothing: its record is old, gone, or later than any record can be
     ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { pttlMs: 900 }), waits], { locks: [500, 500, 500] }), 'CRIT LEADER_SILENT restart=no'],
     ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'CRIT LEADER_SILENT restart=no'],
@@ -215,7 +219,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3: the lock of seq-b never expires: no sequencer writes such a lock', 'seq stepdown --revoke'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'nobody would take over if seq-a fails: seq-b was last seen 42.0 s ago', 'seq run --id seq-b'],
     ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'seq-a holds the lease and announces nothing for 4.0 s, and has not renewed the lease for 2.5 s: nothing is committed until the lease ends (0.5 s are left)', 'seq status --watch'],
-    ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s, and a block is due every 1.0 s: 0.5 s are left', 'seq status --watch'],
+    ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s, and a renewal is due every 1.0 s: 0.5 s are left', 'seq status --watch'],
     ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'nobody leads: seq-b holds fewer than 2 locks (a lease running out)', 'seq run --id seq-b'],
     ['-x9@3 -x9@3 -x9@3', said([waits]), 'nobody leads: every lock is free, seq-b is running', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.

@@ -50,7 +50,7 @@ export const VERDICTS = {
     todo: ['wait until its lease ends: another sequencer takes over by itself', 'start it, or another one: seq run'],
   },
   LEASE_CLOSING: {
-    meaning: 'The leader has not renewed its lease when a block was due. Without a renewal it loses the lease.',
+    meaning: 'The leader has not renewed its lease when that was due. Without a renewal it loses the lease.',
     causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its producer is slow'],
     todo: ['seq status --watch', 'do not restart a node now'],
   },

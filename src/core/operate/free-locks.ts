@@ -10,7 +10,7 @@ import type { Clock, NodePort } from '../ports.js';
 import { sequencerOf, type Epoch, type Owner } from '../protocol/types.js';
 import type { ClusterView, NodeRow } from '../view/cluster-view.js';
 import { inspectCluster } from '../view/inspect.js';
-import { leaseTiming } from '../view/lease.js';
+import { watchMs } from '../view/lease.js';
 import { isHeld } from '../view/standstill.js';
 
 interface StuckLock {
@@ -55,7 +55,6 @@ export interface FreedLocks {
   next: string[];
 }
 
-const MOST_WATCHED_MS = 2000;
 /** Two readings of one countdown may differ by the time that the answers took. */
 const COUNTDOWN_SLACK_MS = 50;
 
@@ -67,7 +66,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   if (stuckRows(first).length === 0) return null;
   const startedAt = clock.now();
   options.step(`watching whether ${holdersOf(stuckRows(first)).join(', ')} still writes`);
-  await pause(clock, watchMs(first), options.signal);
+  await pause(clock, watchMs(holdersOf(stuckRows(first)), first.sequencers), options.signal);
   options.signal?.throwIfAborted();
   const view = await readView(options);
   const plan = planFreeing(view, stillStuck(first, view, clock.now() - startedAt));
@@ -116,12 +115,6 @@ function stuckRows(view: ClusterView): NodeRow[] {
 
 function holdersOf(rows: readonly NodeRow[]): string[] {
   return [...new Set(rows.map((row) => row.holder ?? '?'))];
-}
-
-/** One and a half block times: a living holder has written a block by then. */
-function watchMs(view: ClusterView): number {
-  const times = holdersOf(stuckRows(view)).map((id) => leaseTiming(id, view.sequencers).blockTimeMs);
-  return Math.min(MOST_WATCHED_MS, 1.5 * Math.max(...times));
 }
 
 /** The nodes that still show the same lock, counting down, and have taken nothing meanwhile. */

@@ -24,6 +24,7 @@ interface Candidate {
   configDrift: boolean;
   host: string;
 }
+import { watchMs } from '../view/lease.js';
 
 export interface StepdownPlan {
   leader: LeaderRow;
@@ -40,6 +41,8 @@ export interface StepdownPlan {
   blockTimeMs: number | null;
   /** The leader runs many lanes, and makes no block without work. */
   rests: boolean;
+  /** A leader that lives renews its lease within this time. */
+  watchMs: number;
   margin: number;
 }
 
@@ -71,6 +74,7 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
     height: view.committed?.height ?? 0,
     blockTimeMs: blockTimeOf(probes, leader.id),
     rests: presencesOf(probes, leader.id).some(({ extra }) => extra['lanes'] !== undefined),
+    watchMs: watchMs([leader.id], view.sequencers),
     margin: view.margin,
   };
 }

@@ -198,11 +198,10 @@ function notTaken(options: StepdownOptions, plan: StepdownPlan, replies: Sent['r
  * Only a leader that does not write may lose its lock. A leader that commits, or renews its lease, answers a request.
  */
 async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): Promise<void> {
-  const { leader } = plan;
+  const { leader, watchMs } = plan;
   options.step(`watching whether ${leader.id} still writes`);
   const startedAt = options.clock.now();
-  const waitMs = Math.min(1500, (plan.blockTimeMs ?? 1000) * 1.5);
-  await sleep(options, waitMs);
+  await sleep(options, watchMs);
   const { view } = await inspectWithProbes({
     nodes: options.nodes,
     limitMs: options.limitMs,
@@ -232,7 +231,7 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
     message:
       `${leader.id} is alive: ` +
       `${renewed ? 'its lease was renewed' : `it committed height ${view.committed?.height}`} within ` +
-      `${Math.round(waitMs)} ms`,
+      `${Math.round(watchMs)} ms`,
     why: '--revoke is for a leader that does not answer; this one can hand over in order',
     changed: 'nothing',
     next: [commandIn(options, `seq stepdown --to ${plan.to}`)],

@@ -317,7 +317,7 @@ export class Sequencer implements SequencerApi {
       nodeTimeoutMs: timing.nodeTimeoutMs,
       eager,
       rests,
-      ...(this.options.fleet && { beat: this.options.fleet.beat }),
+      ...(this.options.fleet && { restBeat: this.options.fleet.restBeat }),
       maxBlockBytes: limits.maxBlockBytes,
       maxItemsBytes,
       timestamp: () => this.chainTime.next(store.head().timestamp, clock.now()),
@@ -883,7 +883,7 @@ export class Sequencer implements SequencerApi {
   }
 
   private presence() {
-    const { id, version, url, pid, extra, priority, clock } = this.options;
+    const { id, version, url, pid, extra, priority, clock, fleet } = this.options;
     const { ready, why, blocked, epoch } = this.status();
     return {
       id,
@@ -899,7 +899,8 @@ export class Sequencer implements SequencerApi {
         ...extra,
         ready: ready ? 'yes' : 'no',
         // Who holds the lock would make every follower of a fleet write its record at every hand-over.
-        why: this.options.fleet && ready ? blocked : why,
+        why: fleet && ready ? blocked : why,
+        ...(fleet && { restMs: String(fleet.restMs) }),
         priority: String(priority),
         epoch: String(epoch),
         seenAtMs: String(clock.wall()),

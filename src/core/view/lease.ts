@@ -8,13 +8,15 @@ import type { SequencerRow } from './presence.js';
 
 /** A server counts a lease from the moment of the call, so no running lock has more than its ttl left. */
 const COUNTDOWN_SLACK_MS = 50;
-/** A renewal may be late by this much, or by half a block time, before anybody speaks of it. */
+/** A renewal may be late by this much, or by half of the time between two, before anybody speaks of it. */
 const LATE_MS = 250;
 const BLOCK_TIME_MS = 1000;
+const MOST_WATCHED_MS = 2000;
 
 export interface LeaseTiming {
   ttlMs: number | null;
-  blockTimeMs: number;
+  /** The time between two renewals: a block time, or the rest of a lane in a fleet. */
+  renewMs: number;
 }
 
 /** The timing of one sequencer. Where it announces none, the longest that another one announces. */
@@ -26,8 +28,12 @@ export function leaseTiming(id: string, sequencers: readonly SequencerRow[]): Le
   };
   return {
     ttlMs: own?.ttlMs ?? longest(sequencers.map((one) => one.ttlMs)),
-    blockTimeMs: own?.blockTimeMs ?? longest(sequencers.map((one) => one.blockTimeMs)) ?? BLOCK_TIME_MS,
+    renewMs: (own && renewMsOf(own)) ?? longest(sequencers.map(renewMsOf)) ?? BLOCK_TIME_MS,
   };
+}
+
+function renewMsOf({ restMs, blockTimeMs }: SequencerRow): number | null {
+  return restMs ?? blockTimeMs;
 }
 
 /** Why this lock is stuck. '' when it may be a running lease, and when nobody says how long a lease is. */
@@ -42,8 +48,13 @@ export function whyStuck(lock: NodeView['lock'], sequencers: readonly SequencerR
 }
 
 /** Whether a lease that was renewed this long ago should have been renewed again by now. */
-export function isLate(renewedMs: number, { blockTimeMs }: LeaseTiming): boolean {
-  return renewedMs > blockTimeMs + Math.max(LATE_MS, blockTimeMs / 2);
+export function isLate(renewedMs: number, { renewMs }: LeaseTiming): boolean {
+  return renewedMs > renewMs + Math.max(LATE_MS, renewMs / 2);
+}
+
+/** How long a command watches these holders of a lock. A living one has renewed it by then. */
+export function watchMs(holders: readonly string[], sequencers: readonly SequencerRow[]): number {
+  return Math.min(MOST_WATCHED_MS, 1.5 * Math.max(...holders.map((id) => leaseTiming(id, sequencers).renewMs)));
 }
 
 /** Seconds with one digit while that matters. */

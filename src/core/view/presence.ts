@@ -37,6 +37,8 @@ export interface SequencerRow {
   /** The ttl of its lease and its block time, as it announces them. null when it does not say. */
   ttlMs: number | null;
   blockTimeMs: number | null;
+  /** In a fleet: the time between two renewals while the lane rests. */
+  restMs?: number;
 }
 
 /** A sequencer of the last day that announces itself no more. */
@@ -64,6 +66,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const saidAt = Number(presence.extra['seenAtMs']);
       // It has measured how far its own clock is off: its time is put right by that.
       const clockOffMs = Number(presence.extra['clockOffMs']) || 0;
+      const restMs = positive(presence.extra['restMs']);
       return {
         id: presence.id,
         role: presence.role,
@@ -88,6 +91,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         alive: alive.has(presence.id),
         ttlMs: positive(presence.extra['ttlMs']),
         blockTimeMs: positive(presence.extra['blockTimeMs']),
+        ...(restMs === null ? {} : { restMs }),
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -1,11 +1,20 @@
-// The timers that the lanes of a process share. A block time is cut into ticks, and each lane has one of them as its
-// beat. The lanes of a tick act together, so their calls go as one. The ticks spread the leases of a process over a
-// block time, so they do not all end at one moment when it dies.
+// The timers that the lanes of a process share. A period is cut into ticks, and each lane has one of them as its
+// beat. The lanes of a tick act together, so their calls go as one. The ticks spread the leases of a process over the
+// period, so they do not all end at one moment when it dies.
+import type { Timing } from '../../config.js';
 import type { FleetShare } from '../../fleet-share.js';
 import type { Clock } from '../../ports.js';
 
-/** About so long is one tick. */
+/** About so long is one tick. Each one wakes every server, so those of renewals are longer. */
 const TICK_MS = 100;
+export const REST_TICK_MS = 150;
+/** A lane that rests is renewed this often, if as much of its lease is left then. */
+const REST_MS = 1500;
+
+/** The time between two renewals of a lane that rests. Short block times must not make quiet lanes expensive. */
+export function restMs({ ttlMs, blockTimeMs }: Pick<Timing, 'ttlMs' | 'blockTimeMs'>): number {
+  return Math.max(blockTimeMs, Math.min(REST_MS, ttlMs - REST_MS));
+}
 
 export class Beats {
   private readonly due = new Map<number, { waiting: Set<{ run: () => void }>; cancel: () => void }>();
@@ -17,10 +26,11 @@ export class Beats {
 
   constructor(
     private readonly clock: Clock,
-    blockTimeMs: number,
+    periodMs: number,
+    tickMs = TICK_MS,
   ) {
-    this.ticks = Math.ceil(blockTimeMs / TICK_MS);
-    this.tickMs = blockTimeMs / this.ticks;
+    this.ticks = Math.ceil(periodMs / tickMs);
+    this.tickMs = periodMs / this.ticks;
   }
 
   /** The beat of one more lane. */

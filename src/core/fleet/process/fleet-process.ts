@@ -8,7 +8,7 @@ import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
 import { Twin } from '../../nodes/twin.js';
 import { drainOrder, liveProcesses, memberOf, orderIn, REREAD, type Remaining } from '../processes.js';
-import { Beats } from './beats.js';
+import { Beats, REST_TICK_MS, restMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
@@ -50,8 +50,9 @@ export class FleetProcess {
   private readonly mover: Mover;
   private readonly nodes: ProcessNodes;
   private readonly beats: Beats;
+  private readonly restBeats: Beats;
   private readonly pace: Pace;
-  private readonly shared: Omit<FleetShare, 'beat' | 'turnMs' | 'isBystander'>;
+  private readonly shared: Omit<FleetShare, 'beat' | 'restBeat' | 'turnMs' | 'isBystander'>;
   private readonly leaving = new AbortController();
   private readonly ended = new AbortController();
   private readonly startedAtMs: number;
@@ -74,11 +75,13 @@ export class FleetProcess {
     this.mover = new Mover({ ...options, handed }, this.roster);
     this.nodes = new ProcessNodes(options);
     this.beats = new Beats(clock, timing.blockTimeMs);
+    this.restBeats = new Beats(clock, restMs(timing), REST_TICK_MS);
     this.pace = new Pace(clock, options.rushLanes);
     this.shared = {
       ...this.pace.gates,
       isGone: (other) => this.heardQuorum && this.roster.isGone(other),
       tick: this.beats.tick,
+      restMs: restMs(timing),
       announcesOn: (nodes) => this.nodes.use(nodes),
       loopAgeMs: () => clock.now() - this.turnedAt,
     };
@@ -94,6 +97,7 @@ export class FleetProcess {
     return {
       ...this.shared,
       beat: this.beats.next(),
+      restBeat: this.restBeats.next(),
       isBystander: (views) => this.roster.isBystander(lane, views),
       turnMs: (views) => this.waitMs(this.roster.turns(lane, views)),
     };

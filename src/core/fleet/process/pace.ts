@@ -7,7 +7,7 @@ import { Slots } from './slots.js';
 
 /** What nobody waits for holds its slot so many times as long as it took, and at least so many ms. */
 const ROUTINE = { times: 4, leastMs: 40 };
-/** So many lanes changed their leader within so many ms. What nobody waits for then holds its slot for `restMs`. */
+/** So many lanes changed within so many ms. What nobody waits for then holds its slot for `restMs`. */
 const RUSH = { lanes: 16, withinMs: 1000, restMs: 600 };
 /** A re-admission is about so many round trips. */
 const REGAIN = { times: 6, leastMs: 60 };
@@ -24,7 +24,7 @@ export class Pace {
   private readonly neededRecords = new Slots(16);
   private readonly regains = new Slots(8);
   private readonly promotions: Slots;
-  /** When the last lanes were taken over or handed over here. */
+  /** When the last lanes were taken over, were handed over, or began a re-admission here. */
   private changedAt: number[] = [];
   /** How long a prompt call has lately taken, its wait for a slot included; ms. */
   lagMs = 0;
@@ -37,7 +37,7 @@ export class Pace {
     this.promotions = new Slots(16, { most: 4, ms: BURST_MS, clock });
   }
 
-  readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'inRush'> = {
+  readonly gates: Pick<FleetShare, 'probe' | 'announce' | 'regain' | 'promotion' | 'readmits' | 'inRush'> = {
     probe: (ask, haste) => (haste === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, haste)),
     announce: (tell, needed) => this.routine(needed ? this.neededRecords : this.records, tell),
     promotion: (run, urgent) =>
@@ -45,6 +45,7 @@ export class Pace {
         this.laneChanges();
         run(done);
       }, urgent),
+    readmits: () => this.laneChanges(),
     inRush: () => this.clock.now() - (this.changedAt[this.rushLanes - 1] ?? -Infinity) < RUSH.withinMs,
     regain: (run, urgent) =>
       this.regains.take((done) => {
@@ -53,7 +54,7 @@ export class Pace {
       }, urgent),
   };
 
-  /** A lane comes to this process, or leaves it. */
+  /** A lane comes to this process, leaves it, or re-admits a node. */
   laneChanges(): void {
     this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, this.rushLanes);
   }

@@ -112,7 +112,9 @@ export class Follower {
     const { fleet } = options;
     const wake = (freeAt: number, changed: boolean): void => {
       const turnMs = fleet?.urgent() ? 0 : this.turnMs();
-      if (turnMs > 0) this.arm(freeAt + turnMs - options.clock.now(), () => void this.probeAsBystander());
+      // In a rush the probe is put off, and the lease alone is read until then.
+      const waits = turnMs > 0 || (changed && fleet?.share.inRush() === true && !fleet.urgent());
+      if (waits) this.arm(freeAt + turnMs + 1 - options.clock.now(), () => void this.probeAsBystander());
       else this.armLease(freeAt + 1);
       if (changed) this.probeNow('routine');
       else if (turnMs === 0) this.probeNow();
@@ -462,6 +464,9 @@ export class Follower {
     for (;;) {
       if (!this.active) return;
       const { nodes, head, membership } = this.options;
+      for (const view of this.views) this.forget(view);
+      if (this.source.caughtUp()) for (const view of this.views) view.changed();
+      if (this.views.every(({ entries }) => entries.size === 0)) return;
       const members = nodes.filter((_, i) => membership.asks(i)).length;
       const followed = this.views.map(({ admitted, incarnation, configuration, shownEpoch, entries }, i) => ({
         id: nodes[i]!.id,
@@ -480,13 +485,10 @@ export class Follower {
         if (applied) await applied;
         if (!this.active) return;
       }
-      for (const view of this.views) this.forget(view);
-      if (this.source.caughtUp()) for (const view of this.views) view.changed();
       if (committed.length === 0) {
         for (const anomaly of anomalies) this.options.onAnomaly(anomaly);
         return;
       }
-      if (this.views.every(({ entries }) => entries.size === 0)) return;
     }
   }
 

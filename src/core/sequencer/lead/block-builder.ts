@@ -28,8 +28,8 @@ export interface BlockBuilderOptions {
   eager: boolean;
   /** The lane may rest: without work, its lease is extended without a block. */
   rests: boolean;
-  /** In a fleet: runs within a block time, together with other lanes. Returns a function that cancels it. */
-  beat?: (run: () => void) => () => void;
+  /** In a fleet: runs when a lane that rests is to be renewed, together with other lanes. Returns its cancel. */
+  restBeat?: (run: () => void) => () => void;
   maxBlockBytes: number;
   /** Bytes of items that fit into one block. */
   maxItemsBytes: number;
@@ -68,7 +68,7 @@ export class BlockBuilder {
 
   constructor(private readonly options: BlockBuilderOptions) {
     options.inbox.onWork(() => {
-      if (options.eager && this.wanted && !this.making) this.schedule();
+      if ((options.eager || this.resting) && this.wanted && !this.making) this.schedule();
     });
   }
 
@@ -87,6 +87,13 @@ export class BlockBuilder {
     this.resting = false;
   }
 
+  /** Something may wait for a block. A lane that rests sees to it now, not at its next beat. */
+  endRest(): void {
+    if (!this.resting) return;
+    this.cancelTimer();
+    this.makeWithin(0);
+  }
+
   /** Why no block is being written although the term leads; '' while all is well. */
   get stalled(): string {
     const { clock, blockTimeMs, producer } = this.options;
@@ -102,6 +109,7 @@ export class BlockBuilder {
   stop(): void {
     this.wanted = null;
     this.declined = false;
+    this.resting = false;
     this.cancelTimer();
   }
 
@@ -109,6 +117,7 @@ export class BlockBuilder {
     this.cancelTimer();
     if (!this.wanted || this.making) return;
     const { clock, blockTimeMs, eager, inbox, syncing } = this.options;
+    if (this.resting && inbox.queued === 0 && this.awaitRestBeat()) return;
     const dueInMs = this.lastAt + blockTimeMs - clock.now();
     const hurries = eager && inbox.queued > 0 && !this.declined;
     const mayWait = eager && dueInMs > 0 && inbox.queuedBytes < this.options.maxItemsBytes;
@@ -123,10 +132,17 @@ export class BlockBuilder {
   }
 
   private makeWithin(ms: number): void {
-    const { beat, clock } = this.options;
-    const make = (): void => void this.make();
-    this.cancelTimer = beat && this.resting ? beat(make) : clock.after(ms, make);
+    this.cancelTimer = this.options.clock.after(ms, this.makeNow);
   }
+
+  /** False outside a fleet. */
+  private awaitRestBeat(): boolean {
+    const { restBeat } = this.options;
+    if (restBeat) this.cancelTimer = restBeat(this.makeNow);
+    return restBeat !== undefined;
+  }
+
+  private readonly makeNow = (): void => void this.make();
 
   /**
    * Receipts wait for the sync. A block proposed during the sync would get its receipts no sooner than a larger block
@@ -211,7 +227,7 @@ export class BlockBuilder {
     this.cancelTimer();
     // The extension may fail: then this asks again, until the lease ends.
     this.resting = true;
-    this.makeWithin(blockTimeMs);
+    if (!this.awaitRestBeat()) this.makeWithin(blockTimeMs);
     if (driver.extend()) return true;
     this.lastAt = lastAt;
     this.cancelTimer();

@@ -226,11 +226,12 @@ export class Leadership {
   }
 
   private hooks(onLeading: () => void, onEnded: (end: TermEnd) => void): TermHooks {
-    const { store, emit } = this.options;
+    const { store, emit, fleet } = this.options;
     const { parts } = this;
     return {
       leading: onLeading,
       ended: onEnded,
+      readmits: () => fleet?.readmits(),
       ready: (height, parent) => parts.blockBuilder.ready(this.current!, height, parent),
       committed: (block, epoch, commitMs) => {
         // The store may hold this block already: the nodes had lost it, or another leader committed it meanwhile.
@@ -245,8 +246,12 @@ export class Leadership {
         if (code === 'OOM' && node !== undefined) parts.retention.refused(node);
         emit({ type: 'alarm', code, reason, ...(node ? { node } : {}), ...(height ? { height } : {}) });
       },
-      backfilled: (node, from, to) =>
-        emit({ type: 'backfill', node, from, to, head: this.current?.state.committed.height ?? 0 }),
+      backfilled: (node, from, to) => {
+        const head = this.current?.state.committed.height ?? 0;
+        emit({ type: 'backfill', node, from, to, head });
+        // The node is admitted between two blocks.
+        if (to >= head) parts.blockBuilder.endRest();
+      },
     };
   }
 

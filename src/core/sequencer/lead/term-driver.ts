@@ -39,6 +39,8 @@ export interface TermHooks {
   node(id: string, state: Standing, why: string): void;
   alarm(code: TermAlarmCode, reason: string, node?: string, height?: Height): void;
   backfilled(node: string, from: Height, head: Height): void;
+  /** A node is asked to begin a re-admission. */
+  readmits?(): void;
   /** The term has ended at this very moment. It writes nothing more. */
   ended?(end: TermEnd): void;
 }
@@ -121,6 +123,7 @@ export class TermDriver {
   /** Nodes are opened at any time. The term has one more then, the last one. */
   private takeOpened(): void {
     const { state } = this;
+    if (state.nodes.length === this.nodes.length) return;
     const known = this.queue.filter(({ type }) => type === 'opened').length + state.nodes.length;
     for (const { id } of this.nodes.slice(known)) this.queue.push({ type: 'opened', now: this.clock.now(), id });
   }
@@ -287,8 +290,11 @@ export class TermDriver {
   private call(effect: Extract<Effect, { type: 'call' }>): void {
     const node = this.nodes[effect.node]!;
     const limitMs = this.state.settings.nodeTimeoutMs + this.rates.extraMs(node, effect.bytes);
-    // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
-    if (effect.call.script === 'begin_admission') void node.prepare?.(limitMs);
+    if (effect.call.script === 'begin_admission') {
+      // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
+      void node.prepare?.(limitMs);
+      this.hooks.readmits?.();
+    }
     const sentAt = this.clock.now();
     void node.call(effect.call, limitMs).then((reply) => {
       const now = this.clock.now();

@@ -161,8 +161,8 @@ function leaseFindings(
       verdict: 'WARN',
       code: 'LEASE_CLOSING',
       reason:
-        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}, and a block is due every ` +
-        `${inWords(timing.blockTimeMs)}: ${left}`,
+        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}, and a renewal is due every ` +
+        `${inWords(timing.renewMs)}: ${left}`,
       nodes: [],
       next,
     },
