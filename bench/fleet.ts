@@ -4,10 +4,11 @@ import { readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { emptied, joined, killed, stopped } from './fleet/changes.js';
 import { RunningFleet } from './fleet/running-fleet.js';
+import { median } from './harness/statistics.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, load, submitClient, type Client } from './support/load.js';
 import { usage } from './support/process.js';
-import { runSeq } from './support/program.js';
+import { runSeq, type Run } from './support/program.js';
 
 const IDS = ['seq-a', 'seq-b', 'seq-c'];
 const CLIENTS = 16;
@@ -61,9 +62,10 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     written: pids.map((pid) => Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1])),
   });
   // The log says how often a line of the start was repeated up to 15 s later.
-  await setTimeout(on.pick(20_000, 8000));
+  await setTimeout(on.pick(30_000, 8000));
   const [before, at] = [read(), Date.now()];
-  await setTimeout(on.pick(15_000, 3000));
+  // Long enough for the probes and presence records that quiet lanes repeat every few minutes.
+  await setTimeout(on.pick(180_000, 3000));
   const [after, ms] = [read(), Date.now() - at];
   const most = (part: keyof typeof after): number => Math.max(...after[part].map((one, i) => one - before[part][i]!));
   const sockets =
@@ -84,8 +86,11 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
 
 async function listing(on: Measuring, fleet: RunningFleet): Promise<void> {
   for (const command of ['lane ls', 'status --lanes tile-*']) {
-    const { ms, peakMb } = await runSeq([...command.split(' '), ...fleet.flags], { watchMemory: true });
-    on.figure({ what: `seq ${command}`, value: ms, unit: 'ms', goal: atMost(1500) });
+    const runs: Run[] = [];
+    while (runs.length < on.pick(5, 1))
+      runs.push(await runSeq([...command.split(' '), ...fleet.flags], { watchMemory: true }));
+    const peakMb = Math.max(...runs.map((run) => run.peakMb));
+    on.figure({ what: `seq ${command}, p50`, value: median(runs.map(({ ms }) => ms)), unit: 'ms', goal: atMost(1500) });
     on.figure({ what: `seq ${command}: memory`, value: peakMb, unit: 'MB', goal: atMost(150) });
   }
 }

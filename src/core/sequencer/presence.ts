@@ -15,7 +15,10 @@ import { recordChange } from '../nodes/audit-record.js';
 const SOON_MS = 30;
 /** In a fleet it waits for that block, which would be news again. */
 const FLEET_SOON_MS = 150;
-/** In a fleet, a record without news is written again after this long. It lives by the record of its process. */
+/**
+ * In a fleet, a record without news is written again after one to two times this long, so that the lanes do not all
+ * write at once. It lives by the record of its process.
+ */
 const REWRITE_MS = 90_000;
 /** How often a quiet lane checks for news that nobody has told it of. */
 const IDLE_CHECK_MS = 5000;
@@ -26,8 +29,11 @@ export interface PresencesOptions {
   clock: Clock;
   timing: Timing;
   presence(): Omit<Presence, 'pttlMs'>;
-  /** In a process of many lanes. `news`: values that change when the record must be written again. */
-  fleet?: { share: FleetShare; news(): readonly unknown[] };
+  /**
+   * In a process of many lanes. `news`: values that change when the record must be written again. `spread`: a random
+   * number below 1.
+   */
+  fleet?: { share: FleetShare; spread: number; news(): readonly unknown[] };
   /** Gets the memory figures of the nodes that took a record. */
   onMemory(facts: MemoryFact[], askedAt: Height): void;
   /** What their clocks showed. */
@@ -95,7 +101,8 @@ export class Presences {
     const { clock, timing } = this.options;
     const check = (): void => {
       const { news, at } = this.written;
-      const dueMs = this.misses === 0 ? REWRITE_MS : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
+      const dueMs =
+        this.misses === 0 ? REWRITE_MS * (1 + fleet.spread) : Math.min(REWRITE_MS, timing.pollMs * 2 ** this.misses);
       const dueAt = Math.min(at + dueMs, at < this.doubtUntil ? this.doubtUntil : Infinity);
       if (clock.now() > dueAt || fleet.news().some((one, i) => one !== news[i])) this.announceNow();
       else {

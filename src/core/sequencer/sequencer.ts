@@ -343,9 +343,9 @@ export class Sequencer implements SequencerApi {
   }
 
   private makePresences(): Presences {
-    const { clock, timing, fleet: share } = this.options;
+    const { clock, timing, random, fleet: share } = this.options;
     return new Presences({
-      ...(share && { fleet: { share, news: () => this.news() } }),
+      ...(share && { fleet: { share, spread: random.unit(), news: () => this.news() } }),
       nodes: () => this.membership.nodes,
       clock,
       timing,

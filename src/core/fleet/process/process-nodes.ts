@@ -16,7 +16,7 @@ export interface ProcessNodesOptions {
 }
 
 /** A lane writes its record at least twice in this time. */
-const UNUSED_MS = 300_000;
+const UNUSED_MS = 400_000;
 
 export class ProcessNodes {
   private readonly byUrl = new Map<string, { port: NodePort; usedAt: number }>();
