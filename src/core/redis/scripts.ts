@@ -534,8 +534,7 @@ export function eachLaneText(name: ScriptName): ScriptText {
 }
 
 /** Passages that define what is the same for all lanes. A server would make it anew for each. */
-const DEFINITIONS =
-  /^-- (?:common: (?:numbers|owners|hashes|refusals|run id|writes)|for all lanes)\n[^]*?^-- end (?:common|for all lanes)\n/gm;
+const DEFINITIONS = /^-- (common: (numbers|owners|hashes|refusals|run id|writes)|for all lanes)\n[^]*?^-- end .*\n/gm;
 
 function forEachLane(lua: string): string {
   return luaFile('each_lane')
