@@ -35,7 +35,7 @@ export interface FleetShare {
   regain(run: () => void, urgent: boolean): () => void;
   /** The same for a promotion. It calls `done` when it leads or has failed. */
   promotion(run: (done: () => void) => void, urgent: boolean): () => void;
-  /** This lane begins to re-admit a node. */
+  /** This lane has begun to re-admit a node. */
   readmits(): void;
   /** Many lanes are changing their leader, or re-admit a node. What nobody waits for is put off. */
   inRush(): boolean;

@@ -39,7 +39,7 @@ export interface TermHooks {
   node(id: string, state: Standing, why: string): void;
   alarm(code: TermAlarmCode, reason: string, node?: string, height?: Height): void;
   backfilled(node: string, from: Height, head: Height): void;
-  /** A node is asked to begin a re-admission. */
+  /** A node has begun a re-admission. */
   readmits?(): void;
   /** The term has ended at this very moment. It writes nothing more. */
   ended?(end: TermEnd): void;
@@ -290,15 +290,14 @@ export class TermDriver {
   private call(effect: Extract<Effect, { type: 'call' }>): void {
     const node = this.nodes[effect.node]!;
     const limitMs = this.state.settings.nodeTimeoutMs + this.rates.extraMs(node, effect.bytes);
-    if (effect.call.script === 'begin_admission') {
-      // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
-      void node.prepare?.(limitMs);
-      this.hooks.readmits?.();
-    }
+    const readmits = effect.call.script === 'begin_admission';
+    // The server has no scripts yet. It loads them while it is filled: the commits wait for what comes after.
+    if (readmits) void node.prepare?.(limitMs);
     const sentAt = this.clock.now();
     void node.call(effect.call, limitMs).then((reply) => {
       const now = this.clock.now();
       this.rates.learn(node, effect.bytes, reply, now - sentAt);
+      if (readmits && reply.outcome === 'accepted') this.hooks.readmits?.();
       this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
     });
   }
