@@ -158,9 +158,13 @@ test('it is started again → it is not drained; stepdown moves a resting lane; 
 
 test('lane rm under load → every submission is answered, and the lane cannot be placed any more', async () => {
   const { digest } = (await seq(`lane rm ${ONE} --dry-run`)).data as { digest: string };
-  const { others } = await underLoad(b, ONE, async () => {
-    expect((await seq(`lane rm ${ONE} --confirm ${digest} --timeout 60s`)).code).toBe(0);
+  let height = 0;
+  const { others, receipts } = await underLoad(b, ONE, async () => {
+    const { code, data } = await seq(`lane rm ${ONE} --confirm ${digest} --timeout 60s`);
+    expect(code).toBe(0);
+    height = (data as { lanes: { height: number }[] }).lanes[0]!.height;
   });
+  expect([...receipts.values()].filter((receipt) => receipt.height > height)).toEqual([]);
   expect([404, 503, 504]).toEqual(expect.arrayContaining([...others]));
   expect(await (await post(b, ONE, 'after')).json()).toMatchObject({
     error: { code: 'LANE_REMOVED', retryable: false },

@@ -65,6 +65,10 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
     options.nodes.map(({ id }) => id),
   );
   await untilNobodyIsThere(options);
+  // A lane grew until its leader had read that it is closed.
+  await inTurns(plan.lanes, AT_ONCE, async (lane) => {
+    lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
+  });
   const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
   await setState(options, (await keepRegistry(options)).registry, 'removed', [command]);
   const record = await recordChange(
@@ -89,8 +93,7 @@ function planOf(names: readonly string[], lanes: Lanes, probes: readonly FoundLa
     lanes: names.map((name, at) => {
       const views = memberViews(probes[at]!);
       const leader = views.flatMap((view) => view.sequencers).find(({ role }) => role === 'leader');
-      const height = Math.max(0, ...views.filter((view) => !isRetired(view)).map((view) => view.head));
-      return { name, state: lanes.get(name)!.state, height, leader: leader?.id ?? null };
+      return { name, state: lanes.get(name)!.state, height: heightOf(probes[at]!), leader: leader?.id ?? null };
     }),
     // A lane that is led grows: its height is no part of the plan.
     digest: createHash('sha256')
@@ -98,6 +101,10 @@ function planOf(names: readonly string[], lanes: Lanes, probes: readonly FoundLa
       .digest('hex')
       .slice(0, 16),
   };
+}
+
+function heightOf(found: FoundLane): number {
+  return Math.max(0, ...memberViews(found).map((view) => (isRetired(view) ? 0 : view.head)));
 }
 
 /** Lanes that have that state, or went on to the next one, are left as they are. */
