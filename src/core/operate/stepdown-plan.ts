@@ -60,6 +60,7 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
   const leader = leaderOf(view, wish);
   refuseHeld(view, wish);
   const candidates = candidatesOf(view, probes, leader);
+  const own = view.sequencers.find(({ id }) => id === leader.id);
   const to = wish.to ?? '';
   if (to === '') requireSuccessor(candidates, leader, wish);
   else requireCandidate(to, candidates, leader, wish);
@@ -73,7 +74,8 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
     candidates,
     height: view.committed?.height ?? 0,
     blockTimeMs: blockTimeOf(probes, leader.id),
-    rests: presencesOf(probes, leader.id).some(({ extra }) => extra['lanes'] !== undefined),
+    // The record of a leader that hangs has expired. The others run the lane as it did.
+    rests: (own === undefined ? view.sequencers : [own]).some(({ restMs }) => restMs !== undefined),
     watchMs: watchMs([leader.id], view.sequencers),
     margin: view.margin,
   };

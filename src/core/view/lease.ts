@@ -11,6 +11,7 @@ const COUNTDOWN_SLACK_MS = 50;
 /** A renewal may be late by this much, or by half of the time between two, before anybody speaks of it. */
 const LATE_MS = 250;
 const BLOCK_TIME_MS = 1000;
+/** For a holder whose presence record has expired, too. */
 const MOST_WATCHED_MS = 2000;
 
 export interface LeaseTiming {
@@ -54,7 +55,11 @@ export function isLate(renewedMs: number, { renewMs }: LeaseTiming): boolean {
 
 /** How long a command watches these holders of a lock. A living one has renewed it by then. */
 export function watchMs(holders: readonly string[], sequencers: readonly SequencerRow[]): number {
-  return Math.min(MOST_WATCHED_MS, 1.5 * Math.max(...holders.map((id) => leaseTiming(id, sequencers).renewMs)));
+  const timeOf = (id: string): number => {
+    const ms = 1.5 * leaseTiming(id, sequencers).renewMs;
+    return sequencers.some((one) => one.id === id) ? ms : Math.min(MOST_WATCHED_MS, ms);
+  };
+  return Math.max(...holders.map(timeOf));
 }
 
 /** Seconds with one digit while that matters. */
