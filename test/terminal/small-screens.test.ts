@@ -41,7 +41,8 @@ afterAll(async () => {
 async function screenOf(terminal: Terminal, args: string, mark: number): Promise<string[]> {
   terminal.type('clear');
   await terminal.until('an empty screen', (rows) => rows.filter((row) => row !== '').length === 1);
-  terminal.type(`${process.execPath} ${bin} ${args} --from-bundle ${bundle} 2>/dev/null; PS1='end-${mark} $ '`);
+  // The quotes keep the mark out of the typed line, which may wrap just before it.
+  terminal.type(`${process.execPath} ${bin} ${args} --from-bundle ${bundle} 2>/dev/null; PS1='end''-${mark} $ '`);
   return terminal.until(args, (rows) => rows.some((row) => row.startsWith(`end-${mark} $`)) && rows);
 }
 
