@@ -5,6 +5,7 @@ import type { ErrorCode } from '../error-codes.js';
 import { EXIT, SeqError } from '../errors.js';
 import type { Epoch, Height } from '../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../view/cluster-view.js';
+import { watchMs } from '../view/lease.js';
 
 /**
  * A presence record is renewed every poll (500 ms at most) and lives for 3 s. With less than this left, several
@@ -24,7 +25,6 @@ interface Candidate {
   configDrift: boolean;
   host: string;
 }
-import { watchMs } from '../view/lease.js';
 
 export interface StepdownPlan {
   leader: LeaderRow;
