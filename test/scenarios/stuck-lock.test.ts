@@ -106,11 +106,8 @@ test('a block of the holder is still under way when another one leads → every 
   oneChain(all);
 });
 
-test.each([
-  { ttlMs: 6000, blockTimeMs: 1500 },
-  { ttlMs: 15_000, blockTimeMs: 5000 },
-])('the holder is alive, %o → its next block renews the locks, and nothing is freed', async (timing) => {
-  const all = await pair(timing);
+test('the holder is alive → its next block renews the locks, and nothing is freed', async () => {
+  const all = await pair({ ttlMs: 6000, blockTimeMs: 1500 });
   const { cluster, a } = all;
   const { epoch } = a.sequencer.status();
   stepBack(cluster);

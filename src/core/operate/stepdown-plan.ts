@@ -5,7 +5,7 @@ import type { ErrorCode } from '../error-codes.js';
 import { EXIT, SeqError } from '../errors.js';
 import type { Epoch, Height } from '../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../view/cluster-view.js';
-import { watchMs } from '../view/lease.js';
+import { leaderWatchMs } from '../view/lease.js';
 
 /**
  * A presence record is renewed every poll (500 ms at most) and lives for 3 s. With less than this left, several
@@ -76,7 +76,7 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
     blockTimeMs: blockTimeOf(probes, leader.id),
     // The record of a leader that hangs has expired. The others run the lane as it did.
     rests: (own === undefined ? view.sequencers : [own]).some(({ restMs }) => restMs !== undefined),
-    watchMs: watchMs([leader.id], view.sequencers),
+    watchMs: leaderWatchMs(leader.id, view.sequencers),
     margin: view.margin,
   };
 }

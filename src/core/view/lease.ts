@@ -11,7 +11,6 @@ const COUNTDOWN_SLACK_MS = 50;
 /** A renewal may be late by this much, or by half of the time between two, before anybody speaks of it. */
 const LATE_MS = 250;
 const BLOCK_TIME_MS = 1000;
-/** For a holder whose presence record has expired, too. */
 const MOST_WATCHED_MS = 2000;
 
 export interface LeaseTiming {
@@ -53,13 +52,15 @@ export function isLate(renewedMs: number, { renewMs }: LeaseTiming): boolean {
   return renewedMs > renewMs + Math.max(LATE_MS, renewMs / 2);
 }
 
-/** How long a command watches these holders of a lock. A living one has renewed it by then. */
+/** How long a command watches the holders of locks that seem dead. */
 export function watchMs(holders: readonly string[], sequencers: readonly SequencerRow[]): number {
-  const timeOf = (id: string): number => {
-    const ms = 1.5 * leaseTiming(id, sequencers).renewMs;
-    return sequencers.some((one) => one.id === id) ? ms : Math.min(MOST_WATCHED_MS, ms);
-  };
-  return Math.max(...holders.map(timeOf));
+  return Math.min(MOST_WATCHED_MS, 1.5 * Math.max(...holders.map((id) => leaseTiming(id, sequencers).renewMs)));
+}
+
+/** The same for a leader. One that announces itself is watched until a renewal is overdue, however long that takes. */
+export function leaderWatchMs(id: string, sequencers: readonly SequencerRow[]): number {
+  const announces = sequencers.some((one) => one.id === id && one.alive);
+  return announces ? 1.5 * leaseTiming(id, sequencers).renewMs : watchMs([id], sequencers);
 }
 
 /** Seconds with one digit while that matters. */
