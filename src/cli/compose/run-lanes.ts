@@ -18,7 +18,7 @@ import { closeStore } from './close-store.js';
 import { LaneStores } from '../../core/store/lane-stores.js';
 import type { SequencerApi, SequencerStatus } from '../../core/ports.js';
 import type { Surroundings } from '../cluster/settings.js';
-import { keepHeapLean } from '../support/lean-heap.js';
+import { keepGarbageYoung, keepHeapLean } from '../support/lean-heap.js';
 import { watchDisk } from '../support/disk-room.js';
 import { FleetRun } from './fleet/fleet-run.js';
 import { LaneStarter, type FleetLane } from './lane-starter.js';
@@ -54,6 +54,7 @@ export async function runLanes(
   const closers: Closers = [];
   // Left to itself, the heap of a thousand lanes grows to several times what they hold.
   keepHeapLean(120);
+  keepGarbageYoung();
   try {
     // What the default lane's blocks are made by is no matter here: each lane is asked.
     const found = await waitForCluster(around, { ...given, adoptProducer: true }, log, signal);

@@ -43,7 +43,7 @@ interface Checked {
  * Nodes hold the same blocks. A copy that equals a checked block byte for byte needs no second SHA-256, and comparing
  * is ten times as fast. The cache is emptied when it is full, so that its size is bounded.
  */
-const checked = new Map<number, Checked>();
+let checked = new Map<number, Checked>();
 let checkedBytes = 0;
 const MOST_CHECKED = 2048;
 const MOST_CHECKED_BYTES = 8 * 1024 * 1024;
@@ -56,7 +56,7 @@ function placeOf(height: number, rawHash: Buffer): number {
 function remember(place: number, one: Checked): void {
   const former = checked.get(place)?.data.length ?? 0;
   if (checked.size >= MOST_CHECKED || checkedBytes - former + one.data.length > MOST_CHECKED_BYTES) {
-    checked.clear();
+    checked = new Map();
     checkedBytes = 0;
   } else {
     checkedBytes -= former;

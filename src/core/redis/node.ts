@@ -62,6 +62,7 @@ import { OwnWire } from './own-resp/own-wire.js';
 import { keysAndArguments, SCRIPTS, scriptText, type ScriptContext } from './scripts.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
+import type { TailQuestion, TailRead } from './shared/tail.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import type { Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
@@ -432,14 +433,22 @@ export class RedisNode implements NodePort {
     return readInPieces(range.limit, (after, count) => ask('xrange', after ? `(${after}` : low, high, 'COUNT', count));
   }
 
-  async tail(afterId: string, waitMs: number, limit: number): Promise<NodeReply<EntriesRead>> {
-    const { stream } = this.context.keys;
+  tail(afterId: string, waitMs: number, limit: number): Promise<NodeReply<EntriesRead>> {
+    const { stream, admission } = this.context.keys;
     const after = afterId === '' ? '0-0' : afterId;
     // BLOCK 0 waits for ever.
-    const blockMs = Math.max(1, Math.floor(waitMs));
-    const { tailing, tailSize } = this;
+    const question = { stream, admission, after, count: limit, waitMs: Math.max(1, Math.floor(waitMs)) };
     const { shared } = this.lines;
-    if (shared !== null) return this.tailShared(shared, { stream, after, count: limit, waitMs: blockMs });
+    return shared?.tail.read(question, (answer) => this.sharedTailReply(answer, limit)) ?? this.tailAlone(question);
+  }
+
+  private async tailAlone({
+    stream,
+    after,
+    count: limit,
+    waitMs: blockMs,
+  }: TailQuestion): Promise<NodeReply<EntriesRead>> {
+    const { tailing, tailSize } = this;
     const asked = tailSize.asked(limit);
     const startedAt = performance.now();
     let bytes = 0;
@@ -467,17 +476,13 @@ export class RedisNode implements NodePort {
     });
   }
 
-  private async tailShared(
-    { tail }: SharedLines,
-    question: { stream: string; after: string; count: number; waitMs: number },
-  ): Promise<NodeReply<EntriesRead>> {
-    const answer = await tail.read({ ...question, admission: this.context.keys.admission });
+  private sharedTailReply(answer: Answer<TailRead>, count: number): NodeReply<EntriesRead> {
     // The shared tail sizes its reads itself. This lane only pauses, and tells the cause.
     if (!answer.answered) {
-      if (isCut(answer.reply)) this.tailSize.failed(question.count, true);
+      if (isCut(answer.reply)) this.tailSize.failed(count, true);
       return answer.reply;
     }
-    this.tailSize.passed(question.count, false, 0, 0);
+    this.tailSize.passed(count, false, 0, 0);
     return this.entriesReply(answer.value.record, answer.value.entries ?? [], true);
   }
 

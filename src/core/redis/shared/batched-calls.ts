@@ -20,8 +20,8 @@ const MOST_PAYLOAD_BYTES = 8 * 1024;
 const LONG_ANSWERS: ReadonlySet<ScriptName> = new Set(['inspect', 'read_lanes']);
 
 export class BatchedCalls {
-  private readonly gathered = new Map<ScriptName, Call[]>();
-  private readonly lanes = new Set<string>();
+  /** Each batch has its own. A map that is cleared and filled again keeps all it held until a full collection. */
+  private gathered: { scripts: Map<ScriptName, Call[]>; lanes: Set<string> } | null = null;
   private due = false;
 
   constructor(private readonly line: Connection) {}
@@ -29,13 +29,14 @@ export class BatchedCalls {
   /** Resolves with the script's raw reply. A batch has the longest limit of its calls. */
   run(lane: string, script: ScriptName, { keys, args }: ScriptParts, limitMs: number): Promise<Answer<unknown>> {
     // The calls of one lane reach the server in the order in which they were made.
-    if (this.lanes.has(lane)) this.flush();
+    if (this.gathered?.lanes.has(lane)) this.flush();
     return new Promise((resolve) => {
       const call = { keys, args, limitMs, resolve };
       if (args.some((one) => one.length > MOST_PAYLOAD_BYTES)) return this.sendAlone(script, call);
-      const calls = this.gathered.get(script) ?? [];
-      this.gathered.set(script, calls);
-      this.lanes.add(lane);
+      const { scripts, lanes } = (this.gathered ??= { scripts: new Map(), lanes: new Set() });
+      const calls = scripts.get(script) ?? [];
+      scripts.set(script, calls);
+      lanes.add(lane);
       if (calls.push(call) >= MOST_CALLS) this.flush();
       else this.flushSoon();
     });
@@ -51,12 +52,11 @@ export class BatchedCalls {
   }
 
   private flush(): void {
-    for (const [script, calls] of this.gathered) {
+    for (const [script, calls] of this.gathered?.scripts ?? []) {
       if (calls.length === 1 && !LONG_ANSWERS.has(script)) this.sendAlone(script, calls[0]!);
       else void this.sendTogether(script, calls);
     }
-    this.gathered.clear();
-    this.lanes.clear();
+    this.gathered = null;
   }
 
   private sendAlone(script: ScriptName, call: Call): void {

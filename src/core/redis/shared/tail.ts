@@ -20,10 +20,11 @@ export interface TailRead {
   record: unknown[];
 }
 
-interface Waiting extends TailQuestion {
+interface Waiting {
+  question: TailQuestion;
   askedAt: number;
   dueAt: number;
-  resolve(answer: Answer<TailRead>): void;
+  take(answer: Answer<TailRead>): void;
 }
 
 /** One XREAD after the other, over one connection. */
@@ -79,15 +80,22 @@ export class SharedTail {
     };
   }
 
-  /** A stream has one reader. When it asks anew, its former question ends as unknown. */
-  read(question: TailQuestion): Promise<Answer<TailRead>> {
+  /**
+   * A stream has one reader. When it asks anew, its former question ends as unknown. A promise that has waited long
+   * keeps its value until a full collection, so it gets what `parse` makes of the answer.
+   */
+  read<T>(question: TailQuestion, parse: (answer: Answer<TailRead>) => T): Promise<T> {
     const { stream, waitMs } = question;
     const former = this.busy.waiting.get(stream) ?? this.quiet.waiting.get(stream);
     if (former)
-      this.settle(former, { answered: false, reply: unknown('call', 'the stream was asked for anew', former.waitMs) });
+      this.settle(former, {
+        answered: false,
+        reply: unknown('call', 'the stream was asked for anew', former.question.waitMs),
+      });
     return new Promise((resolve) => {
       const askedAt = performance.now();
-      this.busy.waiting.set(stream, { ...question, askedAt, dueAt: askedAt + waitMs, resolve });
+      const take = (answer: Answer<TailRead>): void => resolve(parse(answer));
+      this.busy.waiting.set(stream, { question, askedAt, dueAt: askedAt + waitMs, take });
       void this.run(this.busy);
     });
   }
@@ -113,8 +121,8 @@ export class SharedTail {
 
   private takeQuiet(): void {
     for (const one of this.goneQuiet()) {
-      this.busy.waiting.delete(one.stream);
-      this.quiet.waiting.set(one.stream, one);
+      this.busy.waiting.delete(one.question.stream);
+      this.quiet.waiting.set(one.question.stream, one);
     }
   }
 
@@ -123,9 +131,9 @@ export class SharedTail {
     const now = performance.now();
     const most = shrunk !== undefined && now < shrunk.until ? shrunk.entries : Infinity;
     const asked = [...waiting.values()].slice(0, most);
-    const count = asked.reduce((least, one) => Math.min(least, one.count), Math.floor(most / asked.length));
+    const count = asked.reduce((least, one) => Math.min(least, one.question.count), Math.floor(most / asked.length));
     if (asked.length < waiting.size) {
-      for (const one of asked) if (waiting.delete(one.stream)) waiting.set(one.stream, one);
+      for (const one of asked) if (waiting.delete(one.question.stream)) waiting.set(one.question.stream, one);
       return { asked, count, blockMs: 1 };
     }
     const dueAt = asked.reduce((least, one) => Math.min(least, one.dueAt), Infinity);
@@ -138,23 +146,25 @@ export class SharedTail {
     const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
       const read = await send(client, 'xread', [
         ...['COUNT', count, 'BLOCK', blockMs, 'STREAMS'],
-        ...asked.map((one) => one.stream),
-        ...asked.map((one) => one.after),
+        ...asked.map((one) => one.question.stream),
+        ...asked.map((one) => one.question.after),
       ]);
       const found = new Map((read === null ? [] : list(read)).map(pairOf));
       const now = performance.now();
-      const told = asked.filter((one) => found.has(one.stream) || one.dueAt <= now);
+      const told = asked.filter((one) => found.has(one.question.stream) || one.dueAt <= now);
       if (told.length === 0) return [];
       const [server, replication, ...records] = await Promise.all(
         client.together(() => [
           send(client, 'info', ['server']),
           send(client, 'info', ['replication']),
-          ...told.map((one) => send(client, 'hmget', [one.admission, 'cluster', 'incarnation', 'pending', 'run'])),
+          ...told.map((one) =>
+            send(client, 'hmget', [one.question.admission, 'cluster', 'incarnation', 'pending', 'run']),
+          ),
         ]),
       );
       return told.map((one, i) => ({
         one,
-        read: { entries: found.get(one.stream) ?? null, record: [...list(records[i]), server, replication] },
+        read: { entries: found.get(one.question.stream) ?? null, record: [...list(records[i]), server, replication] },
       }));
     });
     if (!answer.answered && isCut(answer.reply)) {
@@ -180,8 +190,9 @@ export class SharedTail {
   }
 
   private settle(one: Waiting, answer: Answer<TailRead>): void {
-    for (const { waiting } of [this.busy, this.quiet]) if (waiting.get(one.stream) === one) waiting.delete(one.stream);
-    one.resolve(answer);
+    const { stream } = one.question;
+    for (const { waiting } of [this.busy, this.quiet]) if (waiting.get(stream) === one) waiting.delete(stream);
+    one.take(answer);
   }
 }
 
