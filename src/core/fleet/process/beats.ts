@@ -5,11 +5,15 @@ import type { Timing } from '../../config.js';
 import type { FleetShare } from '../../fleet-share.js';
 import type { Clock } from '../../ports.js';
 
-/** About so long is one tick. Each one wakes every server, so those of renewals are longer. */
-const TICK_MS = 100;
+/** About so long is one tick of the renewals. The leases of one tick end together when the process dies. */
 export const REST_TICK_MS = 150;
 /** A lane that rests is renewed this often, if as much of its lease is left then. */
 const REST_MS = 1500;
+
+/** About so long is one tick of all else. Each one wakes every server, which costs as much as the calls of ten lanes. */
+export function watchTickMs({ blockTimeMs }: Pick<Timing, 'blockTimeMs'>): number {
+  return Math.min(200, Math.max(100, blockTimeMs / 5));
+}
 
 /** The time between two renewals of a lane that rests. Short block times must not make quiet lanes expensive. */
 export function restMs({ ttlMs, blockTimeMs }: Pick<Timing, 'ttlMs' | 'blockTimeMs'>): number {
@@ -27,7 +31,7 @@ export class Beats {
   constructor(
     private readonly clock: Clock,
     periodMs: number,
-    tickMs = TICK_MS,
+    tickMs: number,
   ) {
     this.ticks = Math.ceil(periodMs / tickMs);
     this.tickMs = periodMs / this.ticks;

@@ -8,7 +8,7 @@ import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Lanes } from '../entries.js';
 import { Twin } from '../../nodes/twin.js';
 import { drainOrder, liveProcesses, memberOf, orderIn, REREAD, type Remaining } from '../processes.js';
-import { Beats, REST_TICK_MS, restMs } from './beats.js';
+import { Beats, REST_TICK_MS, restMs, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
@@ -74,7 +74,7 @@ export class FleetProcess {
     };
     this.mover = new Mover({ ...options, handed }, this.roster);
     this.nodes = new ProcessNodes(options);
-    this.beats = new Beats(clock, timing.blockTimeMs);
+    this.beats = new Beats(clock, timing.blockTimeMs, watchTickMs(timing));
     this.restBeats = new Beats(clock, restMs(timing), REST_TICK_MS);
     this.pace = new Pace(clock, options.rushLanes);
     this.shared = {
