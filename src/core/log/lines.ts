@@ -21,6 +21,9 @@ const ELECTION = /^(LOCK_HELD\b|its promotion was acknowledged after )/;
 /** Of a term or a re-admission. A thousand lanes that say the same of one node each have their own. */
 const NONCE = /\b[0-9a-f]{16}(?:-\d+)?\b/g;
 
+/** Their lines are debug. */
+export const FOR_EVERY_BLOCK: ReadonlySet<SeqEvent['type']> = new Set(['proposed', 'committed', 'stored']);
+
 export function lineOf(event: SeqEvent): LogLine {
   const { type, ...facts } = event;
   const fields = { event: type, ...facts };

@@ -6,7 +6,7 @@ import pino, { type DestinationStream, type Logger } from 'pino';
 import type { SeqEvent, StopCode } from '../events.js';
 import { Collapser } from './collapse.js';
 import { openDestination, type LogDestination } from './destination.js';
-import { lineOf, type Level, type LogLine } from './lines.js';
+import { FOR_EVERY_BLOCK, lineOf, type Level, type LogLine } from './lines.js';
 import { redactor } from './redact.js';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
@@ -117,6 +117,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       stopped = event.type === 'stopped';
     },
     laneEvent(lane, event) {
+      if (FOR_EVERY_BLOCK.has(event.type) && !logger.isLevelEnabled('debug')) return;
       const { level, message, fields, same } = lineOf(event);
       if (!logger.isLevelEnabled(level)) return;
       const line: LogLine = {

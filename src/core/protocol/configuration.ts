@@ -91,7 +91,7 @@ function readText(text: string): Configuration | null {
   const bar = words.indexOf('|');
   const [, epoch, turn] = VERSION.exec(words[0]!) ?? [];
   if (epoch === undefined || bar < 1 || Number(epoch) > MAX_NUMBER) return null;
-  const settings = readSettings(words.slice(1, bar));
+  const settings = settingsOf(words.slice(1, bar));
   const members = words.slice(bar + 1).map((word) => {
     const [, id, memory, url, since] = MEMBER.exec(word) ?? [];
     if (id === undefined) return null;
@@ -103,6 +103,15 @@ function readText(text: string): Configuration | null {
   if (good.length < members.length) return null;
   if (good.some((member, at) => at > 0 && !(good[at - 1]!.id < member.id))) return null;
   return { version: { epoch: Number(epoch), turn: Number(turn) }, settings, members: good };
+}
+
+/** A cache, too: the lanes of a fleet have members of their own, and mostly the same settings. */
+let lastSettings: { text: string; settings: AgreedSettings | null } | undefined;
+
+function settingsOf(words: readonly string[]): AgreedSettings | null {
+  const text = words.join(' ');
+  if (lastSettings?.text !== text) lastSettings = { text, settings: readSettings(words) };
+  return lastSettings.settings;
 }
 
 function readSettings(words: readonly string[]): AgreedSettings | null {
@@ -162,7 +171,7 @@ export const NO_TERM_MADE_IT = 'no term has made such a configuration';
  */
 export function whyStray(config: string, epoch: Epoch): string {
   if (config === '') return '';
-  const [words = ''] = config.split(' ', 1);
+  const words = config.split(' ', 1)[0]!;
   const version = parseVersion(words);
   if (version !== null && version.epoch <= epoch)
     return parseConfiguration(config) === null ? `its configuration ${words} cannot be read: ${NO_TERM_MADE_IT}` : '';

@@ -39,6 +39,7 @@ export function text(raw: unknown): string {
 
 /** Digits only, at most 2^53−1. */
 export function whole(raw: unknown): number {
+  if (typeof raw === 'number' && raw >= 0 && Number.isSafeInteger(raw)) return raw;
   const digits = text(raw);
   if (!/^(0|[1-9]\d{0,15})$/.test(digits))
     throw new UnreadableReply(`a whole number was expected, not '${digits.slice(0, 40)}'`);
@@ -49,6 +50,7 @@ export function whole(raw: unknown): number {
 
 /** The answer of PTTL: −1 without an expiry, −2 without a key. */
 export function pttl(raw: unknown): number {
+  if (typeof raw === 'number') return raw === -1 || raw === -2 ? raw : whole(raw);
   const digits = text(raw);
   return /^-[12]$/.test(digits) ? Number(digits) : whole(digits);
 }
@@ -65,7 +67,19 @@ export function record(raw: unknown): Map<string, unknown> {
   return map;
 }
 
-/** The same without a map. */
+/** Looks names up in such a list, without a map. Of equal names the last one counts. */
+export function lookUp(raw: unknown): (name: string) => unknown {
+  const flat = list(raw);
+  if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');
+  const names: string[] = [];
+  for (let i = 0; i < flat.length; i += 2) names.push(text(flat[i]));
+  return (name) => {
+    const at = names.lastIndexOf(name);
+    return at < 0 ? undefined : flat[2 * at + 1];
+  };
+}
+
+/** Goes through such a list. */
 export function eachPair(raw: unknown, take: (name: string, value: unknown) => unknown): void {
   const flat = list(raw);
   if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');

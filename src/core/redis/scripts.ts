@@ -24,7 +24,7 @@ import type {
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
 import { parsePresence, presencePairs } from './wire/presence-record.js';
-import { list, pttl, record, text, UnreadableReply, whole } from './replies.js';
+import { eachPair, list, lookUp, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../last-word.js';
 
 type Argument = string | Buffer;
@@ -118,65 +118,69 @@ const ADMISSIONS: ReadonlySet<string> = new Set([
 ]);
 
 function parseView(values: unknown[]): NodeView {
-  const view = record(values);
-  const admitted = record(view.get('record'));
-  const of = (name: string): string => (admitted.has(name) ? text(admitted.get(name)) : '');
+  const view = lookUp(values);
+  const admitted = lookUp(view('record'));
+  const of = (name: string): string => {
+    const value = admitted(name);
+    return value === undefined ? '' : text(value);
+  };
   // The record of a damaged or foreign node may hold anything. Its fields are shown where they can be read, and never
   // trusted.
   const lenient = (digits: string): number =>
     /^\d{1,15}$/.test(digits) ? Number(digits) : digits === '' ? 0 : safe(digits);
   const safe = (digits: string): number =>
     /^\d{16}$/.test(digits) && Number.isSafeInteger(Number(digits)) ? Number(digits) : 0;
-  const admission = text(view.get('admission'));
+  const admission = text(view('admission'));
   if (!ADMISSIONS.has(admission)) throw new UnreadableReply(`admission '${admission.slice(0, 40)}'`);
-  const lock = text(view.get('lock'));
-  const hold = record(view.get('hold'));
-  const handover = text(view.get('handover'));
-  const request = record(view.get('request'));
+  const lock = text(view('lock'));
+  const hold = list(view('hold'));
+  const handover = text(view('handover'));
+  const request = list(view('request'));
   const info: Record<string, string> = {};
-  for (const [name, value] of record(view.get('info'))) info[name] = text(value);
-  const epoch = lenient(text(view.get('epoch')));
+  eachPair(view('info'), (name, value) => (info[name] = text(value)));
+  const epoch = lenient(text(view('epoch')));
   const stray = admission === 'admitted' ? whyStray(of('config'), epoch) : '';
   return withLastWords({
     admission: stray === '' ? (admission as AdmissionState) : 'damaged',
-    admissionWhy: stray === '' ? text(view.get('why')) : stray,
+    admissionWhy: stray === '' ? text(view('why')) : stray,
     cluster: of('cluster'),
     node: of('node'),
     incarnation: of('incarnation'),
     pending: of('pending'),
     config: stray === '' ? of('config') : '',
     admittedRunId: of('run'),
-    runId: text(view.get('run')),
+    runId: text(view('run')),
     head: lenient(of('head')),
     headEpoch: lenient(of('head_epoch')),
     headHash: of('head_hash'),
     floor: lenient(of('floor')),
     floorHash: of('floor_hash'),
-    lock: lock === '' ? null : { owner: lock, pttlMs: pttl(view.get('lock_pttl')) },
+    lock: lock === '' ? null : { owner: lock, pttlMs: pttl(view('lock_pttl')) },
     epoch,
     claimant: of('claimant'),
-    length: whole(view.get('length')),
+    length: whole(view('length')),
     hold:
-      hold.size === 0
+      hold.length === 0
         ? null
         : {
-            by: text(hold.get('by') ?? ''),
-            reason: text(hold.get('reason') ?? ''),
-            pttlMs: pttl(view.get('hold_pttl')),
+            by: text(lookUp(hold)('by') ?? ''),
+            reason: text(lookUp(hold)('reason') ?? ''),
+            pttlMs: pttl(view('hold_pttl')),
           },
-    handover: handover === '' ? null : { to: handover, pttlMs: pttl(view.get('handover_pttl')) },
-    request: request.size === 0 ? null : readable(() => parseRequest(request)),
-    sequencers: list(view.get('sequencers'))
-      .flatMap((one) => readable(() => parsePresence(one)) ?? [])
+    handover: handover === '' ? null : { to: handover, pttlMs: pttl(view('handover_pttl')) },
+    request: request.length === 0 ? null : readable(() => parseRequest(record(request))),
+    sequencers: list(view('sequencers'))
+      .map((one) => readable(() => parsePresence(one)))
+      .filter((one) => one !== null)
       .sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)),
-    absent: list(view.get('absent'))
+    absent: list(view('absent'))
       .map((one) => list(one))
       .map(([id, seenAtMs]) => ({ id: text(id), seenAtMs: whole(seenAtMs) })),
-    timeMs: whole(view.get('time_ms')),
+    timeMs: whole(view('time_ms')),
     info,
     // Last, because V8 adds each field behind a spread one by one.
     ...(stray === '' ? {} : { strayConfig: of('config') }),
-    ...(admitted.has('moved_to') ? { movedTo: of('moved_to') } : {}),
+    ...(admitted('moved_to') === undefined ? {} : { movedTo: of('moved_to') }),
     ...challenged(of('challenge')),
   });
 }

@@ -18,23 +18,32 @@ export function asciiBulk(part: string | number): string {
 /** A whole command. Payloads stay where they are in memory. */
 export function encoded(name: string, args: readonly Part[]): Piece[] {
   // One look at the whole text costs less than to measure each of a thousand arguments.
-  const pieces = encodedBy(asciiBulk, name, args);
+  const pieces = encodedBy((text) => text.length, name, args);
   return pieces.every((piece) => typeof piece !== 'string' || Buffer.byteLength(piece) === piece.length)
     ? pieces
-    : encodedBy(bulk, name, args);
+    : encodedBy(Buffer.byteLength, name, args);
 }
 
-function encodedBy(asBulk: (text: string) => string, name: string, args: readonly Part[]): Piece[] {
+/** What stands between two arguments, by the length of the second. */
+const between: string[] = new Array<string>(256);
+
+function before(bytes: number): string {
+  return bytes < between.length ? (between[bytes] ??= `\r\n$${bytes}\r\n`) : `\r\n$${bytes}\r\n`;
+}
+
+function encodedBy(bytesOf: (text: string) => number, name: string, args: readonly Part[]): Piece[] {
   const pieces: Piece[] = [];
-  let text = `*${1 + args.length}\r\n${asBulk(name)}`;
-  for (const arg of args) {
+  let text = `*${1 + args.length}${before(name.length)}${name}`;
+  for (let at = 0; at < args.length; at += 1) {
+    const arg = args[at]!;
     if (typeof arg !== 'object') {
-      text += asBulk(String(arg));
+      const part = String(arg);
+      text = text + before(bytesOf(part)) + part;
     } else {
-      pieces.push(`${text}$${arg.length}\r\n`, arg);
-      text = '\r\n';
+      pieces.push(text + before(arg.length), arg);
+      text = '';
     }
   }
-  pieces.push(text);
+  pieces.push(`${text}\r\n`);
   return pieces;
 }

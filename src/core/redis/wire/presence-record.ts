@@ -11,7 +11,10 @@ const ROLES: ReadonlySet<string> = new Set(['follower', 'promoting', 'leader', '
 const NUMBER = /^\d{1,15}$/;
 
 /** The values of OWN_FIELDS, and the other fields. */
-type Fields = [own: (string | undefined)[], extra: Record<string, string>];
+interface Fields {
+  own: (string | undefined)[];
+  extra: Record<string, string>;
+}
 
 /** Names and values, as HSET takes them. */
 export function presencePairs(presence: Omit<Presence, 'pttlMs'>): string[] {
@@ -27,54 +30,57 @@ export function presencePairs(presence: Omit<Presence, 'pttlMs'>): string[] {
 
 /** Null, or an error, for a record that cannot be read: somebody else may have written that key. */
 export function parsePresence(raw: unknown): Presence | null {
-  const [id, left, pairs] = list(raw);
-  const [own, extra] = fieldsOf(list(pairs));
+  const parts = list(raw);
+  const said = saidIn(list(parts[2]));
+  if (said === null) return null;
+  const { role, height, version, url, pid, configDigest, extra } = said;
+  return { id: text(parts[0]), role, height, version, url, pid, configDigest, pttlMs: pttl(parts[1]), extra };
+}
+
+type Said = Omit<Presence, 'id' | 'pttlMs'> | null;
+type Read = Map<string, { pairs: unknown[]; said: Said }>;
+
+/** The nodes of a lane show the same packed records, one after the other. Nobody changes the fields that are read. */
+let [lately, earlier]: [Read, Read] = [new Map(), new Map()];
+const MOST_LATELY = 256;
+
+function saidIn(pairs: unknown[]): Said {
+  let at = 0;
+  while (at < pairs.length && text(pairs[at]) !== 'packed') at += 2;
+  if (at >= pairs.length) return checked({ own: [], extra: {} }, pairs);
+  const json = text(pairs[at + 1]);
+  const known = lately.get(json) ?? earlier.get(json);
+  if (known && haveSameFields(known.pairs, pairs)) return known.said;
+  const said = checked(unpacked(json), pairs);
+  if (lately.size >= MOST_LATELY) [lately, earlier] = [new Map(), lately];
+  lately.set(json, { pairs, said });
+  return said;
+}
+
+/** A field of the hash goes before a packed one: `inspect` adds those of the process. */
+function checked({ own, extra }: Fields, pairs: unknown[]): Said {
+  eachPair(pairs, (name, value) => {
+    const at = OWN_FIELDS.indexOf(name);
+    if (at >= 0) own[at] = text(value);
+    else if (name !== 'packed') extra[name] = text(value);
+  });
   const [role = '', height = '', version = '', url = '', pid = '', configDigest = ''] = own;
   if (!ROLES.has(role) || !NUMBER.test(height)) return null;
   return {
-    id: text(id),
     role: role as Presence['role'],
     height: Number(height),
     version,
     url,
     pid: NUMBER.test(pid) ? Number(pid) : 0,
     configDigest,
-    pttlMs: pttl(left),
     extra,
   };
 }
 
-/** The nodes of a lane show the same packed records, one after the other. Nobody changes the fields that are read. */
-const lately = new Map<string, { pairs: unknown[]; fields: Fields }>();
-const MOST_LATELY = 512;
-
-function fieldsOf(pairs: unknown[]): Fields {
-  const at = pairs.findIndex((one, i) => i % 2 === 0 && text(one) === 'packed');
-  if (at < 0) return withPairs([[], {}], pairs);
-  const json = text(pairs[at + 1]);
-  const known = lately.get(json);
-  if (known && haveSameFields(known.pairs, pairs)) return known.fields;
-  const fields = withPairs(unpacked(json), pairs);
-  if (lately.size >= MOST_LATELY) lately.clear();
-  lately.set(json, { pairs, fields });
-  return fields;
-}
-
-/** A field of the hash goes before a packed one: `inspect` adds those of the process. */
-function withPairs([own, extra]: Fields, pairs: unknown[]): Fields {
-  eachPair(pairs, (name, value) => {
-    const at = OWN_FIELDS.indexOf(name);
-    if (at >= 0) own[at] = text(value);
-    else if (name !== 'packed') extra[name] = text(value);
-  });
-  return [own, extra];
-}
-
 /** Each server has its own order of fields. */
 function haveSameFields(one: unknown[], other: unknown[]): boolean {
-  return (
-    one.length === other.length && one.every((name, i) => i % 2 > 0 || other[other.indexOf(name) + 1] === one[i + 1])
-  );
+  for (let i = 0; i < one.length; i += 2) if (other[other.indexOf(one[i]) + 1] !== one[i + 1]) return false;
+  return one.length === other.length;
 }
 
 function unpacked(json: string): Fields {
@@ -82,7 +88,7 @@ function unpacked(json: string): Fields {
   if (typeof extra !== 'object' || extra === null) throw new UnreadableReply('a packed record has no fields');
   if (!list(own).every(isText) || !Object.values(extra).every(isText))
     throw new UnreadableReply('a packed field is no text');
-  return [own, extra] as Fields;
+  return { own, extra } as Fields;
 }
 
 function isText(value: unknown): boolean {

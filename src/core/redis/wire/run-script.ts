@@ -3,7 +3,7 @@ import type { Step } from '../../protocol/types.js';
 import { isErrorReply, send } from '../connection.js';
 import { text } from '../replies.js';
 import type { ScriptParts, ScriptText } from '../scripts.js';
-import type { Wire } from './wire.js';
+import type { Part, Wire } from './wire.js';
 
 /** NOSCRIPT proves that nothing ran, so the call is made once more. `at` tells which step it waits for. */
 export async function runScript(
@@ -24,7 +24,7 @@ export async function runScript(
 }
 
 export function evalScript(client: Wire, { sha }: ScriptText, { keys, args }: ScriptParts): Promise<unknown> {
-  return send(client, 'evalsha', [sha, keys.length, ...keys, ...args]);
+  return send(client, 'evalsha', ([sha, keys.length] as Part[]).concat(keys, args));
 }
 
 export async function loadScript(client: Wire, { lua, sha }: ScriptText): Promise<void> {
