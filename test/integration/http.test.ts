@@ -486,6 +486,17 @@ describe('forwarding', () => {
     expect([(await sent).status, follower.items.length]).toEqual([200, 1]);
   });
 
+  test('http: a busy leader answers after its successor is seen → an item without a key has its receipt', async () => {
+    const { leader, follower, following } = await pair();
+    leader.intercept = async (items) => {
+      follower.become({ role: 'promoting', leader: null });
+      // Timers fire in order: by now the follower has given up waiting for an item with a key.
+      await new Promise((resolve) => setTimeout(resolve, 150));
+      return leader.commit(items);
+    };
+    expect([(await post(following, 'x')).status, leader.items.length]).toEqual([200, 1]);
+  });
+
   test('http: the leader hangs and another one is seen → 504 at once; a reply cut short → 504', async () => {
     const { follower, following } = await pair();
     const mute = createServer((socket) => {

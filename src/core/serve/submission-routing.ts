@@ -52,6 +52,8 @@ const SAME_AGAIN_MS = 500;
 const STOPPING_HOLD_MS = 500;
 /** A leader that was just succeeded still answers for what it committed, within this time. */
 const LAST_ANSWER_MS = 100;
+/** Items without a key cannot be offered to its successor. Only that answer can tell their outcome. */
+const LAST_KEYLESS_ANSWER_MS = 1000;
 
 /** Null while no leader is known. */
 function takerOf(status: SequencerStatus): Taker | null {
@@ -103,7 +105,7 @@ function nobody(status: SequencerStatus): HttpError {
 export async function routeSubmission(submission: Submission, options: RoutingOptions): Promise<RoutedSubmission> {
   const { api, holdMs, submitMs } = options;
   const { items, hopped } = submission;
-  const keyed = items.every((item) => item.key !== undefined);
+  const keyed = items.every(hasKey);
   const endAt = performance.now() + submitMs;
   let keepUntil = Infinity;
   let passed = { name: '', until: 0 };
@@ -182,6 +184,10 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
   }
 }
 
+function hasKey({ key }: Item): boolean {
+  return key !== undefined;
+}
+
 function skips(passed: { name: string; until: number }, taker: Taker): boolean {
   return taker.name === passed.name && performance.now() < passed.until;
 }
@@ -252,7 +258,7 @@ async function passOn(
 ): Promise<HttpAnswer> {
   const { api, connectMs } = options;
   const [token, tls] = [options.outgoingToken?.(), options.outgoingTls?.()];
-  const { body, headers } = submission;
+  const { body, headers, items } = submission;
   const gone = submission.caller.signal;
   const broken = new AbortController();
   let succeeded: NodeJS.Timeout | undefined;
@@ -260,9 +266,10 @@ async function passOn(
     // Compare ids, not epochs: a leader that renewed its term still answers for what it accepted.
     const leads = status.role !== 'promoting' && status.leader?.id === leader.id;
     if (leads) clearTimeout(succeeded);
+    const lastMs = (): number => (items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
     succeeded = leads
       ? undefined
-      : (succeeded ?? setTimeout(() => broken.abort(`${leader.id} no longer leads`), LAST_ANSWER_MS));
+      : (succeeded ?? setTimeout(() => broken.abort(`${leader.id} no longer leads`), lastMs()));
   });
   const left = (): void => broken.abort('the caller went away');
   gone.addEventListener('abort', left, { once: true });
