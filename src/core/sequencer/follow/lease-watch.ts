@@ -23,13 +23,15 @@ export interface LeaseWatchOptions extends Members {
   head(): { height: Height };
   /** False when something in this process calls for probes. */
   mayRest(): boolean;
+  /** A submission waits here for a leader, or for its answer. */
+  urgent(): boolean;
   /** The watch is over. Unless it is renewed, the lease ends at `freeAt`. `changed`: a probe is useful before that. */
   wake(freeAt: number, changed: boolean): void;
 }
 
 /** What `read_lease` does not show (presence records, damage) is seen after one to two times this long. */
 const PROBE_EVERY_MS = 60_000;
-/** A process that is not next for the lane reads its lease once in so many leases. */
+/** A process that is not next for the lane reads its lease once in so many leases, unless a submission waits. */
 const BYSTANDER_LEASES = 3;
 const SLACK_MS = 50;
 
@@ -99,11 +101,12 @@ export class LeaseWatch {
   }
 
   private due(watch: Watch, readAt: number): void {
-    const { share, clock, ttlMs, mayRest, head } = this.options;
+    const { share, clock, ttlMs, mayRest, urgent, head } = this.options;
     const passes =
       clock.now() - readAt < BYSTANDER_LEASES * ttlMs &&
       head().height >= watch.head &&
       mayRest() &&
+      !urgent() &&
       share.isBystander(watch.views);
     if (passes) this.cancel = share.beat(() => this.due(watch, readAt));
     else if (watch.turns.length > 0) this.readOne(watch);
