@@ -153,6 +153,22 @@ it('a process with many lanes dies → all are led in time, work is committed at
   }
 });
 
+it('submissions wait at a process that is not next in rank → it sees each new leader within moments', async () => {
+  const fleet = new VirtualFleet(Array.from({ length: 150 }, (_, i) => `tile-${i}`));
+  const [a, b] = ['a', 'b', 'c'].map((id) => fleet.start(id));
+  await fleet.clock.advance(5 * LEASE_MS);
+  const since = fleet.clock.now();
+  const lanes = fleet.lanes.filter((lane) => fleet.leaderOf(lane) === 'a' && firstOf(lane, 'b', 'c') === 'c');
+  const seenAt = new Map<string, number>();
+  // Its own record lives on, so nobody is warned before the leases end.
+  a!.unreached = [...fleet.lanes];
+  for (const lane of lanes)
+    b!.lanes.get(lane)!.onLeadership(({ leader }) => leader?.id === 'c' && seenAt.set(lane, fleet.clock.now()));
+  await fleet.clock.advance(2 * LEASE_MS);
+  const late = fleet.takeovers(since).filter(({ lane, at }) => lanes.includes(lane) && !(seenAt.get(lane)! < at + 50));
+  expect([late, seenAt.size]).toEqual([[], lanes.length]);
+});
+
 it('the leader and the next in rank die together → the third one leads every lane within a lease and a turn', async () => {
   const { fleet, a, b } = await settled('a', 'b', 'c');
   a.dead = b.dead = true;
@@ -169,6 +185,27 @@ it('a third process joins → it gets its share, each lane once and verified', a
   expectPlaced(fleet, 'a', 'b', 'c');
   expect(movedSince(fleet, since)).toEqual(shareOf('c', 'a', 'b', 'c'));
   expect(new Set([...a.handed, ...b.handed].map(({ outcome }) => outcome))).toEqual(new Set(['moved']));
+});
+
+it('a newcomer is busy → it gets no lane but one that is pinned to it, and its share when it is calm', async () => {
+  const { fleet, since } = await settled('a', 'b');
+  const c = Object.assign(fleet.start('c'), { busy: true });
+  const share = shareOf('c', 'a', 'b', 'c');
+  fleet.pin(share[0]!, 'c');
+  await fleet.clock.advance(6 * LEASE_MS);
+  expect(movedSince(fleet, since)).toEqual([share[0]]);
+  c.busy = false;
+  await fleet.clock.advance(LEASE_MS);
+  expect(movedSince(fleet, since)).toEqual(share);
+});
+
+it('a newcomer stays busy → it gets its share after twenty leases', async () => {
+  const { fleet } = await settled('a', 'b');
+  fleet.start('c').busy = true;
+  await fleet.clock.advance(19 * LEASE_MS);
+  expectPlaced(fleet, 'a', 'b');
+  await fleet.clock.advance(2 * LEASE_MS);
+  expectPlaced(fleet, 'a', 'b', 'c');
 });
 
 it('only the leader has read a pin → the lane stays until its successor ranks alike', async () => {

@@ -25,9 +25,11 @@ export interface VirtualProcess {
   handed: HandOver[];
   /** Set it to kill the process: none of its timers and calls comes back. */
   dead: boolean;
-  /** Its calls to these nodes are lost. */
+  /** Its calls to these nodes, or in these lanes, are lost. */
   unreached?: string[];
   duplicate: boolean;
+  /** Its event loop has no time to spare. */
+  busy?: boolean;
 }
 
 interface ProcessOptions {
@@ -76,6 +78,7 @@ export class VirtualFleet {
       lanes: () => [...one.lanes].map(([name, sequencer]) => ({ name, sequencer })),
       callers: () => ({ submissions: 0, readers: 0 }),
       handed: (_, result) => one.handed.push(result),
+      utilization: () => (one.busy ? 1 : 0),
       reread: () => undefined,
       drainAsked: () => undefined,
       duplicate: () => (one.duplicate = true),
@@ -152,7 +155,7 @@ export class VirtualFleet {
       const send = port.call.bind(port);
       port.call = (call, limitMs) => {
         if (one.dead) return new Promise(() => undefined);
-        if (one.unreached?.includes(port.id))
+        if (one.unreached?.some((name) => name === port.id || name === lane))
           return pause(this.clockOf(one), limitMs).then(() => ({
             outcome: 'unknown',
             step: 'call',

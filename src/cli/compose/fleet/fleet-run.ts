@@ -41,6 +41,7 @@ export class FleetRun {
       ...{ instance: this.instance, pid: process.pid, host: hostname(), clock: systemClock },
       processPort: (node) => node.inLane!(PROCESS_LANE),
       handed: (lane, result) => this.tellHanded(lane, result),
+      utilization: loopUtilization(),
       shrinks: optimizeLater,
       drainAsked: (by) => this.asked.abort(by),
       duplicate: (other) => fail(fatalError('DUPLICATE_ID', describeTwin(other), other)),
@@ -85,4 +86,13 @@ export class FleetRun {
     else if (result.outcome === 'unconfirmed')
       this.log.line('warn', `${lane}: it was handed to ${result.to}, which was not seen to commit`, fields);
   }
+}
+
+function loopUtilization(): () => number {
+  let last = performance.eventLoopUtilization();
+  return () => {
+    const before = last;
+    last = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(last, before).utilization;
+  };
 }

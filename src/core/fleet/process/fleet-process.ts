@@ -26,6 +26,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   host: string;
   /** How many changes of leader in a second are a rush (pace.ts). A simulation has too few lanes for the default. */
   rushLanes?: number;
+  /** The share of the time since the last call in which the event loop had work, 0 to 1. */
+  utilization?(): number;
   /** Who waits for this process over HTTP. */
   callers(): Omit<Remaining, 'lanes'>;
   /** An operator has changed the registry: it is worth reading now. */
@@ -41,6 +43,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
 const TURNS_A_LEASE = 12;
 /** The wait for a turn grows by so many lags, up to a lease: the first in rank is as busy as this process. */
 const LAGS_A_TURN = 8;
+/** Above this utilization a lane that is handed to the process would wait. It says so for two polls. */
+const BUSY = 0.85;
 const DRAIN_POLL_MS = 50;
 /** The last record stays long enough for `seq lane drain --wait` to read it. */
 const LAST_RECORD_MS = 30_000;
@@ -57,6 +61,7 @@ export class FleetProcess {
   private readonly ended = new AbortController();
   private readonly startedAtMs: number;
   private turnedAt: number;
+  private busyPolls = 0;
   private joined = false;
   private heardQuorum = false;
   private rereadToken = '';
@@ -169,6 +174,7 @@ export class FleetProcess {
       await pause(clock, timing.pollMs, signal);
       if (signal.aborted) return;
       this.turnedAt = clock.now();
+      this.busyPolls = (this.options.utilization?.() ?? 0) > BUSY ? 2 : Math.max(0, this.busyPolls - 1);
       // It reads first, because its own record replaces that of another process with this id.
       const current = await this.read();
       if (signal.aborted) return;
@@ -225,6 +231,7 @@ export class FleetProcess {
       ...{ instance, pattern, capacity, priority, host, led, ...callers },
       ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
       draining: this.draining.aborted ? 'yes' : 'no',
+      busy: this.busyPolls > 0 ? 'yes' : 'no',
       ranksBy: this.roster.ranksBy,
     };
     const extra = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, String(value)]));

@@ -133,6 +133,7 @@ export class Mover {
     const misplaced = {
       agreed: first.ranksBy === roster.ranksBy,
       ordered: seat.served !== roster.versionOf(name),
+      busy: first.record.extra['busy'] === 'yes',
       steadyMs: now - roster.changedAt,
       ledMs: now - sequencer.heldSince,
       returns: returnsOf(seat, first),
