@@ -25,11 +25,11 @@ interface Row {
 }
 type Seq = (...args: string[]) => Promise<Answer>;
 
-function home(): { seq: Seq; directory: string; config: string } {
+function home(more: NodeJS.ProcessEnv = {}): { seq: Seq; directory: string; config: string } {
   const at = mkdtempSync(join(tmpdir(), 'seq-lab-home-'));
   HOMES.push(at);
   const kept = Object.entries(process.env).filter(([name]) => !/^(SEQ_|VITEST|NODE_OPTIONS$|XDG_)/.test(name));
-  const env = { ...Object.fromEntries(kept), HOME: at, NODE_ENV: 'production' };
+  const env = { ...Object.fromEntries(kept), HOME: at, NODE_ENV: 'production', ...more };
   return {
     directory: join(at, '.local/state/seq/lab'),
     config: join(at, '.config/seq/config.yaml'),
@@ -85,6 +85,11 @@ afterAll(async () => {
     rmSync(at, { recursive: true, force: true });
   }
 }, 300_000);
+
+it('lab: the shell names the context of a lab that is not there yet → the lab commands run', async () => {
+  const { seq } = home({ SEQ_CONTEXT: 'lab' });
+  expect(await seq('lab', 'down')).toMatchObject({ code: 0 });
+});
 
 it('lab: up with a context that is not there → 66, and nothing was started', async () => {
   const { seq, directory } = home();

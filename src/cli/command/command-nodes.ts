@@ -52,7 +52,9 @@ export class CommandNodes {
       return surroundings({ ...given, lane }, process.env);
     }
     this.around ??= import('../cluster/settings.js').then(async ({ surroundings }) => {
-      const found = await surroundings(given, process.env, !this.command.needsConfig);
+      // The lab makes and removes its context, and uses no other. A shell may name it before and after.
+      const env = this.command.id.startsWith('lab:') ? { ...process.env, SEQ_CONTEXT: undefined } : process.env;
+      const found = await surroundings(given, env, !this.command.needsConfig);
       this.contextName = found.sources.context?.name ?? null;
       return found;
     });
