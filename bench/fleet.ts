@@ -19,12 +19,13 @@ const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void
   'rest: idle': idle,
   'rest: listing': listing,
   'work: one busy lane': oneBusy,
+  // First, because it gives every lane blocks, which a process that joins has to catch up with.
+  'server: restarts empty': emptied,
   'processes: kill, join, SIGTERM': async (on, fleet) => {
     await killed(on, fleet, 'seq-c');
     await joined(on, fleet, 'seq-c');
     await stopped(on, fleet, 'seq-a');
   },
-  'server: restarts empty': emptied,
   'work: throughput': throughput,
 };
 
