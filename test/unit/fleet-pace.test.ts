@@ -74,3 +74,16 @@ test('promotions: four begin together, more when they are slow; waiting work nee
   await clock.advance(1000);
   expect(running).toHaveLength(16);
 });
+
+test('regains: the nodes answered after seconds, and are quick again → the next lanes do not wait that out', async () => {
+  const clock = new ManualClock();
+  const pace = new Pace(clock);
+  let sent = 0;
+  pace.lagMs = 3000;
+  for (let lane = 0; lane < 40; lane++) pace.gates.regain(() => (sent += 1), false);
+  await clock.advance(2000);
+  expect(sent).toBe(8);
+  pace.lagMs = 1;
+  await clock.advance(1000);
+  expect(sent).toBe(40);
+});

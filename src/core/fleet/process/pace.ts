@@ -10,7 +10,7 @@ const ROUTINE = { times: 4, leastMs: 40 };
 /** So many lanes changed within so many ms. What nobody waits for then holds its slot for `restMs`. */
 const RUSH = { lanes: 16, withinMs: 1000, restMs: 600 };
 /** A re-admission is about so many round trips. */
-const REGAIN = { times: 6, leastMs: 60 };
+const REGAIN = { times: 6, leastMs: 60, checkMs: 500 };
 /**
  * What begins together is answered together, and commits of other lanes wait behind it. So only a few begin within this
  * time, unless they end sooner. Over a slow link all slots are still used.
@@ -49,7 +49,7 @@ export class Pace {
     inRush: () => this.clock.now() - (this.changedAt[this.rushLanes - 1] ?? -Infinity) < RUSH.withinMs,
     regain: (run, urgent) =>
       this.regains.take((done) => {
-        this.clock.after(Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs), done);
+        this.holdForRegain(this.clock.now(), done);
         run();
       }, urgent),
   };
@@ -62,6 +62,13 @@ export class Pace {
   /** Counts the time since `since` towards the lag, when `work` is done. */
   timed<T>(work: Promise<T>, since = this.clock.now()): Promise<T> {
     return work.finally(() => (this.lagMs += (this.clock.now() - since - this.lagMs) / 3));
+  }
+
+  /** By the lag as it is now. That of a start is seconds, and would keep lanes from their nodes long after it is over. */
+  private holdForRegain(since: number, done: () => void): void {
+    const leftMs = since + Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs) - this.clock.now();
+    if (leftMs <= REGAIN.checkMs) this.clock.after(Math.max(0, leftMs), done);
+    else this.clock.after(REGAIN.checkMs, () => this.holdForRegain(since, done));
   }
 
   private promptly(ask: () => Promise<void>, haste: Haste): () => void {
