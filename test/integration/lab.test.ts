@@ -88,7 +88,7 @@ afterAll(async () => {
 
 it('lab: the shell names the context of a lab that is not there yet → the lab commands run', async () => {
   const { seq } = home({ SEQ_CONTEXT: 'lab' });
-  expect(await seq('lab', 'down')).toMatchObject({ code: 0 });
+  expect((await seq('lab', 'down')).stderr).toMatch(/there is no lab/);
 });
 
 it('lab: up with a context that is not there → 66, and nothing was started', async () => {

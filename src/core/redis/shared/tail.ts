@@ -92,9 +92,15 @@ export class SharedTail {
         answered: false,
         reply: unknown('call', 'the stream was asked for anew', former.question.waitMs),
       });
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       const askedAt = performance.now();
-      const take = (answer: Answer<TailRead>): void => resolve(parse(answer));
+      const take = (answer: Answer<TailRead>): void => {
+        try {
+          resolve(parse(answer));
+        } catch (error) {
+          reject(error as Error);
+        }
+      };
       this.busy.waiting.set(stream, { question, askedAt, dueAt: askedAt + waitMs, take });
       void this.run(this.busy);
     });
