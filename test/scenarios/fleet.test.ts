@@ -208,6 +208,15 @@ it('a newcomer stays busy → it gets its share after twenty leases', async () =
   expectPlaced(fleet, 'a', 'b', 'c');
 });
 
+it('a drain while a newcomer is busy → the lanes go to the process that has time', async () => {
+  const { fleet, a } = await settled('a', 'b');
+  fleet.start('c').busy = true;
+  await fleet.clock.advance(LEASE_MS);
+  drain(a, true);
+  await fleet.clock.advance(200);
+  expectPlaced(fleet, 'b');
+});
+
 it('only the leader has read a pin → the lane stays until its successor ranks alike', async () => {
   const { fleet, a, since } = await settled('a', 'b');
   const lane = shareOf('a', 'a', 'b')[0]!;

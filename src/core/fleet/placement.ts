@@ -34,8 +34,8 @@ export interface Misplaced {
   agreed: boolean;
   /** An operator has changed the lane's place, and no hand-over was made for that yet. */
   ordered: boolean;
-  /** That process says that it has no time to spare. A newcomer has none while it catches up in all its lanes. */
-  busy: boolean;
+  /** That process still catches up in its lanes, and has no time to spare. */
+  starting: boolean;
   /** For how long no process has come or gone. */
   steadyMs: number;
   /** For how long this process has led the lane. */
@@ -47,12 +47,10 @@ export interface Misplaced {
 /** A lane stays with a new leader for at least so many leases. */
 const REST_LEASES = 3;
 const MOST_DOUBLINGS = 6;
-/** A process that is busy for longer gets its share all the same: the others may be busier. */
-const BUSY_LEASES = 20;
 
 /** Whether the leader hands the lane over now. A lane that keeps coming back rests twice as long each time. */
-export function isDue({ agreed, ordered, busy, steadyMs, ledMs, returns }: Misplaced, ttlMs: number): boolean {
+export function isDue({ agreed, ordered, starting, steadyMs, ledMs, returns }: Misplaced, ttlMs: number): boolean {
   if (!agreed) return false;
-  const steady = steadyMs >= (busy ? BUSY_LEASES : 1) * ttlMs;
+  const steady = !starting && steadyMs >= ttlMs;
   return ordered || (steady && ledMs >= REST_LEASES * ttlMs * 2 ** Math.min(returns, MOST_DOUBLINGS));
 }

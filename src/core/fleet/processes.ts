@@ -23,6 +23,8 @@ export interface FleetMember extends Candidate {
   pattern: string;
   /** Digest of the processes and places that it ranks by. */
   ranksBy: string;
+  /** It has had no time to spare since it began to follow its lanes. */
+  starting: boolean;
   remaining: Remaining;
   record: Presence;
 }
@@ -54,7 +56,7 @@ export function newestRecords(views: Views): Presence[] {
 
 /** Null for a record that no process wrote. */
 export function memberOf(record: Presence): FleetMember | null {
-  const { instance = '', pattern = '', ranksBy = '', draining } = record.extra;
+  const { instance = '', pattern = '', ranksBy = '', draining, starting } = record.extra;
   const count = (name: string): number => Math.max(0, Number(record.extra[name]) || 0);
   try {
     const fits = lanePattern(pattern);
@@ -63,6 +65,7 @@ export function memberOf(record: Presence): FleetMember | null {
       capacity: count('capacity') || 1,
       priority: count('priority'),
       draining: draining === 'yes',
+      starting: starting === 'yes',
       remaining: { lanes: count('led'), submissions: count('submissions'), readers: count('readers') },
       // Every process holds the default lane where nobody else does.
       runs: (lane) => lane === '' || fits(lane),

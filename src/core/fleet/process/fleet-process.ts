@@ -13,8 +13,9 @@ import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
 import { Roster } from './roster.js';
+import { Start, type StartOptions } from './start.js';
 
-export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
+export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, StartOptions {
   timing: Timing;
   /** The sequencers of its lanes are given the same one. */
   instance: string;
@@ -26,8 +27,6 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
   host: string;
   /** How many changes of leader in a second are a rush (pace.ts). A simulation has too few lanes for the default. */
   rushLanes?: number;
-  /** The share of the time since the last call in which the event loop had work, 0 to 1. */
-  utilization?(): number;
   /** Who waits for this process over HTTP. */
   callers(): Omit<Remaining, 'lanes'>;
   /** An operator has changed the registry: it is worth reading now. */
@@ -43,8 +42,6 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions {
 const TURNS_A_LEASE = 12;
 /** The wait for a turn grows by so many lags, up to a lease: the first in rank is as busy as this process. */
 const LAGS_A_TURN = 8;
-/** Above this utilization a lane that is handed to the process would wait. It says so for two polls. */
-const BUSY = 0.85;
 const DRAIN_POLL_MS = 50;
 /** The last record stays long enough for `seq lane drain --wait` to read it. */
 const LAST_RECORD_MS = 30_000;
@@ -61,7 +58,7 @@ export class FleetProcess {
   private readonly ended = new AbortController();
   private readonly startedAtMs: number;
   private turnedAt: number;
-  private busyPolls = 0;
+  private readonly start: Start;
   private joined = false;
   private heardQuorum = false;
   private rereadToken = '';
@@ -73,6 +70,7 @@ export class FleetProcess {
     this.turnedAt = clock.now();
     this.twin = new Twin({ id, instance: options.instance, startedAtMs: this.startedAtMs });
     this.roster = new Roster(id);
+    this.start = new Start(options);
     const handed: MoverOptions['handed'] = (lane, result) => {
       if (result.outcome === 'moved') this.pace.laneChanges();
       options.handed(lane, result);
@@ -174,7 +172,7 @@ export class FleetProcess {
       await pause(clock, timing.pollMs, signal);
       if (signal.aborted) return;
       this.turnedAt = clock.now();
-      this.busyPolls = (this.options.utilization?.() ?? 0) > BUSY ? 2 : Math.max(0, this.busyPolls - 1);
+      this.start.poll();
       // It reads first, because its own record replaces that of another process with this id.
       const current = await this.read();
       if (signal.aborted) return;
@@ -231,7 +229,7 @@ export class FleetProcess {
       ...{ instance, pattern, capacity, priority, host, led, ...callers },
       ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
       draining: this.draining.aborted ? 'yes' : 'no',
-      busy: this.busyPolls > 0 ? 'yes' : 'no',
+      starting: this.start.isOver ? 'no' : 'yes',
       ranksBy: this.roster.ranksBy,
     };
     const extra = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, String(value)]));

@@ -81,12 +81,14 @@ export class Mover {
     const { roster } = this;
     const { clock } = this.options;
     const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
+    const starting = (id: string): number => Number(roster.member(id)?.starting);
     const hand = async ({ name, sequencer }: (typeof lanes)[number]): Promise<void> => {
       const seat = this.seatOf(name, sequencer);
       if (over.aborted || clock.now() < seat.notBefore) return;
       await pause(clock, DRAIN_STEP_MS - (clock.now() % DRAIN_STEP_MS));
       if (over.aborted) return;
-      this.note(name, seat, await sequencer.handOver(roster.order(name), 'this process is drained', false));
+      const candidates = [...roster.order(name)].sort((a, b) => starting(a) - starting(b));
+      this.note(name, seat, await sequencer.handOver(candidates, 'this process is drained', false));
     };
     // The first hand-overs run code that has long rested, here and in the successors. Only few lanes wait for that.
     await inTurns(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
@@ -133,7 +135,7 @@ export class Mover {
     const misplaced = {
       agreed: first.ranksBy === roster.ranksBy,
       ordered: seat.served !== roster.versionOf(name),
-      busy: first.record.extra['busy'] === 'yes',
+      starting: first.starting,
       steadyMs: now - roster.changedAt,
       ledMs: now - sequencer.heldSince,
       returns: returnsOf(seat, first),

@@ -13,6 +13,7 @@ import { changeLanes, readRegistry, type Registry } from '../registry.js';
 import { laneNotFound } from '../remove-lanes.js';
 import {
   commandIn,
+  processViews,
   readLeads,
   requireProcess,
   requireProcessViews,
@@ -191,7 +192,8 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
     const first = leads.find(({ lane }) => open.has(lane));
     if (first === undefined || clock.now() < endAt) continue;
     const to = open.get(first.lane)!;
-    const unready = whyNotReady(first, to);
+    const starting = liveProcesses((await processViews(options)) ?? []).some((one) => one.id === to && one.starting);
+    const unready = whyNotReady(first, to) || (starting ? 'it has just started, and still catches up' : '');
     throw new SeqError({
       code: 'LANES_NOT_MOVED',
       exit: wrote ? EXIT.partial : EXIT.tryAgain,

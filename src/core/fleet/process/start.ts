@@ -1,0 +1,31 @@
+// When has a process that joins a fleet caught up? Each of its lanes is ready long before all of them are. A lane that
+// was handed to it meanwhile would wait behind the others, without a leader, for a second and more.
+import type { MoverOptions } from './mover.js';
+
+export interface StartOptions extends Pick<MoverOptions, 'clock' | 'timing' | 'lanes'> {
+  /** The share of the time since the last call in which the event loop had work, 0 to 1. */
+  utilization?(): number;
+}
+
+const CALM = { utilization: 0.85, polls: 2 };
+/** A process that is never calm gets its share all the same: the others may be busier. */
+const MOST_LEASES = 20;
+
+export class Start {
+  isOver: boolean;
+  private calmPolls = 0;
+  private readonly endsAt: number;
+
+  constructor(private readonly options: StartOptions) {
+    this.isOver = options.utilization === undefined;
+    this.endsAt = options.clock.now() + MOST_LEASES * options.timing.ttlMs;
+  }
+
+  poll(): void {
+    if (this.isOver) return;
+    const { clock, lanes, utilization } = this.options;
+    const calm = utilization!() <= CALM.utilization && [...lanes()].length > 0;
+    this.calmPolls = calm ? this.calmPolls + 1 : 0;
+    this.isOver = this.calmPolls >= CALM.polls || clock.now() >= this.endsAt;
+  }
+}
