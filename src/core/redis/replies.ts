@@ -67,8 +67,8 @@ export function record(raw: unknown): Map<string, unknown> {
   return map;
 }
 
-/** Looks names up in such a list, without a map. Of equal names the last one counts. */
-export function lookUp(raw: unknown): (name: string) => unknown {
+/** Reads such a list by name, without a map. Of equal names the last one counts. */
+export function byName(raw: unknown): (name: string) => unknown {
   const flat = list(raw);
   if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');
   const names: string[] = [];

@@ -24,7 +24,7 @@ import type {
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
 import { parsePresence, presencePairs } from './wire/presence-record.js';
-import { eachPair, list, lookUp, pttl, record, text, UnreadableReply, whole } from './replies.js';
+import { byName, eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../last-word.js';
 
 type Argument = string | Buffer;
@@ -118,8 +118,8 @@ const ADMISSIONS: ReadonlySet<string> = new Set([
 ]);
 
 function parseView(values: unknown[]): NodeView {
-  const view = lookUp(values);
-  const admitted = lookUp(view('record'));
+  const view = byName(values);
+  const admitted = byName(view('record'));
   const of = (name: string): string => {
     const value = admitted(name);
     return value === undefined ? '' : text(value);
@@ -163,8 +163,8 @@ function parseView(values: unknown[]): NodeView {
       hold.length === 0
         ? null
         : {
-            by: text(lookUp(hold)('by') ?? ''),
-            reason: text(lookUp(hold)('reason') ?? ''),
+            by: text(byName(hold)('by') ?? ''),
+            reason: text(byName(hold)('reason') ?? ''),
             pttlMs: pttl(view('hold_pttl')),
           },
     handover: handover === '' ? null : { to: handover, pttlMs: pttl(view('handover_pttl')) },

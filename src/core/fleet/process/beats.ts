@@ -10,7 +10,7 @@ export const REST_TICK_MS = 150;
 /** A lane that rests is renewed this often, if as much of its lease is left then. */
 const REST_MS = 1500;
 
-/** About so long is one tick of all else. Each one wakes every server, which costs as much as the calls of ten lanes. */
+/** About so long is one tick of all else. Each one wakes every server, which costs as much as ten lanes do. */
 export function watchTickMs({ blockTimeMs }: Pick<Timing, 'blockTimeMs'>): number {
   return Math.min(200, Math.max(100, blockTimeMs / 5));
 }

@@ -64,7 +64,7 @@ export class Pace {
     return work.finally(() => (this.lagMs += (this.clock.now() - since - this.lagMs) / 3));
   }
 
-  /** By the lag as it is now. That of a start is seconds, and would keep lanes from their nodes long after it is over. */
+  /** By the lag as it is now. That of a start is seconds, and would keep lanes from their nodes long after it. */
   private holdForRegain(since: number, done: () => void): void {
     const leftMs = since + Math.max(REGAIN.leastMs, REGAIN.times * this.lagMs) - this.clock.now();
     if (leftMs <= REGAIN.checkMs) this.clock.after(Math.max(0, leftMs), done);
