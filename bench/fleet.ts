@@ -73,6 +73,8 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     String(await fleet.clients[0]!.client('LIST'))
       .trim()
       .split('\n').length - 1;
+  for (const { id, event, lane } of fleet.linesSince(at).slice(0, 5))
+    on.say(`at rest, ${id} logged ${event} of ${lane}`);
   const scale = Math.max(1, fleet.lanes.length / 1000);
   for (const [what, value, unit, goal] of [
     ['memory of a process', Math.max(...pids.map((pid) => usage(pid).rssMb)), 'MB', 400 * scale],

@@ -109,10 +109,12 @@ export class FleetHost {
     };
     const instance = this.random.hex(8);
     const home = this.ports(fleet.shared, life);
+    const calmAt = clock.now() + (fleet.plan.seed % 3) * fleet.plan.timing.ttlMs;
     const process = new FleetProcess({
       ...{ id, instance, clock, timing: fleet.plan.timing, pattern: '*', priority: 0, pid: 1, host: id },
       capacity: fleet.plan.processes[this.index]!.capacity,
       rushLanes: fleet.plan.seed % 2 === 0 ? 16 : 1,
+      utilization: () => (clock.now() < calmAt ? 1 : 0),
       home: () => home,
       processPort: (node) => home.find((port) => port.id === node.id)!,
       lanes: () => this.seats.flatMap(({ lane, sequencer }) => (sequencer ? { name: lane.name, sequencer } : [])),
