@@ -22,6 +22,8 @@ const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void
   // First, because it gives every lane blocks, which a process that joins has to catch up with.
   'server: restarts empty': emptied,
   'processes: kill, join, SIGTERM': async (on, fleet) => {
+    // The quiet commits that the kill is compared with must not meet what follows a re-admission.
+    await setTimeout(on.pick(20_000, 0));
     await killed(on, fleet, 'seq-c');
     await joined(on, fleet, 'seq-c');
     await stopped(on, fleet, 'seq-a');
