@@ -6,7 +6,7 @@ import { connect, createServer, type Server } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { SeqError } from '../../src/core/errors.js';
 import type { SubmitOutcome } from '../../src/core/ports.js';
 import { checkListen, parseListen } from '../../src/core/serve/listen.js';
@@ -488,10 +488,11 @@ describe('forwarding', () => {
 
   test('http: a busy leader answers after its successor is seen → an item without a key has its receipt', async () => {
     const { leader, follower, following } = await pair();
-    leader.intercept = async (items) => {
+    leader.intercept = (items) => {
+      vi.useFakeTimers({ toFake: ['setTimeout'] });
       follower.become({ role: 'promoting', leader: null });
-      // Timers fire in order: by now the follower has given up waiting for an item with a key.
-      await new Promise((resolve) => setTimeout(resolve, 150));
+      vi.advanceTimersByTime(999);
+      vi.useRealTimers();
       return leader.commit(items);
     };
     expect([(await post(following, 'x')).status, leader.items.length]).toEqual([200, 1]);
