@@ -70,9 +70,8 @@ export function record(raw: unknown): Map<string, unknown> {
 /** Reads such a list by name, without a map. Of equal names the last one counts. */
 export function byName(raw: unknown): (name: string) => unknown {
   const flat = list(raw);
-  if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');
   const names: string[] = [];
-  for (let i = 0; i < flat.length; i += 2) names.push(text(flat[i]));
+  eachPair(flat, (name) => names.push(name));
   return (name) => {
     const at = names.lastIndexOf(name);
     return at < 0 ? undefined : flat[2 * at + 1];
