@@ -1,6 +1,6 @@
 // What does each shortcut buy (docs/ARCHITECTURE.md, "What cleverness buys")? Both sides of each shortcut, in turns, in
 // one run. A ratio is the plain way divided by the shortcut: 1 means that the shortcut buys nothing.
-import type { Shortcut } from '../src/core/shortcuts.js';
+import type { Shortcut } from '../src/core/base/shortcuts.js';
 import { interleave } from './harness/rounds.js';
 import { ratioOfRounds } from './harness/statistics.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';

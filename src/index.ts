@@ -16,8 +16,8 @@ export type {
   SubmitEachOptions,
   SubmitResult,
 } from './client/types.js';
-export { isErrorCode } from './core/error-codes.js';
-export type { ErrorCode } from './core/error-codes.js';
-export { SeqError } from './core/errors.js';
-export type { CommittedBlock, SequencerStatus } from './core/ports.js';
+export { isErrorCode } from './core/base/error-codes.js';
+export type { ErrorCode } from './core/base/error-codes.js';
+export { SeqError } from './core/base/errors.js';
+export type { CommittedBlock, SequencerStatus } from './core/base/ports.js';
 export type { Epoch, Hash, Height } from './core/protocol/types.js';

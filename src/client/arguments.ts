@@ -2,9 +2,9 @@
 // here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { createSecureContext } from 'node:tls';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
-import { keyProblem } from '../core/chain/items.js';
-import { targetOf, type ClientTls } from '../core/http-call.js';
-import type { CommittedBlock } from '../core/ports.js';
+import { keyProblem } from '../core/format/items.js';
+import { targetOf, type ClientTls } from '../core/base/http-call.js';
+import type { CommittedBlock } from '../core/base/ports.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Outgoing } from '../core/submit/call.js';
 import { usage } from './errors.js';

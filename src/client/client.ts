@@ -1,9 +1,9 @@
 // The client of a cluster for other programs: submit, follow, head, status. It speaks HTTP to the sequencers, and knows
 // neither Redis nor the disk. Every failure is a SeqError with a stable code.
 import { setMaxListeners } from 'node:events';
-import { isErrorCode } from '../core/error-codes.js';
+import { isErrorCode } from '../core/base/error-codes.js';
 import { askStatus } from '../core/nodes/sequencer-client.js';
-import type { CommittedBlock } from '../core/ports.js';
+import type { CommittedBlock } from '../core/base/ports.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { Sequencers, STATUS_MS } from '../core/submit/sequencers.js';
 import { Session } from '../core/submit/session.js';

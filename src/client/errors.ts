@@ -1,9 +1,9 @@
 // What a program is told to do about a failure. The engine advises an operator, in flags of commands; here the same
 // codes get the advice that a caller of the client can follow.
 import { advice } from '../core/base/steps.js';
-import type { ErrorCode } from '../core/error-codes.js';
-import { EXIT, SeqError } from '../core/errors.js';
-import { TRUST_IT } from '../core/http-call.js';
+import type { ErrorCode } from '../core/base/error-codes.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import { TRUST_IT } from '../core/base/http-call.js';
 
 const SAME_KEYS = 'submit the same items again under the same keys: none is sequenced twice';
 

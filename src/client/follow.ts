@@ -2,13 +2,13 @@
 // hangs costs nothing but the way to another one: the next feed begins behind the last block, and must link to it. So a
 // sequencer of another chain is found at its first block, and its blocks are handed to nobody.
 import { advice } from '../core/base/steps.js';
-import { genesisHash } from '../core/chain/block.js';
-import { EXIT, SeqError } from '../core/errors.js';
-import { familyOf } from '../core/generation.js';
-import type { ErrorWord } from '../core/http-answer.js';
+import { genesisHash } from '../core/format/block.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import { familyOf } from '../core/format/generation.js';
+import type { ErrorWord } from '../core/base/http-answer.js';
 import { fetchFromPeer } from '../core/nodes/peer-feed.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
-import type { CommittedBlock } from '../core/ports.js';
+import type { CommittedBlock } from '../core/base/ports.js';
 import type { Height } from '../core/protocol/types.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers } from '../core/submit/sequencers.js';

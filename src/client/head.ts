@@ -1,7 +1,7 @@
 // The confirmed head: asks the leader, and waits for one. Calls that wait share one request.
-import { EXIT, SeqError } from '../core/errors.js';
-import { errorWord, inBetween, parseObject } from '../core/http-answer.js';
-import { httpCall } from '../core/http-call.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import { errorWord, inBetween, parseObject } from '../core/base/http-answer.js';
+import { httpCall } from '../core/base/http-call.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
 import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
 import type { Fault } from '../core/submit/faults.js';

@@ -1,8 +1,8 @@
 // What a block holds for a program: its items, or the data of a child process.
 import { advice } from '../core/base/steps.js';
-import { decodeBlockData, itemDigest } from '../core/chain/items.js';
-import { EXIT, SeqError } from '../core/errors.js';
-import type { CommittedBlock } from '../core/ports.js';
+import { decodeBlockData, itemDigest } from '../core/format/items.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import type { CommittedBlock } from '../core/base/ports.js';
 import { blockOf } from './arguments.js';
 import type { ChainItem } from './types.js';
 

@@ -1,6 +1,6 @@
 // How a call goes on after a failed attempt: a jittered pause that doubles, until the time without progress is over.
 import { backoffMs, jittered } from '../core/base/backoff.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { pause } from '../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
 

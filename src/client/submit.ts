@@ -2,8 +2,8 @@
 // A program may use its buffer again as soon as a call returns, so bytes are copied. Beyond a bound they stay with the
 // caller until their turn, and a digest makes sure that what is sent then is what was given.
 import { isUtf8 } from 'node:buffer';
-import { itemDigest } from '../core/chain/items.js';
-import { SeqError } from '../core/errors.js';
+import { itemDigest } from '../core/format/items.js';
+import { SeqError } from '../core/base/errors.js';
 import { sizeOf } from '../core/submit/batch.js';
 import type { Caller, Outgoing, Progress } from '../core/submit/call.js';
 import { submitStream } from '../core/submit/item-stream.js';

@@ -7,7 +7,7 @@ import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../cli/support/
 import { operatorOf } from '../cli/support/operator.js';
 import { benchEffect, benchPlan, benchResult } from '../cli/present/bench.js';
 import type { Result } from '../cli/present/result.js';
-import { MAX_BLOCK_BYTES } from '../core/config.js';
+import { MAX_BLOCK_BYTES } from '../core/base/config.js';
 import { recordChange } from '../core/nodes/audit-record.js';
 import { LIFE_MS, measureLane } from '../core/bench/bench.js';
 import { limitLeftLanes } from '../core/bench/leftovers.js';

@@ -9,7 +9,7 @@ import { usageError } from '../cli/support/failure.js';
 import { countFlag, durationFlag, positiveFlag } from '../cli/support/flags.js';
 import { chaosResult } from '../cli/present/chaos.js';
 import type { Result } from '../cli/present/result.js';
-import { EXIT } from '../core/errors.js';
+import { EXIT } from '../core/base/errors.js';
 import { FAULTS } from '../lab/chaos/faults/index.js';
 import { runChaos } from '../lab/chaos/run.js';
 

@@ -11,14 +11,14 @@ import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster
 import type { Result } from '../cli/present/result.js';
 import { asDuration, asSize } from '../cli/config/settings.js';
 import { everyNamed, startCommands } from '../cli/compose/target.js';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../core/config.js';
-import { diagnose, factsOf } from '../core/report/doctor.js';
-import type { CheckedNode, DoctorFinding } from '../core/report/doctor-finding.js';
-import type { Judgement } from '../core/fleet/report/whole.js';
-import type { NodePort } from '../core/ports.js';
-import { inspectWithProbes } from '../core/view/inspect.js';
-import { EXIT, SeqError } from '../core/errors.js';
-import type { NodeProbe } from '../core/view/cluster-view.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../core/base/config.js';
+import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
+import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
+import type { Judgement } from '../core/inspect/fleet/whole.js';
+import type { NodePort } from '../core/base/ports.js';
+import { inspectWithProbes } from '../core/inspect/view/inspect.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
 
 export default class Doctor extends SeqCommand {
   static override summary =
@@ -134,7 +134,7 @@ async function laneFindings(fleet: Fleet, checked: readonly CheckedNode[]): Prom
     if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
     return { entries: [], silent: [], doubt: error };
   });
-  return (await import('../core/fleet/report/doctor.js')).diagnoseLanes(fleet.reader, list, factsOf(checked));
+  return (await import('../core/inspect/fleet/doctor.js')).diagnoseLanes(fleet.reader, list, factsOf(checked));
 }
 
 async function withCheckup(

@@ -4,8 +4,8 @@ import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
 import { historyResult } from '../cli/present/cluster/history.js';
 import type { Result } from '../cli/present/result.js';
 import { askOptions } from '../cli/compose/target.js';
-import { readHistory } from '../core/report/history.js';
-import { cleaner } from '../core/log/redact.js';
+import { readHistory } from '../core/inspect/report/history.js';
+import { cleaner } from '../core/adapters/log/redact.js';
 
 export default class HistoryCommand extends SeqCommand {
   static override summary =
@@ -45,7 +45,7 @@ export default class HistoryCommand extends SeqCommand {
   private async performLanes(pattern: string, limit: number): Promise<Result> {
     const [fleet, { readFleetHistory }] = await Promise.all([
       this.fleet(pattern),
-      import('../core/fleet/report/history.js'),
+      import('../core/inspect/fleet/history.js'),
     ]);
     const progress = this.longReading('read', 'lanes');
     const asked = { limit, progress: progress.at, clean: cleaner(secretsOf(fleet.cluster)) };

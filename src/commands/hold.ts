@@ -8,7 +8,7 @@ import { operatorOf } from '../cli/support/operator.js';
 import { expectationOf } from '../cli/support/expectation.js';
 import { holdResult } from '../cli/present/cluster/hold.js';
 import type { Result } from '../cli/present/result.js';
-import { holdPromotion } from '../core/operate/hold.js';
+import { holdPromotion } from '../core/change/operate/hold.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 
 export default class Hold extends SeqCommand {

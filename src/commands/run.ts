@@ -8,7 +8,7 @@ import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
 import { runSettings, SEQUENCER_LOG_LEVELS } from '../cli/compose/run-settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
-import type { StopCode } from '../core/events.js';
+import type { StopCode } from '../core/base/events.js';
 
 export default class Run extends SeqCommand {
   static override summary = 'Run a sequencer: follow, promote when the lease is free, lead, step down on SIGTERM';
@@ -144,7 +144,7 @@ export default class Run extends SeqCommand {
     );
     if (settings.lanes !== '') Run.graceMs += settings.drainTimeoutMs;
     const [{ openLog }, { runHost }] = await Promise.all([
-      import('../core/log/log.js'),
+      import('../core/adapters/log/log.js'),
       import('../cli/compose/run-host.js'),
     ]);
     stdoutIsLog();

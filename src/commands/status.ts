@@ -6,8 +6,8 @@ import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
 import type { Result } from '../cli/present/result.js';
 import { everyNamed, startCommands } from '../cli/compose/target.js';
-import { inspectCluster } from '../core/view/inspect.js';
-import { refuseNoAnswer } from '../core/view/no-answer.js';
+import { inspectCluster } from '../core/inspect/view/inspect.js';
+import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
 export default class Status extends SeqCommand {
   static override summary = 'Show who leads, what is committed, how many nodes may still be lost, and what to do next';
@@ -60,7 +60,7 @@ export default class Status extends SeqCommand {
   private async performLanes(fleet: Fleet): Promise<Result> {
     this.kind = 'lane.ls';
     const [{ surveyFleet }, { fleetStatusResult }] = await Promise.all([
-      import('../core/fleet/report/survey.js'),
+      import('../core/inspect/fleet/survey.js'),
       import('../cli/present/fleet/survey.js'),
     ]);
     return fleetStatusResult(await surveyFleet(fleet.reader, await fleet.list('closed too')), await this.isBrief());
@@ -69,7 +69,7 @@ export default class Status extends SeqCommand {
   private async performFuel(cluster: FuelCluster): Promise<Result> {
     this.kind = 'fuel.status';
     const [{ refuseFuelSilence, viewFuel }, { fuelStatusResult }] = await Promise.all([
-      import('../core/dialect-fuel/probe.js'),
+      import('../core/fuel/probe.js'),
       import('../cli/present/stream/fuel.js'),
     ]);
     this.step('asking every node');

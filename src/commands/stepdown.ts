@@ -5,8 +5,8 @@ import { freedLocksResult, freeLocksEffect, stepdownEffect, stepdownResult } fro
 import type { Result } from '../cli/present/result.js';
 import { asDuration } from '../cli/config/settings.js';
 import { startCommands } from '../cli/compose/target.js';
-import { freeLocks } from '../core/operate/free-locks.js';
-import { stepDown } from '../core/operate/stepdown.js';
+import { freeLocks } from '../core/change/operate/free-locks.js';
+import { stepDown } from '../core/change/operate/stepdown.js';
 
 export default class Stepdown extends ChangeCommand {
   static override summary = 'Hand leadership over: ask the leader to step down, wait until a successor has committed';

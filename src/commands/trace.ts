@@ -10,11 +10,11 @@ import type { Result } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses } from '../cli/submit/addresses.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
-import { targetOf } from '../core/http-call.js';
+import { targetOf } from '../core/base/http-call.js';
 import { laneAddresses } from '../core/nodes/sequencer-client.js';
-import { traceItem } from '../core/report/trace.js';
-import { inspectCluster } from '../core/view/inspect.js';
-import { refuseNoAnswer } from '../core/view/no-answer.js';
+import { traceItem } from '../core/inspect/report/trace.js';
+import { inspectCluster } from '../core/inspect/view/inspect.js';
+import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
 /** One sequencer has this long to answer. */
 const LIMIT_MS = 3000;

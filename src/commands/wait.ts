@@ -10,10 +10,10 @@ import { LANES_FLAG } from '../cli/support/flags.js';
 import { everyNamed, startCommands } from '../cli/compose/target.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
-import { parseCondition, roundOf, waitFor, type Condition, type Round } from '../core/report/wait.js';
-import { inspectCluster } from '../core/view/inspect.js';
+import { parseCondition, roundOf, waitFor, type Condition, type Round } from '../core/inspect/report/wait.js';
+import { inspectCluster } from '../core/inspect/view/inspect.js';
 import type { Cluster } from '../cli/compose/open-cluster.js';
-import { EXIT } from '../core/errors.js';
+import { EXIT } from '../core/base/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 
@@ -96,5 +96,5 @@ export default class Wait extends SeqCommand {
 }
 
 async function readLanes({ reader }: Fleet, condition: Condition): Promise<Round> {
-  return (await import('../core/fleet/report/wait.js')).roundOfLanes(reader, condition);
+  return (await import('../core/inspect/fleet/wait.js')).roundOfLanes(reader, condition);
 }

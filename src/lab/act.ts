@@ -3,7 +3,7 @@
 // error 76, because it did not have the intended effect.
 import { rmSync } from 'node:fs';
 import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';

@@ -2,7 +2,7 @@
 // picked before it is bound, so another lab's server may answer there. Whoever answers states its pid, and only the pid
 // of our process counts.
 import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { httpGet } from './http-get.js';
 import { pathsOf, type Place } from './plan.js';
 import { lastLines, waitUntil } from './processes.js';

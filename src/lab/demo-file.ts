@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { blank, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { linesOf } from './compare.js';
 
 export interface DemoFile {

@@ -1,7 +1,7 @@
 // A sequencer's live feed of committed blocks (`GET /v1/blocks?from=H`), read until stopped, each block with its time
 // of arrival. A feed that ends by itself is an error. A watcher must not take silence for "nothing was committed".
 import { get } from 'node:http';
-import { itemCountOf } from '../core/chain/items.js';
+import { itemCountOf } from '../core/format/items.js';
 
 export interface FeedBlock {
   height: number;

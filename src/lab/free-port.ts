@@ -3,7 +3,7 @@
 // would connect to itself and read back its own bytes. And an outgoing connection could take the port meanwhile.
 import { createServer } from 'node:net';
 import { advice } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 
 const LOWEST = 17_000;
 const HIGHEST = 31_999;

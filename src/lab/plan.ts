@@ -4,8 +4,8 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
-import { checkTiming, DEFAULT_TIMING } from '../core/config.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import { checkTiming, DEFAULT_TIMING } from '../core/base/config.js';
 import type { ProcessSpec } from './processes.js';
 import type { Persistence } from './redis-server.js';
 

@@ -6,7 +6,7 @@ import { closeSync, fstatSync, mkdirSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { blank, program, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { signalIfOurs, startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
 
 export interface ProcessSpec {

@@ -5,7 +5,7 @@ import { accessSync, constants, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { advice } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 
 /** Which part of a node's data outlives the process. */
 export type Persistence = 'none' | 'everysec' | 'always';

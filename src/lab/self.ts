@@ -2,7 +2,7 @@
 // stdout and stderr are kept whole up to 64 MiB. At the limit the child is ended with SIGKILL, with an error.
 import { spawn } from 'node:child_process';
 import { advice, program, shellLine } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { SELF } from './plan.js';
 
 export interface Ended {

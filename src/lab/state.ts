@@ -14,9 +14,9 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { advice, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 import { USE_NEWER_RELEASE } from '../core/format/newer.js';
-import { makeFolder, stateHome } from '../core/home.js';
+import { makeFolder, stateHome } from '../core/base/home.js';
 import type { LabSettings, Place } from './plan.js';
 import { startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
 

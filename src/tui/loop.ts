@@ -1,6 +1,6 @@
 // Probes without a screen, one after the other.
 import { pause } from '../core/nodes/pause.js';
-import type { Clock, NodePort } from '../core/ports.js';
+import type { Clock, NodePort } from '../core/base/ports.js';
 import type { Judging } from './model-state.js';
 import { initialState, reduce } from './model.js';
 import { Poller, type PollOptions } from './poll.js';

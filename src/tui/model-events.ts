@@ -2,7 +2,7 @@
 // nodes that went and came back, blocks that do not fit the chain, holds. Pure. The events are in the model and not on
 // a connection, so that they survive every reconnect.
 import { serverOf } from '../core/protocol/types.js';
-import type { ClusterView, NodeRow } from '../core/view/cluster-view.js';
+import type { ClusterView, NodeRow } from '../core/inspect/view/cluster-view.js';
 import { age } from './text.js';
 
 type EventLevel = 'ok' | 'info' | 'warn' | 'crit';

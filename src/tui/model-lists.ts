@@ -1,7 +1,7 @@
 // What does each panel list, after filter and sort, and what does Enter open there? One place, so that cursor and
 // screen never disagree. Pure.
-import type { NodeRow } from '../core/view/cluster-view.js';
-import type { SequencerRow } from '../core/view/presence.js';
+import type { NodeRow } from '../core/inspect/view/cluster-view.js';
+import type { SequencerRow } from '../core/inspect/view/presence.js';
 import { agreement, type AgreementRow } from './model-agreement.js';
 import type { WatchEvent } from './model-events.js';
 import type { Panel } from './size.js';

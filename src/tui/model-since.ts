@@ -1,6 +1,6 @@
 // What changed since the operator marked a moment with `m`: the facts that are others now, and the events since. And
 // whether a verdict is worse than another one, for `--bell`. Pure.
-import type { ClusterView } from '../core/view/cluster-view.js';
+import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import { EVENT_LIMIT, type WatchEvent } from './model-events.js';
 import type { Data } from './model-state.js';
 

@@ -1,9 +1,9 @@
 // The state of `seq watch` and its changes: (state, event) → state. Pure: no clock, no node, no terminal. Its
 // statements about the cluster come from `summarize`, the function that `seq status` calls too. A node that does not
 // answer keeps its last facts, with their age.
-import { announcedTo, headsBehind } from '../core/view/inspect.js';
-import { summarize } from '../core/view/model.js';
-import type { ClusterView, NodeProbe, SummarizeOptions } from '../core/view/cluster-view.js';
+import { announcedTo, headsBehind } from '../core/inspect/view/inspect.js';
+import { summarize } from '../core/inspect/view/model.js';
+import type { ClusterView, NodeProbe, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
 import { sequencerOf, type EntriesRead, type Height, type NodeReply } from '../core/protocol/types.js';
 import { addEvents, changes, steppedDown, type Change } from './model-events.js';
 import { addEntries, checked, NO_ENTRIES } from './model-entries.js';

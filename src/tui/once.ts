@@ -1,5 +1,5 @@
 // One frame as text, made from two probes of all nodes, as in `seq status`.
-import type { Clock, NodePort } from '../core/ports.js';
+import type { Clock, NodePort } from '../core/base/ports.js';
 import type { Judging } from './model-state.js';
 import { frame } from './frame.js';
 import { initialState, reduce } from './model.js';

@@ -1,10 +1,10 @@
 // Probes every node at its own pace, so that a node that hangs delays only its own row. At most five commands per
 // second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
-import { familyOf, generationOf } from '../core/generation.js';
+import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
-import type { NodeProbe } from '../core/view/cluster-view.js';
-import { bothTries, headsBehind, isLate } from '../core/view/inspect.js';
-import type { Clock, NodePort } from '../core/ports.js';
+import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
+import { bothTries, headsBehind, isLate } from '../core/inspect/view/inspect.js';
+import type { Clock, NodePort } from '../core/base/ports.js';
 import type { NodeView } from '../core/protocol/types.js';
 import { wantedEntries, wantedPinned } from './model-entries.js';
 import type { WatchInput } from './model.js';

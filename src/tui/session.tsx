@@ -1,6 +1,6 @@
 // One use of the live screen: terminal, keys, probes and drawing together. Ends on request and restores the terminal.
-import type { Clock, NodePort } from '../core/ports.js';
-import { InvariantError } from '../core/errors.js';
+import type { Clock, NodePort } from '../core/base/ports.js';
+import { InvariantError } from '../core/base/errors.js';
 import type { Judging } from './model-state.js';
 import { LiveTerminal, sizeOf, type SessionEnd, type TerminalOptions } from './components/live-terminal.js';
 import { initialState } from './model.js';

@@ -1,9 +1,9 @@
 // What the contract suite runs on: one node, in memory or a real redis-server, with the same hands on its data. Both
 // must answer alike.
 import { Redis } from 'ioredis';
-import { keysOf } from '../../src/core/redis/keys.js';
-import { RedisNode } from '../../src/core/redis/node.js';
-import type { ClusterIdentity, NodePort } from '../../src/core/ports.js';
+import { keysOf } from '../../src/core/adapters/redis/keys.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { ClusterIdentity, NodePort } from '../../src/core/base/ports.js';
 import { MemoryNode, MemoryServer, wipe, type MemoryNodeState, type Mutant } from '../support/memory-node.js';
 import { startRedis } from '../support/redis-server.js';
 
@@ -110,7 +110,7 @@ export async function subjectOf(kind: (typeof KINDS)[number], persist: 'none' | 
   return kind === 'memory' ? memorySubject() : redisSubject(persist, kind === 'redis');
 }
 
-/** Without `shortcuts`, every block goes through its script, and ioredis reads the answers (src/core/shortcuts.ts). */
+/** Without `shortcuts`, every block goes through its script, and ioredis reads the answers (src/core/base/shortcuts.ts). */
 export async function redisSubject(persist: 'none' | 'always' = 'none', shortcuts = true): Promise<Subject> {
   const server = await startRedis({ persist });
   const admin = new Redis(server.port, '127.0.0.1');

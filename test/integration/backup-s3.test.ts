@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, expect, test } from 'vitest';
-import { openStore } from '../../src/core/store/lane-stores.js';
+import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';

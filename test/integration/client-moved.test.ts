@@ -2,12 +2,12 @@
 import { afterEach, expect, test } from 'vitest';
 import { movedTo } from '../../src/core/nodes/forwarding-addresses.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
-import { startHttpServer } from '../../src/core/serve/server.js';
-import { peerArchive } from '../../src/core/stream/tail-peer.js';
+import { startHttpServer } from '../../src/core/adapters/serve/server.js';
+import { peerArchive } from '../../src/core/read/tail-peer.js';
 import { SequencerClient } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { directoryOf } from '../support/http-server.js';
-import { askStores } from '../../src/core/repair/store-copies.js';
+import { askStores } from '../../src/core/change/repair/store-copies.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {

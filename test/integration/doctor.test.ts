@@ -3,14 +3,14 @@
 import { Redis } from 'ioredis';
 import { describe, expect, it, test } from 'vitest';
 import { stepTexts } from '../../src/core/base/step-lines.js';
-import { diagnose } from '../../src/core/report/doctor.js';
-import type { CheckedNode } from '../../src/core/report/doctor-finding.js';
-import type { NodeCheckup } from '../../src/core/ports.js';
+import { diagnose } from '../../src/core/inspect/report/doctor.js';
+import type { CheckedNode } from '../../src/core/inspect/report/doctor-finding.js';
+import type { NodeCheckup } from '../../src/core/base/ports.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
 import { startRedis } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
-import { PASSWORD_ADVICE } from '../../src/core/view/no-answer.js';
+import { PASSWORD_ADVICE } from '../../src/core/inspect/view/no-answer.js';
 
 const OPTIONS = {
   nodeTimeoutMs: 100,

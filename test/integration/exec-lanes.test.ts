@@ -1,11 +1,11 @@
 // Exec protocol 2: one real child for several lanes. Time is virtual, so a deadline passes only where a test says so.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { decodeBlockData } from '../../src/core/chain/items.js';
+import { decodeBlockData } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { Producer } from '../../src/core/ports.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
+import type { Producer } from '../../src/core/base/ports.js';
+import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { execProducer } from '../../src/core/adapters/produce/exec.js';
 import { ChainMaker } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

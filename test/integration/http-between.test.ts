@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { fetchFromPeer } from '../../src/core/nodes/peer-feed.js';
 import { askStatus } from '../../src/core/nodes/sequencer-client.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
-import { peerArchive } from '../../src/core/stream/tail-peer.js';
+import { peerArchive } from '../../src/core/read/tail-peer.js';
 import { submitItems, type SubmitOptions } from '../../src/core/submit/submit.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpProxy, type HttpProxy, type OwnAnswer } from '../support/http-proxy.js';

@@ -1,6 +1,6 @@
 // One HTTP server in front of several lanes: each has its own limits, and none can take the share of the others.
 import { afterEach, expect, test } from 'vitest';
-import { startHttpServer, type HttpServerOptions } from '../../src/core/serve/server.js';
+import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
 import { directoryOf } from '../support/http-server.js';
 

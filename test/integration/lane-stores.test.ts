@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
-import { encodeItems } from '../../src/core/chain/items.js';
-import type { ChainStore, CommittedBlock } from '../../src/core/ports.js';
-import { LaneStores } from '../../src/core/store/lane-stores.js';
+import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { encodeItems } from '../../src/core/format/items.js';
+import type { ChainStore, CommittedBlock } from '../../src/core/base/ports.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 
 let base: string;
 let stores: LaneStores;

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { answerRequest } from '../../src/core/nodes/requests.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import {
   afterTest,

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import type { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { blockHash } from '../../src/core/chain/block.js';
+import { blockHash } from '../../src/core/format/block.js';
 import {
   client,
   endAllAfterEach,

@@ -6,7 +6,7 @@ import { connect } from 'node:tls';
 import { join } from 'node:path';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Agents, httpCall, type HttpAnswer } from '../../src/core/http-call.js';
+import { Agents, httpCall, type HttpAnswer } from '../../src/core/base/http-call.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { makeAuthority, makeCertificate } from '../support/certificates.js';
 import { STANDSTILL_MS } from '../support/patience.js';

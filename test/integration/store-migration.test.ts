@@ -5,11 +5,11 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readAbout } from '../../src/core/store/chain-file.js';
-import { openEnvironment, wholeFile } from '../../src/core/store/environment.js';
-import { LaneStores, openStore } from '../../src/core/store/lane-stores.js';
-import { openStoreFolder } from '../../src/core/store/lmdb-reader.js';
-import { downgrade } from '../../src/core/store/migrate.js';
+import { readAbout } from '../../src/core/adapters/store/chain-file.js';
+import { openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
+import { LaneStores, openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
+import { downgrade } from '../../src/core/adapters/store/migrate.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { runSeq } from '../support/run-seq.js';

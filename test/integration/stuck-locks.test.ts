@@ -4,14 +4,14 @@
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Redis } from 'ioredis';
-import { freeLocks, type FreeLocksOptions } from '../../src/core/operate/free-locks.js';
+import { freeLocks, type FreeLocksOptions } from '../../src/core/change/operate/free-locks.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schema.js';
-import { inspectCluster } from '../../src/core/view/inspect.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const HOUR = 3_600_000;

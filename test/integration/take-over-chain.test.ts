@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { takeOverChain } from '../../src/cli/compose/take-over-chain.js';
-import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
-import type { SeqLog } from '../../src/core/log/log.js';
-import { LaneStores } from '../../src/core/store/lane-stores.js';
+import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import type { SeqLog } from '../../src/core/adapters/log/log.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { newHome } from '../support/spawn-seq.js';
 
 const ABOUT = { cluster: 'c0ffee00c0ffee00', lane: 'x', generation: 2 };

@@ -7,8 +7,8 @@ import { createServer, type TlsOptions } from 'node:tls';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Connection, type TlsSettings } from '../../src/core/redis/connection.js';
-import { parseNodeUrl } from '../../src/core/redis/url.js';
+import { Connection, type TlsSettings } from '../../src/core/adapters/redis/connection.js';
+import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../support/certificates.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { Agents, httpCall } from '../../src/core/http-call.js';
+import { Agents, httpCall } from '../../src/core/base/http-call.js';
 import { DebianHosts, mayDeploy, output } from '../support/debian-hosts.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { bin, environment, newHome, root } from '../support/spawn-seq.js';

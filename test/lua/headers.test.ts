@@ -3,8 +3,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseReply } from '../../src/core/redis/replies.js';
-import { luaDirectory, SCRIPTS } from '../../src/core/redis/scripts.js';
+import { parseReply } from '../../src/core/adapters/redis/replies.js';
+import { luaDirectory, SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
 
 const dir = luaDirectory();
 const names = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];

@@ -12,7 +12,7 @@ import { toSeqError } from '../../src/cli/support/failure.js';
 import { GLOBAL_FLAGS } from '../../src/cli/support/flags.js';
 import { unknownCommand } from '../../src/cli/start/main.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import { EXIT } from '../../src/core/errors.js';
+import { EXIT } from '../../src/core/base/errors.js';
 import { commands, type ManifestCommand } from '../support/command-lines.js';
 
 const SECRET = 'sesame42';

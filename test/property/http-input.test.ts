@@ -13,16 +13,16 @@ import {
   keyNamesOf,
   keyProblem,
   keysOf,
-} from '../../src/core/chain/items.js';
+} from '../../src/core/format/items.js';
 import { fetchFromPeer } from '../../src/core/nodes/peer-feed.js';
 import { chooseSequencer } from '../../src/core/nodes/sequencer-client.js';
-import { SeqError } from '../../src/core/errors.js';
-import { BodyReader } from '../../src/core/serve/body.js';
-import { HttpError } from '../../src/core/serve/envelope.js';
-import { blockLine } from '../../src/core/serve/feed.js';
-import { httpLimits } from '../../src/core/serve/limits.js';
+import { SeqError } from '../../src/core/base/errors.js';
+import { BodyReader } from '../../src/core/adapters/serve/body.js';
+import { HttpError } from '../../src/core/adapters/serve/envelope.js';
+import { blockLine } from '../../src/core/adapters/serve/feed.js';
+import { httpLimits } from '../../src/core/adapters/serve/limits.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
-import { parseLines, parseSingle } from '../../src/core/serve/submission.js';
+import { parseLines, parseSingle } from '../../src/core/adapters/serve/submission.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 

@@ -6,12 +6,12 @@ import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../src/cli/config/schema.js';
 import { parseNodeFlag } from '../../src/cli/support/node-url.js';
 import { formatDuration, parseCount, parseDuration, parseSize } from '../../src/cli/support/units.js';
-import { SeqError } from '../../src/core/errors.js';
-import { redactor } from '../../src/core/log/redact.js';
-import { parseChildLine } from '../../src/core/produce/child-messages.js';
-import { LineReader } from '../../src/core/produce/lines.js';
-import { parseNodeUrl } from '../../src/core/redis/url.js';
-import { parseListen } from '../../src/core/serve/listen.js';
+import { SeqError } from '../../src/core/base/errors.js';
+import { redactor } from '../../src/core/adapters/log/redact.js';
+import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { LineReader } from '../../src/core/adapters/produce/lines.js';
+import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
+import { parseListen } from '../../src/core/adapters/serve/listen.js';
 
 const SECRET = 'sesame42';
 /** All that an error shows anywhere. */

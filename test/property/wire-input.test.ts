@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import fc from 'fast-check';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ReplyError, ReplyParser } from '../../src/core/redis/own-resp/reply-parser.js';
-import { OwnWire } from '../../src/core/redis/own-resp/own-wire.js';
+import { ReplyError, ReplyParser } from '../../src/core/adapters/redis/own-resp/reply-parser.js';
+import { OwnWire } from '../../src/core/adapters/redis/own-resp/own-wire.js';
 
 type Value = Buffer | number | null | { error: string } | Value[];
 const value = fc.letrec<{ any: Value }>((tie) => ({

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { builtRelease, FIRST, SECOND } from '../../scripts/releases.mjs';
-import { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { plainClient } from '../lua/fixture.js';
 import { view } from '../support/live-sequencers.js';
 import { STANDSTILL_MS } from '../support/patience.js';

@@ -1,8 +1,8 @@
 // Does anybody notice that a quorum of nodes was set back in time, by snapshots of whole machines
 // (docs/PERSISTENCE.md)? Nothing on the nodes shows it. The presence record of a sequencer does.
 import { describe, expect, it } from 'vitest';
-import { batchProducer } from '../../src/core/produce/batch.js';
-import { inspectCluster } from '../../src/core/view/inspect.js';
+import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { memoryIdentity, MemoryNode } from '../support/memory-node.js';
 import { cloneNodeState, type MemoryNodeState } from '../support/memory-state.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';

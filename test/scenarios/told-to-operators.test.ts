@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import { stepTexts } from '../../src/core/base/step-lines.js';
 import { statusResult } from '../../src/cli/present/cluster/cluster-view.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import { readHistory } from '../../src/core/report/history.js';
-import { inspectCluster } from '../../src/core/view/inspect.js';
-import { restartSafety } from '../../src/core/view/restart-safety.js';
+import { readHistory } from '../../src/core/inspect/report/history.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
+import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
 import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
-import { lineOf } from '../../src/core/log/lines.js';
+import { lineOf } from '../../src/core/adapters/log/lines.js';
 
 /** seq-a has led for a second, and the others follow. */
 async function running(...others: string[]) {

@@ -1,9 +1,9 @@
 // What if two servers answer for one node, and each sequencer is connected to a different one (docs/PROTOCOL.md section
 // 8, I13)? Only the memory that the configuration names may count.
 import { describe, expect, it } from 'vitest';
-import type { CommittedBlock } from '../../src/core/ports.js';
-import { followHead } from '../../src/core/stream/tail-follow.js';
-import { readRetained } from '../../src/core/stream/tail-retained.js';
+import type { CommittedBlock } from '../../src/core/base/ports.js';
+import { followHead } from '../../src/core/read/tail-follow.js';
+import { readRetained } from '../../src/core/read/tail-retained.js';
 import { ChainMaker } from '../support/blocks.js';
 import { cloneNodeState, emptyNodeState, MemoryNode, MemoryServer, type MemoryEntry } from '../support/memory-node.js';
 import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';

@@ -13,7 +13,7 @@ export function editsOf(rule) {
 export const broken = [
   {
     name: 'term-below-quorum',
-    file: 'sequencer/lead/leadership.ts',
+    file: 'lane/lead/leadership.ts',
     from: 'quorum: membership.quorum,',
     to: 'quorum: membership.quorum - 1,',
     args: ['--seed', '3'],
@@ -21,7 +21,7 @@ export const broken = [
   },
   {
     name: 'receipt-before-sync',
-    file: 'sequencer/commit-pipeline.ts',
+    file: 'lane/commit-pipeline.ts',
     from: '.then(() => synced)',
     to: '.then(() => undefined)',
     args: ['--seed', '1'],
@@ -29,7 +29,7 @@ export const broken = [
   },
   {
     name: 'no-deduplication',
-    file: 'sequencer/lead/inbox.ts',
+    file: 'lane/lead/inbox.ts',
     from: '|| store.receipt(item.key)',
     to: '|| undefined',
     args: ['--seed', '4'],
@@ -37,7 +37,7 @@ export const broken = [
   },
   {
     name: 'trimmed-before-sync',
-    file: 'sequencer/local-chain.ts',
+    file: 'lane/local-chain.ts',
     from: 'Math.min(due, synced())',
     to: 'due',
     args: ['--play', 'slow-disk'],
@@ -151,7 +151,7 @@ export const broken = [
   },
   {
     name: 'wall-clock-as-block-time',
-    file: 'sequencer/parts.ts',
+    file: 'lane/parts.ts',
     from: 'timestamp: () => parts.chainTime.next(store.head().timestamp, clock.now())',
     to: 'timestamp: () => Math.max(store.head().timestamp, clock.wall())',
     args: ['--members', '--seed', '77'],
@@ -182,7 +182,7 @@ export const broken = [
   // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
   {
     name: 'unadmitted-nodes-counted',
-    file: 'sequencer/follow/follower.ts',
+    file: 'lane/follow/follower.ts',
     from: "view?.admission === 'admitted' &&",
     to: 'view !== null &&',
     args: ['--seed', '5000', '--memory', '--seeds', '12'],

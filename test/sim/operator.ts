@@ -2,18 +2,18 @@
 // to every node and runs the real commands (repair, cluster recover, node replace, cluster init, …). A command may be
 // killed at any call, or be paused and continue much later. A command that must be finished is repeated until it
 // succeeds.
-import type { ErrorCode } from '../../src/core/error-codes.js';
-import { bootstrap } from '../../src/core/operate/bootstrap.js';
-import { commonCluster } from '../../src/core/view/cluster-name.js';
-import { carryOut, handToLeader } from '../../src/core/recovery/recover.js';
-import { gather } from '../../src/core/recovery/gather.js';
-import { decideRecovery, type StoreEvidence } from '../../src/core/recovery/plan.js';
-import { applyRepair } from '../../src/core/repair/repair.js';
-import { changeMembers } from '../../src/core/operate/change-members.js';
-import { freeLocks } from '../../src/core/operate/free-locks.js';
-import { replaceNode } from '../../src/core/operate/replace-node.js';
-import { EXIT, SeqError } from '../../src/core/errors.js';
-import type { Clock, NodePort } from '../../src/core/ports.js';
+import type { ErrorCode } from '../../src/core/base/error-codes.js';
+import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
+import { commonCluster } from '../../src/core/inspect/view/cluster-name.js';
+import { carryOut, handToLeader } from '../../src/core/change/recovery/recover.js';
+import { gather } from '../../src/core/change/recovery/gather.js';
+import { decideRecovery, type StoreEvidence } from '../../src/core/change/recovery/plan.js';
+import { applyRepair } from '../../src/core/change/repair/repair.js';
+import { changeMembers } from '../../src/core/change/operate/change-members.js';
+import { freeLocks } from '../../src/core/change/operate/free-locks.js';
+import { replaceNode } from '../../src/core/change/operate/replace-node.js';
+import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import type { Clock, NodePort } from '../../src/core/base/ports.js';
 import type { NodeReply, NodeView } from '../../src/core/protocol/types.js';
 import { IDENTITY } from '../support/virtual-cluster.js';
 import type { Faulty } from './faults.js';

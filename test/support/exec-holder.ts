@@ -1,8 +1,8 @@
 // A process that runs an exec child until it is killed. It reports on stdout when the child is ready. Arguments: the
 // command.
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
+import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { execProducer } from '../../src/core/adapters/produce/exec.js';
 
 const [command, ...args] = process.argv.slice(2) as [string, ...string[]];
 const options = {

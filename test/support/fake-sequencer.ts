@@ -1,8 +1,8 @@
 // A SequencerApi in memory, for tests of the parts around it. It commits every submission at once, one block for each
 // call. Switches give every other outcome. It keeps keys like the real one, so that de-duplication can be tested.
 import { createHash } from 'node:crypto';
-import { genesisHash, makeBlock } from '../../src/core/chain/block.js';
-import { EXIT, SeqError } from '../../src/core/errors.js';
+import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import type {
   CommittedBlock,
   Item,
@@ -10,7 +10,7 @@ import type {
   SequencerApi,
   SequencerStatus,
   SubmitOutcome,
-} from '../../src/core/ports.js';
+} from '../../src/core/base/ports.js';
 
 const sha = (data: Uint8Array) => createHash('sha256').update(data).digest('hex');
 

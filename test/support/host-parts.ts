@@ -1,8 +1,8 @@
 // The settings and ports with which the simulator and the virtual clusters run the shipped host (src/core/host).
-import type { Limits, Timing } from '../../src/core/config.js';
-import type { SeqEvent } from '../../src/core/events.js';
+import type { Limits, Timing } from '../../src/core/base/config.js';
+import type { SeqEvent } from '../../src/core/base/events.js';
 import type { HostLog, HostSettings, LanePorts } from '../../src/core/host/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { batchProducer } from '../../src/core/adapters/produce/batch.js';
 import type { AgreedSettings } from '../../src/core/protocol/configuration.js';
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';
 

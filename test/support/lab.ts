@@ -2,7 +2,7 @@
 // async (lab) => …)`. It needs the built program (dist/). All processes end with the test. If the test fails, its error
 // has the last lines of their logs.
 import type { Entry } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
 
 export type Lab = PrivateCluster;

@@ -26,7 +26,7 @@ import {
   type Refused,
   type ReplyTo,
 } from '../../src/core/protocol/types.js';
-import { isRetired } from '../../src/core/generation.js';
+import { isRetired } from '../../src/core/format/generation.js';
 import { whyNewer } from '../../src/core/format/node-record.js';
 import { compareVersions, whyStray, type Version } from '../../src/core/protocol/configuration.js';
 import {
@@ -36,7 +36,7 @@ import {
   type MemoryNodeState,
   type MemoryRecord,
 } from './memory-state.js';
-import { withLastWords } from '../../src/core/last-word.js';
+import { withLastWords } from '../../src/core/format/last-word.js';
 
 export interface MemoryIdentity {
   /** `<clusterId>.<generation>`. */
@@ -948,7 +948,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
       nodeId === '' ? (s.record?.node ?? '') : nodeId,
     ) !== null;
   const memory = foreign ? 'foreign' : memoryOf(s);
-  // The same check as for the answer of a real node: redis/scripts.ts.
+  // The same check as for the answer of a real node: adapters/redis/scripts.ts.
   const newer = whyNewer({ level: record?.level ?? 1, config: record?.config ?? '', epoch: s.epoch ?? 0 });
   const stray = memory === 'admitted' && record !== null && newer === '' ? whyStray(record.config, s.epoch ?? 0) : '';
   // Written field by field: spreads here cost the simulator a tenth of its time.

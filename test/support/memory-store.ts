@@ -1,11 +1,11 @@
 // A chain store without a disk that behaves like the one in src/core/store. Appended blocks can be read at once and are
 // synced later, several in one sync. `crash` loses what was not synced, like a power cut.
-import { blockHash, genesisHash } from '../../src/core/chain/block.js';
-import { keysOf } from '../../src/core/chain/items.js';
-import { invariant } from '../../src/core/errors.js';
-import type { ChainStore, Clock, CommittedBlock, Receipt } from '../../src/core/ports.js';
+import { blockHash, genesisHash } from '../../src/core/format/block.js';
+import { keysOf } from '../../src/core/format/items.js';
+import { invariant } from '../../src/core/base/errors.js';
+import type { ChainStore, Clock, CommittedBlock, Receipt } from '../../src/core/base/ports.js';
 import type { Height } from '../../src/core/protocol/types.js';
-import { RetainedFloor } from '../../src/core/store/retained-floor.js';
+import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
 
 export interface MemoryStoreOptions {
   /** Without generation. */

@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { NodeView } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/redis/node.js';
+import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { differences, readStreams, type Lab } from './lab.js';
 
 /** `<id>.<generation>` as the nodes name it. */

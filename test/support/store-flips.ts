@@ -3,10 +3,10 @@
 // seed, how many flips.
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SeqError } from '../../src/core/errors.js';
-import { KeysOfBlock } from '../../src/core/store/proven-keys.js';
-import { openStoreReader } from '../../src/core/store/lmdb-reader.js';
-import { openStore } from '../../src/core/store/lane-stores.js';
+import { SeqError } from '../../src/core/base/errors.js';
+import { KeysOfBlock } from '../../src/core/adapters/store/proven-keys.js';
+import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
+import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 
 const [good, base, seed, count] = process.argv.slice(2) as [string, string, string, string];
 const bytes = readFileSync(good);

@@ -1,8 +1,8 @@
 // A process that appends to a store as fast as it can, with several blocks in flight, and reports on stdout what is
 // synced. Arguments: directory, cluster. It never ends by itself.
-import { encodeItems } from '../../src/core/chain/items.js';
-import { makeBlock } from '../../src/core/chain/block.js';
-import { openStore } from '../../src/core/store/lane-stores.js';
+import { encodeItems } from '../../src/core/format/items.js';
+import { makeBlock } from '../../src/core/format/block.js';
+import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 
 const [dir, cluster] = process.argv.slice(2) as [string, string];
 const store = await openStore({ dir, cluster, lane: '' });

@@ -1,17 +1,17 @@
 // A whole cluster in virtual time: in-memory nodes, sequencers with the real engine, and a clock that a test moves.
-import { quorumOf, type Limits, type Timing } from '../../src/core/config.js';
-import type { SeqEvent } from '../../src/core/events.js';
+import { quorumOf, type Limits, type Timing } from '../../src/core/base/config.js';
+import type { SeqEvent } from '../../src/core/base/events.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
-import { loneSchedule } from '../../src/core/sequencer/lone-schedule.js';
-import type { Sequencer } from '../../src/core/sequencer/sequencer.js';
+import { loneSchedule } from '../../src/core/lane/lone-schedule.js';
+import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import type { ChosenSettings } from '../../src/core/protocol/open-settings.js';
-import type { Clock, NodePort, Producer, Random } from '../../src/core/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import type { Clock, NodePort, Producer, Random } from '../../src/core/base/ports.js';
+import { batchProducer } from '../../src/core/adapters/produce/batch.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
 import { ManualClock, WALL_START } from './manual-clock.js';
 import { MemoryNode, MemoryServer, firstConfig, newNodeState } from './memory-node.js';
 import { MemoryStore } from './memory-store.js';
-import { genesisHash } from '../../src/core/chain/block.js';
+import { genesisHash } from '../../src/core/format/block.js';
 
 export const CLUSTER = 'c0ffee00c0ffee00';
 export const IDENTITY = { cluster: `${CLUSTER}.1`, lane: '' };

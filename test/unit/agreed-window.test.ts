@@ -1,8 +1,8 @@
 // Which de-duplication window does a store have, after what its sequencer has learnt and single nodes have shown?
 import { expect, test } from 'vitest';
-import type { ChainStore } from '../../src/core/ports.js';
+import type { ChainStore } from '../../src/core/base/ports.js';
 import { DEFAULT_AGREED, firstConfiguration } from '../../src/core/protocol/configuration.js';
-import { AgreedWindow } from '../../src/core/sequencer/agreed-window.js';
+import { AgreedWindow } from '../../src/core/lane/agreed-window.js';
 
 // A step is: who says it, the epoch of the configuration, its window.
 test.each([

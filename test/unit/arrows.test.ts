@@ -5,103 +5,92 @@ import { builtinModules } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 
+/** Rooms that need no arrow. */
+const GROUND = ['core/protocol', 'core/base', 'core/format'];
+
 /**
- * Room → rooms that it may import, besides itself. `core` is the files right in src/core (ports, errors, config …).
- * A file belongs to the longest name here that its path begins with; a single file may have a row of its own.
+ * Room → rooms that it may import, besides itself and the ground. A file belongs to the longest name here that its
+ * path begins with; a single file may have a row of its own.
  */
 const ARROWS: Record<string, string> = {
-  // The protocol is pure, and everything else may know it.
+  // The protocol is pure. It, the base and the formats are the ground that every other room may import.
   'core/protocol': '',
-  core: 'core/protocol',
-  'core/chain': 'core core/protocol',
+  'core/base': '',
+  'core/format': '',
 
-  // nodes < view < stream < report: ask nodes, judge one cluster, read its stream, report on it.
-  'core/nodes': 'core core/chain core/protocol',
-  'core/view': 'core core/nodes core/protocol',
-  'core/stream': 'core core/chain core/nodes core/protocol core/view',
-  'core/report': 'core core/nodes core/protocol core/stream core/view',
+  // nodes < view < read < report: ask nodes, judge one cluster, read its stream, report on it.
+  'core/nodes': '',
+  'core/inspect/view': 'core/nodes',
+  'core/read': 'core/inspect/view core/nodes',
+  'core/fleet': 'core/nodes',
+  'core/inspect': 'core/change core/fleet core/inspect/view core/nodes core/read',
 
-  // nodes < lead < follow < sequencer: a leader knows nothing of followers; a follower decides whether it may lead.
-  'core/sequencer/lead': 'core core/chain core/nodes core/protocol',
-  'core/sequencer/follow': 'core core/nodes core/protocol core/sequencer/lead',
-  'core/sequencer': 'core core/chain core/nodes core/protocol core/sequencer/follow core/sequencer/lead core/stream',
+  // lead < follow < lane < host: a leader knows nothing of followers, and a lane nothing of its neighbours.
+  'core/lane/lead': 'core/nodes',
+  'core/lane/follow': 'core/lane/lead core/nodes',
+  'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
+  'core/host': `
+    core/adapters/log core/adapters/produce core/change core/fleet core/lane core/lane/follow core/lane/lead
+    core/nodes`,
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
-  'core/operate': 'core core/nodes core/protocol core/stream core/view',
-  'core/repair': 'core core/chain core/nodes core/protocol core/sequencer/lead core/stream core/view',
-  'core/recovery': 'core core/chain core/fleet core/nodes core/protocol core/view',
-  'core/backup': 'core core/chain core/nodes core/protocol core/stream',
-  'core/bench': 'core core/chain core/nodes core/operate core/protocol',
-  'core/submit': 'core core/chain core/nodes',
-  // Which lanes there are. Every lane is a cluster's chain of its own: it is made, judged and retired as one.
-  'core/fleet': 'core core/nodes core/operate core/protocol core/view',
-  'core/change': 'core core/fleet core/nodes core/operate core/protocol core/view',
-  'core/fleet/report': 'core core/fleet core/nodes core/protocol core/report core/view',
-  // The daemon: what `seq run` starts, serves and stops.
-  'core/host':
-    'core core/fleet core/log core/nodes core/produce core/protocol core/sequencer core/sequencer/follow ' +
-    'core/sequencer/lead',
+  'core/change': 'core/fleet core/inspect/view core/lane/lead core/nodes core/read',
+  'core/bench': 'core/change core/nodes',
+  'core/submit': 'core/nodes',
+  'core/fuel': 'core/inspect/view core/nodes',
 
   // The outside: each of these knows one package or one format (see "each known to one folder").
-  'core/redis': 'core core/chain core/dialect-fuel core/protocol',
-  'core/store': 'core core/chain core/protocol',
-  'core/produce': 'core core/chain core/protocol',
-  'core/serve': 'core core/chain core/host',
-  'core/log': 'core',
-  'core/bundle': 'core core/chain core/log core/nodes core/protocol core/stream core/view',
-  // Other data in the same report: it gives the answers of report/check-answer.ts.
-  'core/dialect-fuel': 'core core/nodes core/protocol core/view',
+  'core/adapters/redis': 'core/fuel',
+  'core/adapters/store': '',
+  'core/adapters/produce': '',
+  'core/adapters/serve': 'core/host',
+  'core/adapters/log': '',
+  'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',
+  'core/adapters/backup': 'core/nodes core/read',
 
-  // The command line. Only compose joins the engine to redis, disk and HTTP; support and config know neither.
-  // It names the type of every code, so that a code without an entry does not compile.
-  'cli/codes': 'core core/dialect-fuel core/protocol core/view',
-  // What stands around a sequencer: alerts, dashboard, units and manifests. It opens nothing.
-  'cli/deploy': 'cli/cluster cli/codes cli/support core core/protocol core/view',
-  'cli/support': 'cli/present core core/log core/nodes core/protocol',
-  'cli/config': 'cli/support core',
-  'cli/present':
-    'core core/backup core/bench core/bundle core/chain core/change core/dialect-fuel core/fleet core/fleet/report core/operate core/protocol core/recovery core/repair ' +
-    'core/report core/stream core/submit core/view lab',
-  'cli/stream': 'cli/present cli/support core',
-  'cli/submit': 'cli/support core core/chain core/nodes core/submit',
-  // Which cluster is meant: settings, secrets, identity. Opens nothing.
-  'cli/cluster': 'cli/config cli/support core core/protocol core/view',
-  'cli/compose':
-    'cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core core/backup core/bundle core/dialect-fuel core/fleet core/fleet/report core/host core/log core/nodes ' +
-    'core/operate core/produce core/protocol core/recovery core/sequencer ' +
-    'core/serve core/store core/stream core/view lab',
-  'cli/compose/open-cluster.ts':
-    'cli/cluster cli/config core core/dialect-fuel core/nodes core/protocol core/redis core/view',
-  'cli/command':
-    'cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support core core/backup ' +
-    'core/dialect-fuel core/fleet core/fleet/report core/log core/nodes core/repair core/report core/view',
-  'cli/start':
-    'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support ' +
-    'core core/log core/protocol',
+  // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
+  'cli/codes': 'core/fuel core/inspect/view',
+  'cli/deploy': 'cli/cluster cli/codes cli/support core/inspect/view',
+  'cli/support': 'cli/present core/adapters/log core/nodes',
+  'cli/config': 'cli/support',
+  'cli/present': `
+    core/adapters/backup core/adapters/bundle core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/view core/read core/submit lab`,
+  'cli/stream': 'cli/present cli/support',
+  'cli/submit': 'cli/support core/nodes core/submit',
+  'cli/cluster': 'cli/config cli/support core/inspect/view',
+  'cli/compose': `
+    cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
+    core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/store core/change
+    core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
+  'cli/compose/open-cluster.ts': `
+    cli/cluster cli/config core/adapters/redis core/fuel core/inspect/view core/nodes`,
+  'cli/command': `
+    cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support
+    core/adapters/backup core/adapters/log core/change core/fleet core/fuel core/inspect core/inspect/view
+    core/nodes`,
+  'cli/start': `
+    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support
+    core/adapters/log`,
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
-  lab: 'core core/chain core/fleet core/nodes core/protocol core/stream core/submit core/view',
-  tui: 'core core/fleet core/fleet/report core/nodes core/protocol core/view',
-  commands:
-    'cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present cli/start ' +
-    'cli/stream cli/submit cli/support core core/backup core/bench core/bundle core/change core/dialect-fuel core/fleet core/fleet/report core/log core/nodes core/operate ' +
-    'core/protocol core/recovery core/repair core/report core/serve core/stream core/submit core/view lab tui',
-  client: 'core core/chain core/nodes core/protocol core/submit',
-  'index.ts': 'client core core/protocol',
-};
-
-/** Known and being removed; a line goes as soon as it is not needed (a test says so). */
-const STILL_THERE: { imports: string[]; cycles: RegExp[] } = {
-  imports: [],
-  cycles: [],
+  lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
+  tui: 'core/fleet core/inspect core/inspect/view core/nodes',
+  commands: `
+    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
+    cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
+    core/adapters/serve core/bench core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes
+    core/read core/submit lab tui`,
+  client: 'core/nodes core/submit',
+  'index.ts': 'client',
 };
 
 /** Package → rooms that may import it. */
 const PACKAGES: Record<string, string> = {
-  ioredis: 'core/redis',
-  lmdb: 'core/store',
-  '@aws-sdk/client-s3': 'core/backup',
-  fastify: 'core/serve',
+  ioredis: 'core/adapters/redis',
+  lmdb: 'core/adapters/store',
+  '@aws-sdk/client-s3': 'core/adapters/backup',
+  fastify: 'core/adapters/serve',
   ink: 'tui commands',
   react: 'tui commands',
   '@oclif/core': 'cli commands',
@@ -109,13 +98,13 @@ const PACKAGES: Record<string, string> = {
 
 /** Where one starts, and what must not be reached from there by any chain of imports. */
 const OUT_OF_REACH: [from: RegExp, never: RegExp, why: string][] = [
-  [/^core\/sequencer\//, /^core\/repair\//, 'a leader carries out orders; planning and evidence are an operator’s'],
-  [/^core\/(?!redis\/)/, /^core\/redis\//, 'the engine runs on ports'],
-  [/^core\/(?!store\/)/, /^core\/store\//, 'the engine runs on ports'],
+  [/^core\/lane\//, /^core\/change\/repair\//, 'a leader carries out orders; planning and evidence are an operator’s'],
+  [/^core\/(?!adapters\/redis\/)/, /^core\/adapters\/redis\//, 'the engine runs on ports'],
+  [/^core\/(?!adapters\/store\/)/, /^core\/adapters\/store\//, 'the engine runs on ports'],
   [/^cli\/present\/[^/]+$/, /^cli\/present\/(cluster|stream)\//, 'the form of a result knows no single answer'],
   [/^cli\/present\/cluster\//, /^cli\/present\/stream\//, 'the answers on a stream use those on its cluster'],
   [/^core\/protocol\//, /^(?!core\/protocol\/)/, 'the protocol is pure'],
-  [/^index\.ts$/, /^(cli|commands|lab|tui)\/|^core\/(redis|store|serve|produce|log|sequencer)\//, 'a client is small'],
+  [/^index\.ts$/, /^(cli|commands|lab|tui)\/|^core\/(adapters|lane|host)\//, 'a client is small'],
 ];
 
 interface Import {
@@ -149,13 +138,10 @@ function importsOf(from: string): Import[] {
 
 function roomOf(file: string): string {
   const rooms = Object.keys(ARROWS).filter((room) => file === room || file.startsWith(`${room}/`));
-  // `core` holds only the files right in it, in core/base and in core/format: a new folder needs a row of its own.
-  if (/^core\/(base|format)\//.test(file)) return 'core';
-  const [longest] = rooms.sort((a, b) => b.length - a.length);
-  return longest === undefined || (longest === 'core' && file.split('/').length > 2) ? '' : longest;
+  return rooms.sort((a, b) => b.length - a.length)[0] ?? '';
 }
 
-const wordsOf = (text: string): string[] => text.split(' ').filter((word) => word !== '');
+const wordsOf = (text: string): string[] => text.split(/\s+/).filter((word) => word !== '');
 
 /** The files from `start` to the first one that matches, along imports; [] when there is no way. */
 function wayTo(start: string, goal: RegExp): string[] {
@@ -196,9 +182,9 @@ describe('import arrows', () => {
 
   test('arrows: every import goes along an arrow of the table', () => {
     const wrong = own.filter(
-      ({ from, to }) => roomOf(from) !== roomOf(to) && !wordsOf(ARROWS[roomOf(from)] ?? '').includes(roomOf(to)),
+      ({ from, to }) => ![roomOf(from), ...GROUND, ...wordsOf(ARROWS[roomOf(from)] ?? '')].includes(roomOf(to)),
     );
-    expect(wrong.map(({ from, to }) => `${from} → ${to}`).sort()).toEqual(STILL_THERE.imports);
+    expect(wrong.map(({ from, to }) => `${from} → ${to}`).sort()).toEqual([]);
   });
 
   test('arrows: every arrow of the table is used → nothing is allowed that is not needed', () => {
@@ -213,9 +199,7 @@ describe('import arrows', () => {
   });
 
   test('arrows: no import cycle anywhere, type imports included', () => {
-    const cycles = cyclesOf(graph);
-    expect(cycles.filter((cycle) => !STILL_THERE.cycles.some((known) => known.test(cycle)))).toEqual([]);
-    expect(STILL_THERE.cycles.filter((known) => !cycles.some((cycle) => known.test(cycle)))).toEqual([]);
+    expect(cyclesOf(graph)).toEqual([]);
   });
 
   test('arrows: the walk finds a cycle and names it', () => {

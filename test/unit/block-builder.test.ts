@@ -1,10 +1,10 @@
 // When a leader makes a block of what waits: alone, while one before it is on its way to the disk, and at its block
 // time.
 import { beforeEach, expect, test } from 'vitest';
-import { Inbox } from '../../src/core/sequencer/lead/inbox.js';
-import { BlockBuilder, type BlockBuilderOptions } from '../../src/core/sequencer/lead/block-builder.js';
-import type { TermDriver } from '../../src/core/sequencer/lead/term-driver.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { Inbox } from '../../src/core/lane/lead/inbox.js';
+import { BlockBuilder, type BlockBuilderOptions } from '../../src/core/lane/lead/block-builder.js';
+import type { TermDriver } from '../../src/core/lane/lead/term-driver.js';
+import { batchProducer } from '../../src/core/adapters/produce/batch.js';
 import { keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

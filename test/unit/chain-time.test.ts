@@ -1,6 +1,6 @@
 // The time that blocks bear: the nodes' median, carried on by the monotonic clock. A row a situation.
 import { describe, expect, test } from 'vitest';
-import { ChainTime } from '../../src/core/sequencer/lead/chain-time.js';
+import { ChainTime } from '../../src/core/lane/lead/chain-time.js';
 
 const START = 1_700_000_000_000;
 const HOUR = 3_600_000;

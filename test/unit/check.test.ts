@@ -3,11 +3,11 @@
 // lock free; `?` no answer; `e7` behind it: node epoch 7.
 import { describe, expect, test } from 'vitest';
 import { nagiosText, prometheusText } from '../../src/cli/present/cluster/check.js';
-import { judgeCheck, worstOf } from '../../src/core/report/check.js';
-import { CHECKS, type CheckAnswer, type Thresholds } from '../../src/core/view/check-answer.js';
-import { summarize } from '../../src/core/view/model.js';
-import type { NodeProbe } from '../../src/core/view/cluster-view.js';
-import { meets, parseCondition } from '../../src/core/report/wait.js';
+import { judgeCheck, worstOf } from '../../src/core/inspect/report/check.js';
+import { CHECKS, type CheckAnswer, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
+import { summarize } from '../../src/core/inspect/view/model.js';
+import type { NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
+import { meets, parseCondition } from '../../src/core/inspect/report/wait.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 2, lagCrit: 5, nodesWarn: 1, nodesCrit: 2 };

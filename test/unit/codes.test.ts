@@ -2,11 +2,11 @@
 // catalogue against the typed codes (errors, refusals, alarms, ends of terms, reasons); this file against all others.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { TLS_CAUSES } from '../../src/core/tls-causes.js';
+import { TLS_CAUSES } from '../../src/core/base/tls-causes.js';
 import { describe, expect, test } from 'vitest';
 import { shellLine } from '../../src/core/base/steps.js';
 import { allCodes, explain } from '../../src/cli/codes/codes.js';
-import { EXIT, SeqError } from '../../src/core/errors.js';
+import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import { stepdownCode } from '../../src/core/protocol/term-codes.js';
 
 const src = resolve(import.meta.dirname, '../../src');
@@ -86,7 +86,7 @@ test('errors: an address with a password stands in the wrong place and is quoted
 });
 
 describe('words: explain knows those of its own tables', () => {
-  const source = readFileSync(join(import.meta.dirname, '../../src/core/view/cluster-view.ts'), 'utf8');
+  const source = readFileSync(join(import.meta.dirname, '../../src/core/inspect/view/cluster-view.ts'), 'utf8');
   const states = [...(/export type NodeState =([\s\S]*?);/.exec(source)?.[1] ?? '').matchAll(/'([A-Z]+)'/g)].map(
     ([, state]) => state as string,
   );

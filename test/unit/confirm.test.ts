@@ -2,7 +2,7 @@
 // before anything is done.
 import { describe, expect, test } from 'vitest';
 import { commandLine, confirmChange, type Asking, type Change } from '../../src/cli/support/confirm.js';
-import { SeqError } from '../../src/core/errors.js';
+import { SeqError } from '../../src/core/base/errors.js';
 
 const DIGEST = 'ab12cd34ef56ab12';
 const UNDOABLE: Change = { level: 'undoable', what: 'hold promotion', effect: [] };

@@ -2,13 +2,13 @@
 // members of a lane are found. Real servers: test/long/lanes-members.test.ts.
 import { seq } from '../../src/core/base/steps.js';
 import { describe, expect, test } from 'vitest';
-import { EXIT, SeqError } from '../../src/core/errors.js';
-import { changeEveryLane, type EveryLaneOptions } from '../../src/core/fleet/members/every-lane.js';
-import { findLane, type FoundLane, type LaneAccess } from '../../src/core/fleet/members/find-lane.js';
-import { lanesHeld } from '../../src/core/fleet/members/lanes-held.js';
-import { requireWithinReach } from '../../src/core/fleet/members/within-reach.js';
+import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { changeEveryLane, type EveryLaneOptions } from '../../src/core/change/members/every-lane.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../src/core/change/members/find-lane.js';
+import { lanesHeld } from '../../src/core/change/members/lanes-held.js';
+import { requireWithinReach } from '../../src/core/change/members/within-reach.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { NodePort } from '../../src/core/ports.js';
+import type { NodePort } from '../../src/core/base/ports.js';
 
 /** The default lane has r1, r2 and r3 at the addresses 1, 2 and 3. An address without a view is silent. */
 function accessTo(views: Record<string, object>): LaneAccess {

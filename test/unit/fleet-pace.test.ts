@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Pace } from '../../src/core/fleet/process/pace.js';
-import { Slots } from '../../src/core/fleet/process/slots.js';
+import { Pace } from '../../src/core/host/fleet/pace.js';
+import { Slots } from '../../src/core/host/fleet/slots.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import { ManualClock } from '../support/manual-clock.js';
 

@@ -1,8 +1,8 @@
 // When does a process of many lanes tell a balancer that it is ready (docs/HTTP.md)?
 import Fastify from 'fastify';
 import { expect, test } from 'vitest';
-import type { SequencerStatus } from '../../src/core/ports.js';
-import { healthRoutes, type HealthRouteOptions } from '../../src/core/serve/health-routes.js';
+import type { SequencerStatus } from '../../src/core/base/ports.js';
+import { healthRoutes, type HealthRouteOptions } from '../../src/core/adapters/serve/health-routes.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { directoryOf } from '../support/http-server.js';

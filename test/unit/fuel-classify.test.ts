@@ -1,10 +1,10 @@
 // What one height of the other dialect adds up to: every class, its margins, and what is said about it
 // (docs/FUEL.md).
 import { describe, expect, test } from 'vitest';
-import { classify, type HeightOnNode } from '../../src/core/dialect-fuel/classify.js';
-import { concernsOf } from '../../src/core/dialect-fuel/concern.js';
-import { describeFuel } from '../../src/core/dialect-fuel/describe.js';
-import { fuelQuorumOf } from '../../src/core/dialect-fuel/types.js';
+import { classify, type HeightOnNode } from '../../src/core/fuel/classify.js';
+import { concernsOf } from '../../src/core/fuel/concern.js';
+import { describeFuel } from '../../src/core/fuel/describe.js';
+import { fuelQuorumOf } from '../../src/core/fuel/types.js';
 
 /**
  * A node a word: `X5` block X at epoch 5, `X5Y6` both, `.` nothing, `?` silent, `-` trimmed, `!` only in the index,

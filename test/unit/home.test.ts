@@ -5,7 +5,7 @@ import { isAbsolute, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { configPath } from '../../src/cli/config/file.js';
 import { unknownVariables } from '../../src/cli/config/variables.js';
-import { configHome, makeFolder, stateHome } from '../../src/core/home.js';
+import { configHome, makeFolder, stateHome } from '../../src/core/base/home.js';
 import { labDirectory } from '../../src/lab/state.js';
 
 const own = userInfo().homedir;

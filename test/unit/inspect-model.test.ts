@@ -5,10 +5,10 @@
 import { describe, expect, test } from 'vitest';
 import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
-import { summarize } from '../../src/core/view/model.js';
+import { summarize } from '../../src/core/inspect/view/model.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
-import type { ClusterView, NodeProbe, SummarizeOptions } from '../../src/core/view/cluster-view.js';
-import { restartSafety } from '../../src/core/view/restart-safety.js';
+import type { ClusterView, NodeProbe, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
 
 const hash = (letter: string, height: number) => `${letter}${height}`.padEnd(64, '0');

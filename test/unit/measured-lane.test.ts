@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { measureLane } from '../../src/core/bench/bench.js';
 import { systemRandom } from '../../src/core/nodes/system-clock.js';
-import type { BenchServer, Clock, NodePort } from '../../src/core/ports.js';
+import type { BenchServer, Clock, NodePort } from '../../src/core/base/ports.js';
 import type { NodeCall, ReplyTo } from '../../src/core/protocol/types.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 

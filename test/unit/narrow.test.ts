@@ -7,8 +7,8 @@ import { renderText, type TextStyle } from '../../src/cli/present/text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
 import type { Result } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/report/history.js';
-import type { ClusterView } from '../../src/core/view/cluster-view.js';
+import type { Term } from '../../src/core/inspect/report/history.js';
+import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 
 const CHECKS: Result = {
   data: null,

@@ -12,8 +12,8 @@ import { isoTime, renderText } from '../../src/cli/present/text.js';
 import { csvCell, printableDocument } from '../../src/core/base/printable.js';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
-import { EXIT, SeqError } from '../../src/core/errors.js';
-import { openLog } from '../../src/core/log/log.js';
+import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { openLog } from '../../src/core/adapters/log/log.js';
 
 const HOSTILE = 'a\u001b[2J\u009b1m\u0007\u007f\r\u202e|b\nnext: forged';
 // eslint-disable-next-line no-control-regex

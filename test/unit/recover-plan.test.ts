@@ -8,7 +8,7 @@ import {
   type Evidence,
   type NodeEvidence,
   type StoreEvidence,
-} from '../../src/core/recovery/plan.js';
+} from '../../src/core/change/recovery/plan.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 
 const hash = (height: number, fork = ''): string =>

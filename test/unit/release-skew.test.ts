@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { formatText, releasesOf } from '../../src/core/format/skew.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
-import { mergePresence } from '../../src/core/view/presence.js';
+import { mergePresence } from '../../src/core/inspect/view/presence.js';
 
 const follower = (id: string, version: string, extra: Record<string, string> = {}): Presence => ({
   ...{ id, version, role: 'follower', height: 1, url: '', pid: 1, configDigest: '', pttlMs: 3000 },

@@ -2,11 +2,11 @@
 // facts in, steps out.
 import { describe, expect, test } from 'vitest';
 import type { RedisStep } from '../../src/core/base/steps.js';
-import { diagnose } from '../../src/core/report/doctor.js';
-import type { CheckedNode } from '../../src/core/report/doctor-finding.js';
-import { forecastOf } from '../../src/core/report/doctor-memory.js';
-import { Retention } from '../../src/core/sequencer/lead/retention.js';
-import { retentionMargin, type RetentionMargin } from '../../src/core/sequencer/follow/retention-margin.js';
+import { diagnose } from '../../src/core/inspect/report/doctor.js';
+import type { CheckedNode } from '../../src/core/inspect/report/doctor-finding.js';
+import { forecastOf } from '../../src/core/inspect/report/doctor-memory.js';
+import { Retention } from '../../src/core/lane/lead/retention.js';
+import { retentionMargin, type RetentionMargin } from '../../src/core/lane/follow/retention-margin.js';
 
 /** A chain of `length` blocks; every round one more is committed between the facts and the next. */
 function play(rounds: { used: number[]; refused?: string[] }[], length = 1000): string[] {

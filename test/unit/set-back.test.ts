@@ -1,7 +1,7 @@
 // A store may be ahead of a probe that was sent before its last block came. Only a later probe must show that block.
 import { expect, test } from 'vitest';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
-import { SetBack } from '../../src/core/sequencer/follow/set-back.js';
+import { SetBack } from '../../src/core/lane/follow/set-back.js';
 
 function probeOf(sentAt: number, head: number): ProbeResult {
   const reply = { outcome: 'accepted', value: { admission: 'admitted', head, sequencers: [] } };

@@ -1,7 +1,7 @@
 // SEQ_DISABLE: which shortcuts are off.
 import { describe, expect, test } from 'vitest';
-import { SeqError } from '../../src/core/errors.js';
-import { disabledShortcuts, SHORTCUTS } from '../../src/core/shortcuts.js';
+import { SeqError } from '../../src/core/base/errors.js';
+import { disabledShortcuts, SHORTCUTS } from '../../src/core/base/shortcuts.js';
 
 describe('shortcuts', () => {
   test.each([

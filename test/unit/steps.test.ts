@@ -5,7 +5,7 @@ import { renderError } from '../../src/cli/present/error-text.js';
 import type { Meta } from '../../src/cli/present/result.js';
 import { renderText } from '../../src/cli/present/text.js';
 import { usageError } from '../../src/cli/support/failure.js';
-import { SeqError } from '../../src/core/errors.js';
+import { SeqError } from '../../src/core/base/errors.js';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { advice, blank, program, seq, type NextStep } from '../../src/core/base/steps.js';
 

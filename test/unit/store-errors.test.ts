@@ -1,7 +1,7 @@
 // What the store's library says is told in words for an operator; its own words stay in the cause.
 import { expect, test } from 'vitest';
-import { cannotBeMade, readFailed, writeFailed } from '../../src/core/store/store-errors.js';
-import { commitReason } from '../../src/core/store/chain-file.js';
+import { cannotBeMade, readFailed, writeFailed } from '../../src/core/adapters/store/store-errors.js';
+import { commitReason } from '../../src/core/adapters/store/chain-file.js';
 
 test.each([
   ['buffer sizes 40960 4096 -570702000', 'no space is left on its disk'],

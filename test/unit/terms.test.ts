@@ -3,10 +3,10 @@
 // claimant.
 import { expect, test } from 'vitest';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/report/history.js';
-import { TermOwners } from '../../src/core/report/terms.js';
+import type { Term } from '../../src/core/inspect/report/history.js';
+import { TermOwners } from '../../src/core/inspect/report/terms.js';
 import type { Entry } from '../../src/core/protocol/types.js';
-import type { ClusterView, NodeProbe } from '../../src/core/view/cluster-view.js';
+import type { ClusterView, NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
 
 function owners(lines: readonly string[]): TermOwners {
   const held = new Map<string, Entry[]>();

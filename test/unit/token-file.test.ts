@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { stepFields } from '../../src/core/base/step-lines.js';
-import type { SeqError } from '../../src/core/errors.js';
-import { TokenFile } from '../../src/core/serve/tokens.js';
+import type { SeqError } from '../../src/core/base/errors.js';
+import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
 
 test('token file: a change counts at once; an empty file in between, as cp makes it, changes nothing', () => {
   const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));

@@ -1,7 +1,7 @@
 // What `seq trace` says of an item that was not found: "no" only when somebody answered who must have it.
 import { expect, test } from 'vitest';
 import { traceResult } from '../../src/cli/present/trace.js';
-import type { ItemTrace } from '../../src/core/report/trace.js';
+import type { ItemTrace } from '../../src/core/inspect/report/trace.js';
 
 const witness = { id: 'seq-a', url: '', clockAheadMs: 0, clockErrorMs: 1, rememberedSinceMs: null };
 const none: ItemTrace = {

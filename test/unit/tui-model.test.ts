@@ -1,6 +1,6 @@
 // The watch as a pure function: probes in, screen out. One word per node and probe. No screen exceeds its size.
 import { describe, expect, test } from 'vitest';
-import { summarize } from '../../src/core/view/model.js';
+import { summarize } from '../../src/core/inspect/view/model.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
 import { frame } from '../../src/tui/frame.js';
 import { bands, panelsOf } from '../../src/tui/layout.js';
@@ -9,7 +9,7 @@ import { addEvents } from '../../src/tui/model-events.js';
 import { isWorse, since } from '../../src/tui/model-since.js';
 import { addEntries, checked, NO_ENTRIES, wantedEntries } from '../../src/tui/model-entries.js';
 import { eventList, nodeList } from '../../src/tui/model-lists.js';
-import type { NodePort } from '../../src/core/ports.js';
+import type { NodePort } from '../../src/core/base/ports.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { Poller } from '../../src/tui/poll.js';
 import { reduce } from '../../src/tui/model.js';

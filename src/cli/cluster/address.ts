@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { disabledShortcuts } from '../../core/shortcuts.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import type { SecretRefs } from '../config/config-types.js';
 import type { NodeSettings } from './settings.js';
 

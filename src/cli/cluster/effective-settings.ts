@@ -1,7 +1,7 @@
 // The settings in effect with their origins, as `seq config show` prints them. For a secret only its source is shown,
 // never its value.
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/config.js';
-import { SeqError } from '../../core/errors.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
+import { SeqError } from '../../core/base/errors.js';
 import { asCount, asDuration, asLane, asSize, asSwitch, asText, setting } from '../config/settings.js';
 import { formatDuration, formatSize } from '../support/units.js';
 import type { NodeSettings, Surroundings } from './settings.js';

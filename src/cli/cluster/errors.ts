@@ -1,7 +1,7 @@
 // Errors in how a cluster was named: no nodes, one server twice, an unknown node, another program's keys. Each error
 // ends a command before anything is changed.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { serverOf } from '../../core/protocol/types.js';
 import { withoutSecrets } from '../support/node-url.js';
 

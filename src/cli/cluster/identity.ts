@@ -1,11 +1,11 @@
 // Which cluster do these nodes belong to? Ids and the cluster's identity are read from the nodes' admission records
 // where nobody configured them (docs/PROTOCOL.md section 2).
 import { advice, seq } from '../../core/base/steps.js';
-import { quorumOf } from '../../core/config.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import type { NodePort } from '../../core/ports.js';
+import { quorumOf } from '../../core/base/config.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { NodePort } from '../../core/base/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import { clusterOf, configurationAmong, newestOf, type Answer } from '../../core/view/membership.js';
+import { clusterOf, configurationAmong, newestOf, type Answer } from '../../core/inspect/view/membership.js';
 import type { Configuration, Member } from '../../core/protocol/configuration.js';
 import { refuseSameServer } from './errors.js';
 import type { ClusterSettings, NodeSettings } from './settings.js';

@@ -1,8 +1,8 @@
 // Which cluster is meant? Turns flags, SEQ_*, context and config file into the settings of one cluster. Opens nothing.
 // Secrets stay references (address.ts reads them).
 import { advice } from '../../core/base/steps.js';
-import { DEFAULT_TIMING } from '../../core/config.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { DEFAULT_TIMING } from '../../core/base/config.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';

@@ -1,5 +1,5 @@
 // Codes of the operating system and of TLS that stand in the text of a node without an answer.
-import { TLS_CAUSES } from '../../core/tls-causes.js';
+import { TLS_CAUSES } from '../../core/base/tls-causes.js';
 import type { Code } from './code.js';
 
 const code = (meaning: string, ...todo: string[]): Code => ({ meaning, causes: [], todo });

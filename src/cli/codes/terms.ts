@@ -1,5 +1,5 @@
 // Why a promotion failed, a term ended or a process stopped: the codes in logs, history and status.
-import type { AlarmCode } from '../../core/events.js';
+import type { AlarmCode } from '../../core/base/events.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { Code } from './code.js';
 

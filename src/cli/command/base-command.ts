@@ -22,7 +22,7 @@
 import { Command, Config, type Interfaces } from '@oclif/core';
 import { printable } from '../../core/base/printable.js';
 import type { Aim } from '../../core/base/step-lines.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { Fleet } from '../compose/fleet/read-lanes.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';

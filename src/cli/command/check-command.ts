@@ -2,9 +2,9 @@
 // that cannot judge (bad arguments, no configuration, its own failure) ends with 3, so that a pager never takes it for
 // an answer.
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { runChecks, type CheckOptions } from '../../core/report/check-read.js';
-import { CHECKS, type CheckName, type Thresholds } from '../../core/view/check-answer.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { runChecks, type CheckOptions } from '../../core/inspect/report/check-read.js';
+import { CHECKS, type CheckName, type Thresholds } from '../../core/inspect/view/check-answer.js';
 import { SeqCommand } from './base-command.js';
 import { toSeqError, usageError } from '../support/failure.js';
 import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
@@ -65,7 +65,7 @@ export abstract class CheckCommand extends SeqCommand {
     const fuel = await this.fuel();
     if (fuel !== null) {
       this.step(`checking ${this.what}`);
-      const { checkFuel } = await import('../../core/dialect-fuel/check.js');
+      const { checkFuel } = await import('../../core/fuel/check.js');
       const { view, answers } = await checkFuel({ ...fuel, signal: this.signal }, checks, asked.limits, asked.depth);
       return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers);
     }
@@ -92,7 +92,7 @@ export abstract class CheckCommand extends SeqCommand {
 
   private async checkLanes(fleet: Fleet, asked: Asked): Promise<Result> {
     const [{ checkLanes }, { verdictTable }] = await Promise.all([
-      import('../../core/fleet/report/check.js'),
+      import('../../core/inspect/fleet/check.js'),
       import('../present/fleet/each-lane.js'),
     ]);
     const { cluster } = fleet;

@@ -1,6 +1,6 @@
 // When does a command end before its work is done? On Ctrl-C (SIGTERM, SIGHUP), on --timeout, and when nobody reads its
 // output any more. All three are one AbortSignal. After the abort the work has a grace time to end by itself.
-import { SeqError } from '../../core/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { DeadlinePassed, interrupted } from '../support/interrupt.js';
 import { onOutputFailure, ReaderGone } from '../support/output.js';
 import { watchReader } from '../support/reader.js';

@@ -3,7 +3,7 @@
 import { printable, printableDocument, printableLines } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
 import type { Aim } from '../../core/base/step-lines.js';
-import type { SeqError } from '../../core/errors.js';
+import type { SeqError } from '../../core/base/errors.js';
 import { itemWithOldFields, newFieldName } from '../../core/format/old-names.js';
 import { envelope } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';

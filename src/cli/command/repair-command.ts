@@ -3,9 +3,9 @@
 import { Flags } from '@oclif/core';
 import { hostname } from 'node:os';
 import { advice } from '../../core/base/steps.js';
-import type { EvidenceOptions } from '../../core/repair/evidence.js';
-import type { RepairWish } from '../../core/repair/plan.js';
-import { applyRepair, type Repaired, type RepairOptions } from '../../core/repair/repair.js';
+import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
+import type { RepairWish } from '../../core/change/repair/plan.js';
+import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';

@@ -4,10 +4,10 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { targetOf } from '../../core/http-call.js';
-import type { Listen } from '../../core/serve/listen.js';
-import { isLoopback } from '../../core/loopback.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { targetOf } from '../../core/base/http-call.js';
+import type { Listen } from '../../core/adapters/serve/listen.js';
+import { isLoopback } from '../../core/base/loopback.js';
 
 export interface Advertised {
   /** '' when there is none that others could use. */

@@ -2,13 +2,13 @@
 // and the producer of the lane. They are part of the cluster's configuration, so that every sequencer uses the same
 // values (docs/PROTOCOL.md section 10). With two different windows an item could be sequenced twice after a hand-over.
 import { seq } from '../../core/base/steps.js';
-import { DEFAULT_LIMITS, MAX_BLOCK_BYTES } from '../../core/config.js';
+import { DEFAULT_LIMITS, MAX_BLOCK_BYTES } from '../../core/base/config.js';
 import { AGREED_PRODUCERS, producerText } from '../../core/protocol/producers.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { FORMAT_LEVEL } from '../../core/format/level.js';
 import { DEFAULT_AGREED, newest, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom, workingSettings, type ChosenSettings } from '../../core/protocol/open-settings.js';
-import { otherProducer, otherSettings } from '../../core/sequencer/fatal-error.js';
+import { otherProducer, otherSettings } from '../../core/lane/fatal-error.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { asChoice, asCount, asDuration, asSize, type Setting } from '../config/settings.js';
 import { formatDuration, formatSize } from '../support/units.js';

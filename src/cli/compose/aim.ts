@@ -1,7 +1,7 @@
 // How the next steps of a command name the cluster that it ran against, so that each can be pasted unchanged. Never a
 // secret: urls are redacted, and passwords are references.
 import type { Aim } from '../../core/base/step-lines.js';
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { withoutSecrets } from '../support/node-url.js';
 import { redisCliLine } from '../support/redis-cli.js';

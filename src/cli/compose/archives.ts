@@ -1,11 +1,11 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
 // announced feeds.
-import type { ClusterView } from '../../core/view/cluster-view.js';
-import type { CommittedBlock } from '../../core/ports.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Height } from '../../core/protocol/types.js';
-import type { Archive } from '../../core/stream/tail-archive.js';
+import type { Archive } from '../../core/read/tail-archive.js';
 import { laneAddresses } from '../../core/nodes/sequencer-client.js';
-import { peerArchive } from '../../core/stream/tail-peer.js';
+import { peerArchive } from '../../core/read/tail-peer.js';
 import type { CallerAccess } from './caller.js';
 
 export interface ArchiveOptions {
@@ -37,7 +37,7 @@ async function localArchives(options: Local): Promise<(Archive & { head: () => H
   const { lane, store, backup, onClose, signal = new AbortController().signal } = options;
   const archives: (Archive & { head: () => Height })[] = [];
   if (store !== undefined) {
-    const { openStoreReader } = await import('../../core/store/lmdb-reader.js');
+    const { openStoreReader } = await import('../../core/adapters/store/lmdb-reader.js');
     const reader = openStoreReader(store, lane);
     onClose(() => reader.close());
     archives.push({

@@ -1,12 +1,12 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import { currentChains, headOf, requireCatalog, type NotedChain } from '../../core/backup/catalog.js';
-import { backupNotFound } from '../../core/backup/errors.js';
-import { folderTarget } from '../../core/backup/folder-target.js';
-import { mustHold, readBackup } from '../../core/backup/read.js';
-import type { BackupSource } from '../../core/backup/save.js';
-import type { BackupTarget } from '../../core/backup/target.js';
-import type { Watcher } from '../../core/backup/verify.js';
-import type { CommittedBlock } from '../../core/ports.js';
+import { currentChains, headOf, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
+import { backupNotFound } from '../../core/adapters/backup/errors.js';
+import { folderTarget } from '../../core/adapters/backup/folder-target.js';
+import { mustHold, readBackup } from '../../core/adapters/backup/read.js';
+import type { BackupSource } from '../../core/adapters/backup/save.js';
+import type { BackupTarget } from '../../core/adapters/backup/target.js';
+import type { Watcher } from '../../core/adapters/backup/verify.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Height } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
 
@@ -23,14 +23,14 @@ export function checkTarget(name: string): string {
 
 export async function openTarget(name: string, signal: AbortSignal, onClose: OnClose): Promise<BackupTarget> {
   const target = checkTarget(name).startsWith('s3://')
-    ? (await import('../../core/backup/s3-target.js')).openS3Target(name, signal)
+    ? (await import('../../core/adapters/backup/s3-target.js')).openS3Target(name, signal)
     : folderTarget(name);
   onClose(() => target.close());
   return target;
 }
 
 export async function storeSource(dir: string, onClose: OnClose): Promise<BackupSource> {
-  const folder = (await import('../../core/store/lmdb-reader.js')).openStoreFolder(dir);
+  const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
   const chains = folder.lanes.map((name) => {
     const { cluster, lane, generation, config, head, range } = folder.chainOf(name)!;
@@ -68,7 +68,7 @@ export async function restoreBackup(request: Restore): Promise<{ chain: NotedCha
       request.progress((done += blocks.length), total);
     }
   }
-  const { restoreStore } = await import('../../core/store/restore.js');
+  const { restoreStore } = await import('../../core/adapters/store/restore.js');
   await restoreStore(
     request.dir,
     wanted.map(({ chain, height }) => ({ ...chain.note, blocks: counted(readBackup(target, chain, 1, height)) })),

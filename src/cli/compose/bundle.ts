@@ -1,9 +1,9 @@
 // `--from-bundle FILE`: the cluster as recorded in a bundle, behind the same ports as a live one, at the time when the
 // bundle was made.
-import { quorumOf } from '../../core/config.js';
-import { BundleFile } from '../../core/bundle/file.js';
-import { BundleNode } from '../../core/bundle/node.js';
-import type { Clock } from '../../core/ports.js';
+import { quorumOf } from '../../core/base/config.js';
+import { BundleFile } from '../../core/adapters/bundle/file.js';
+import { BundleNode } from '../../core/adapters/bundle/node.js';
+import type { Clock } from '../../core/base/ports.js';
 import { chosen, noteAnswers, type Cluster } from './open-cluster.js';
 import { asLane } from '../config/settings.js';
 

@@ -1,10 +1,10 @@
 // How a command calls the HTTP servers of sequencers: with which token, whom it trusts, and what it shows to a server
 // that asks for a certificate.
 import { Flags } from '@oclif/core';
-import type { ClientTls } from '../../core/http-call.js';
-import { pemPair } from '../../core/serve/http-files.js';
-import { readCaFile } from '../../core/serve/listen.js';
-import { readTokenFile } from '../../core/serve/tokens.js';
+import type { ClientTls } from '../../core/base/http-call.js';
+import { pemPair } from '../../core/adapters/serve/http-files.js';
+import { readCaFile } from '../../core/adapters/serve/listen.js';
+import { readTokenFile } from '../../core/adapters/serve/tokens.js';
 
 export const CALLER_FLAGS = {
   'http-token-file': Flags.string({ helpValue: 'FILE', description: 'bearer token of the sequencers' }),

@@ -3,7 +3,7 @@
 // leaves a server last, because the other lanes are found through it (docs/decisions/0015).
 import { createHash } from 'node:crypto';
 import { advice, inLane, seq, shellLine, type NextStep } from '../../core/base/steps.js';
-import { SeqError } from '../../core/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import {
   applyLanes,
   laneNamesText,
@@ -13,11 +13,11 @@ import {
   type LaneChange,
   type LaneOutcome,
   type LaneScope,
-} from '../../core/fleet/members/every-lane.js';
-import { findLane, openFound, type NodeAt } from '../../core/fleet/members/find-lane.js';
-import { inEachLane, type LaneUseCase, type SharedOptions } from '../../core/fleet/members/lane-changes.js';
-import { lanesHeld, lanesLeft, refuseLanesLeft } from '../../core/fleet/members/lanes-held.js';
-import { requireWithinReach } from '../../core/fleet/members/within-reach.js';
+} from '../../core/change/members/every-lane.js';
+import { findLane, openFound, type NodeAt } from '../../core/change/members/find-lane.js';
+import { inEachLane, type LaneUseCase, type SharedOptions } from '../../core/change/members/lane-changes.js';
+import { lanesHeld, lanesLeft, refuseLanesLeft } from '../../core/change/members/lanes-held.js';
+import { requireWithinReach } from '../../core/change/members/within-reach.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';
 import type { Result } from '../present/result.js';

@@ -2,11 +2,11 @@
 // answers by the same rules. So an alert and `seq status` never contradict each other. It runs at a scrape and at no
 // other time.
 import { medianClock, readingOf } from '../../core/nodes/node-clocks.js';
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import { newest } from '../../core/protocol/configuration.js';
-import type { NodeProbe, NodeRow } from '../../core/view/cluster-view.js';
-import { inspectWithProbes } from '../../core/view/inspect.js';
-import type { ClusterReading, NodeReading } from '../../core/serve/metrics/cluster-metrics.js';
+import type { NodeProbe, NodeRow } from '../../core/inspect/view/cluster-view.js';
+import { inspectWithProbes } from '../../core/inspect/view/inspect.js';
+import type { ClusterReading, NodeReading } from '../../core/adapters/serve/metrics/cluster-metrics.js';
 import type { Cluster } from './open-cluster.js';
 
 /**

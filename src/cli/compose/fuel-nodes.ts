@@ -2,9 +2,9 @@
 // command that cannot read that dialect says so.
 import { advice } from '../../core/base/steps.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import type { FuelOptions } from '../../core/dialect-fuel/probe.js';
-import { fuelQuorumOf } from '../../core/dialect-fuel/types.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { FuelOptions } from '../../core/fuel/probe.js';
+import { fuelQuorumOf } from '../../core/fuel/types.js';
 import { openFuelNodes } from './open-cluster.js';
 import { usageError } from '../support/failure.js';
 import { asCount, asDialect, asText, setting } from '../config/settings.js';

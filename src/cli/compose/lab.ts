@@ -3,13 +3,13 @@
 // configuration can reach them.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { addLanes } from '../../core/fleet/add-lanes.js';
+import { addLanes } from '../../core/change/members/add-lanes.js';
 import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
-import { bootstrap } from '../../core/operate/bootstrap.js';
-import { inspectCluster } from '../../core/view/inspect.js';
-import type { ClusterView } from '../../core/view/cluster-view.js';
+import { bootstrap } from '../../core/change/operate/bootstrap.js';
+import { inspectCluster } from '../../core/inspect/view/inspect.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { find } from '../../lab/act.js';
 import { urlOf } from '../../lab/plan.js';
 import { openState, type LabState } from '../../lab/state.js';
@@ -17,7 +17,7 @@ import type { LabOutside, Recovered } from '../../lab/up.js';
 import { configPath, readConfig, updateConfig } from '../config/file.js';
 import { unconfirmed, type Asking } from '../support/confirm.js';
 import { seq } from '../../core/base/steps.js';
-import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/recovery/recovery.js';
+import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import { fleetOf } from './lanes.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';
 import { confirmRecovery, recoveryOf } from './recovery.js';

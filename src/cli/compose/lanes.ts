@@ -1,11 +1,11 @@
 // The lanes of a cluster as the commands need them: their names, and their nodes over shared connections.
 import { readFileSync } from 'node:fs';
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import { quorumOf } from '../../core/config.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import type { OpenLane } from '../../core/fleet/lane-nodes.js';
+import { quorumOf } from '../../core/base/config.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { OpenLane } from '../../core/change/members/lane-nodes.js';
 import { keepRegistry } from '../../core/fleet/keep-registry.js';
-import type { LaneAccess } from '../../core/fleet/members/find-lane.js';
+import type { LaneAccess } from '../../core/change/members/find-lane.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { asLane } from '../config/settings.js';
 import { usageError } from '../support/failure.js';

@@ -2,11 +2,11 @@
 // Whether the others are enough without it is decided elsewhere (run-preflight.ts).
 import { advice, seq } from '../../core/base/steps.js';
 import { cannotServe } from '../../core/base/unfit-server.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { familyOf, isOfRemovedLane, isRetired } from '../../core/generation.js';
-import { refuseUnfit } from '../../core/operate/bootstrap.js';
-import type { NodePort } from '../../core/ports.js';
-import { deniedText, grantOn } from '../../core/view/no-answer.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { familyOf, isOfRemovedLane, isRetired } from '../../core/format/generation.js';
+import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
+import type { NodePort } from '../../core/base/ports.js';
+import { deniedText, grantOn } from '../../core/inspect/view/no-answer.js';
 import { refusalText } from '../../core/protocol/refusals.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import { checkNode, type Cluster } from './open-cluster.js';

@@ -1,16 +1,16 @@
 // Opens the nodes of a cluster. This is the only place that joins engine and redis. Its parts: which cluster is meant
 // (cluster/settings.ts), how a node is reached (cluster/address.ts), which cluster the nodes belong to
 // (cluster/identity.ts).
-import { quorumOf } from '../../core/config.js';
-import type { FuelPort } from '../../core/dialect-fuel/types.js';
+import { quorumOf } from '../../core/base/config.js';
+import type { FuelPort } from '../../core/fuel/types.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/ports.js';
+import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import type { LinePool } from '../../core/redis/shared/lines.js';
+import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
 import { memberOf, newest, type Configuration } from '../../core/protocol/configuration.js';
-import { clusterOf, configurationAmong } from '../../core/view/membership.js';
+import { clusterOf, configurationAmong } from '../../core/inspect/view/membership.js';
 import { asDialect, setting } from '../config/settings.js';
 import { nodeNotFound, readOnlyDialect } from '../cluster/errors.js';
 import { findIdentity, nameNodes, type Purpose } from '../cluster/identity.js';
@@ -64,7 +64,7 @@ export interface LaneOpener {
  * cluster must name.
  */
 export async function openNode(address: NodeAddress, identity: ClusterIdentity, guessed = false): Promise<NodePort> {
-  const { RedisNode } = await import('../../core/redis/node.js');
+  const { RedisNode } = await import('../../core/adapters/redis/node.js');
   return new RedisNode({ ...address, url: knownUrl(address), identity, guessed });
 }
 
@@ -149,8 +149,8 @@ class Opening {
 
   async lanes(members: readonly Entry[], env: NodeJS.ProcessEnv): Promise<LaneOpener> {
     const [{ RedisNode }, { LinePool }] = await Promise.all([
-      import('../../core/redis/node.js'),
-      import('../../core/redis/shared/lines.js'),
+      import('../../core/adapters/redis/node.js'),
+      import('../../core/adapters/redis/shared/lines.js'),
     ]);
     const pool = (this.pool ??= new LinePool());
     const openAt = (address: NodeAddress, identity: ClusterIdentity): NodePort =>
@@ -371,7 +371,7 @@ export async function openFuelNodes(
   leaseKey: string,
 ): Promise<{ settings: ClusterSettings; nodes: FuelPort[] }> {
   const settings = around.clusterSettings();
-  const { FuelNode } = await import('../../core/redis/fuel/fuel-node.js');
+  const { FuelNode } = await import('../../core/adapters/redis/fuel/fuel-node.js');
   const addresses = await Promise.all(
     settings.nodes.map((node, at) => addressOf(node, nameNodes(settings.nodes, [])[at] as string, around.sources.env)),
   );
@@ -408,7 +408,7 @@ export async function openBenchLane(
   cluster: Cluster,
   lane: string,
 ): Promise<{ node: NodePort; server: BenchServer }[]> {
-  const { BenchLane } = await import('../../core/redis/bench-lane.js');
+  const { BenchLane } = await import('../../core/adapters/redis/bench-lane.js');
   return Promise.all(
     cluster.addresses.map(async ({ id, ...address }) => ({
       node: await openNode({ id, ...address }, { cluster: cluster.identity.cluster, lane }),
@@ -425,8 +425,8 @@ export async function rulesWithoutNodes(
   users: readonly { username?: string; url?: string }[],
   lane: string,
 ): Promise<string[]> {
-  const { hintChannelOf, keysOf } = await import('../../core/redis/keys.js');
-  const { aclRule } = await import('../../core/redis/rights.js');
+  const { hintChannelOf, keysOf } = await import('../../core/adapters/redis/keys.js');
+  const { aclRule } = await import('../../core/adapters/redis/rights.js');
   const rules = users.map(({ username, url = '' }) => {
     const db = Number(/(?:^rediss?:\/\/[^/]+\/|[?]db=)(\d+)/.exec(url)?.[1] ?? 0);
     return aclRule(username ?? (process.env['SEQ_USERNAME'] || 'seq'), keysOf(lane), hintChannelOf(lane), db);

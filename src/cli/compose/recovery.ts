@@ -1,10 +1,10 @@
-// Joins a recovery (core/recovery) to the nodes, the stores on disk and the operator, for `seq cluster recover` and
-// `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed. Doubts
-// need a flag of their own.
-import { laneNamesText } from '../../core/fleet/members/every-lane.js';
+// Joins a recovery (core/change/recovery) to the nodes, the stores on disk and the operator, for `seq cluster recover`
+// and `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed.
+// Doubts need a flag of their own.
+import { laneNamesText } from '../../core/change/members/every-lane.js';
 import { systemRandom } from '../../core/nodes/system-clock.js';
-import type { Recovery, RecoveryRequest } from '../../core/recovery/recovery.js';
-import type { FolderAtHand } from '../../core/recovery/witnesses.js';
+import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
+import type { FolderAtHand } from '../../core/change/recovery/witnesses.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/confirm.js';
 import { laneAccess } from './lanes.js';
@@ -19,10 +19,15 @@ export async function recoveryOf(
   const { lane } = cluster.identity;
   const stores: FolderAtHand[] = [];
   for (const { id, dir } of dirs) {
-    const folder = (await import('../../core/store/lmdb-reader.js')).openStoreFolder(dir);
+    const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
     onClose(() => folder.close());
     if (lane !== '' && !folder.lanes.includes(lane))
-      throw (await import('../../core/store/store-errors.js')).foreign(dir, 'lane', folder.lanes[0] ?? '', lane);
+      throw (await import('../../core/adapters/store/store-errors.js')).foreign(
+        dir,
+        'lane',
+        folder.lanes[0] ?? '',
+        lane,
+      );
     const chainOf: FolderAtHand['chainOf'] = (name) => {
       const chain = folder.chainOf(name);
       return chain && { ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` };

@@ -1,10 +1,10 @@
 // SIGHUP: reads again what is replaced while a sequencer runs. Tokens, certificate and authority of HTTP count from now
 // on, and open connections go on. Passwords and certificates of nodes are read at every connect anyway. They are read
 // here to tell at once which of them cannot be used.
-import { SeqError } from '../../core/errors.js';
-import type { SeqLog } from '../../core/log/log.js';
-import type { HttpFiles } from '../../core/serve/http-files.js';
-import type { HttpServer } from '../../core/serve/server.js';
+import { SeqError } from '../../core/base/errors.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { HttpFiles } from '../../core/adapters/serve/http-files.js';
+import type { HttpServer } from '../../core/adapters/serve/server.js';
 import type { NodeAddress } from '../cluster/address.js';
 
 export interface Reloaded {

@@ -3,8 +3,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
-import { parseObject } from '../../core/http-answer.js';
-import type { SeqLog } from '../../core/log/log.js';
+import { parseObject } from '../../core/base/http-answer.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
 

@@ -3,16 +3,16 @@
 // The chain may be known to this machine's stores, to peers, or to sequencers that still run and announce themselves. A
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import type { ErrorCode } from '../../core/error-codes.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import type { SeqLog } from '../../core/log/log.js';
+import type { ErrorCode } from '../../core/base/error-codes.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import { bootstrap } from '../../core/operate/bootstrap.js';
+import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
 import { openNode, type Cluster } from './open-cluster.js';
 import { FLEET_STORE, type RunSettings } from './run-settings.js';
-import { familyOf } from '../../core/generation.js';
+import { familyOf } from '../../core/format/generation.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -94,7 +94,7 @@ async function refuseOldChain(
       ],
     });
   const [{ openStoreReader }, { askStatus }] = await Promise.all([
-    import('../../core/store/lmdb-reader.js'),
+    import('../../core/adapters/store/lmdb-reader.js'),
     import('../../core/nodes/sequencer-client.js'),
   ]);
   const own = [lane, FLEET_STORE].map((name) => settings.storeDir(clusterId, name));

@@ -2,15 +2,15 @@
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
 // (run-preflight.ts).
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/log/log.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { aborted } from '../../core/nodes/pause.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
-import { DEFAULT_BOUNDS, type HttpServer } from '../../core/serve/server.js';
-import { commitReason } from '../../core/store/chain-file.js';
+import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/server.js';
+import { commitReason } from '../../core/adapters/store/chain-file.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';

@@ -2,15 +2,15 @@
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { familyOf, isRetired } from '../../core/generation.js';
-import type { SeqLog } from '../../core/log/log.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { familyOf, isRetired } from '../../core/format/generation.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { refuseUnfit } from '../../core/operate/bootstrap.js';
+import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import { nodeListDigest } from '../../core/sequencer/own-presence.js';
+import { nodeListDigest } from '../../core/lane/own-presence.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { adoptedDefaults, agreedBy } from './agreed-settings.js';
 import {

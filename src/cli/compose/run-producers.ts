@@ -1,8 +1,8 @@
 // Who makes the blocks of the lanes of one `seq run`? Each lane batches its items, or one exec child serves them all.
 import type { HostPorts } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/log/log.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { batchProducer } from '../../core/produce/batch.js';
+import { batchProducer } from '../../core/adapters/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import type { RunSettings } from './run-settings.js';
 
@@ -14,8 +14,8 @@ export async function producersOf(
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
   const [{ ChildHost }, { execProducer }] = await Promise.all([
-    import('../../core/produce/child-host.js'),
-    import('../../core/produce/exec.js'),
+    import('../../core/adapters/produce/child-host.js'),
+    import('../../core/adapters/produce/exec.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({

@@ -2,10 +2,10 @@
 // its lanes can be reached.
 import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/log/log.js';
-import type { NodePort } from '../../core/ports.js';
-import type { Listen } from '../../core/serve/listen.js';
-import { startHttpServer, type HttpServer } from '../../core/serve/server.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { NodePort } from '../../core/base/ports.js';
+import type { Listen } from '../../core/adapters/serve/listen.js';
+import { startHttpServer, type HttpServer } from '../../core/adapters/serve/server.js';
 import { advertisedUrl } from './advertised-url.js';
 import { clusterReader } from './cluster-reading.js';
 import type { Cluster } from './open-cluster.js';

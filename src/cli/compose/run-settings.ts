@@ -1,18 +1,18 @@
 // All settings of `seq run`, checked before anything is opened: flags, SEQ_*, context and config file, in that order.
 import { advice, blank, seq } from '../../core/base/steps.js';
-import type { ErrorCode } from '../../core/error-codes.js';
+import type { ErrorCode } from '../../core/base/error-codes.js';
 import { existsSync, readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { checkTiming, DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../core/config.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { stateHome } from '../../core/home.js';
+import { checkTiming, DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../core/base/config.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { stateHome } from '../../core/base/home.js';
 import type { HostSettings } from '../../core/host/ports.js';
-import { targetOf } from '../../core/http-call.js';
-import type { LogLevel } from '../../core/log/log.js';
+import { targetOf } from '../../core/base/http-call.js';
+import type { LogLevel } from '../../core/adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
-import { HttpFiles } from '../../core/serve/http-files.js';
-import { checkListen, parseListen, type Listen } from '../../core/serve/listen.js';
+import { HttpFiles } from '../../core/adapters/serve/http-files.js';
+import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
 import { checkAdvertised } from './advertised-url.js';
 import { agreedGiven, chosenSettings, type AgreedGiven } from './agreed-settings.js';
 import { checkTarget } from './backups.js';

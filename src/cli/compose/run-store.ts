@@ -1,12 +1,12 @@
 // The one store of `seq run`: where it lies, how its lanes are opened, and how it is closed when its disk hangs.
-import { clusterIdOf, familyOf, generationOf } from '../../core/generation.js';
+import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/log/log.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import type { ClusterIdentity } from '../../core/ports.js';
-import { networkDisk } from '../../core/store/disk-kind.js';
-import { LaneStores } from '../../core/store/lane-stores.js';
+import type { ClusterIdentity } from '../../core/base/ports.js';
+import { networkDisk } from '../../core/adapters/store/disk-kind.js';
+import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { threadHangs } from '../support/hung-threads.js';
 import { FLEET_STORE, type RunSettings } from './run-settings.js';
 import { takeOverChain } from './take-over-chain.js';

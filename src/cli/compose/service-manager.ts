@@ -4,7 +4,7 @@
 // a millisecond or more. So one shell is started once, and a message is a line in its pipe. When this process dies, the
 // pipe ends, and the shell with it.
 import { spawn, type ChildProcess } from 'node:child_process';
-import type { SeqLog } from '../../core/log/log.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 
 const RELAY = 'while IFS= read -r line; do systemd-notify "$line" || exit 1; done';
 

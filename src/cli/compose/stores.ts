@@ -1,11 +1,11 @@
 // Commands that work on a store of this machine and need no cluster. LMDB is loaded only when one of them runs.
-import type { Downgrade, MoveWatcher } from '../../core/store/migrate.js';
+import type { Downgrade, MoveWatcher } from '../../core/adapters/store/migrate.js';
 
 export async function downgradeStore(dir: string, lane: string, watcher: MoveWatcher): Promise<Downgrade> {
-  return (await import('../../core/store/migrate.js')).downgrade(dir, lane, watcher);
+  return (await import('../../core/adapters/store/migrate.js')).downgrade(dir, lane, watcher);
 }
 
 /** Does a process of another container use one of these stores under this process' pid? */
 export async function pidIsTakenIn(dirs: readonly string[]): Promise<boolean> {
-  return dirs.some((await import('../../core/store/readers.js')).pidIsTaken);
+  return dirs.some((await import('../../core/adapters/store/readers.js')).pidIsTaken);
 }

@@ -2,10 +2,10 @@
 // default directory. The nodes may have trimmed those blocks, and without them nobody could lead. So they are copied.
 // The other store is only read, and its process may still run.
 import { existsSync } from 'node:fs';
-import { SeqError } from '../../core/errors.js';
-import type { SeqLog } from '../../core/log/log.js';
-import type { ChainStore } from '../../core/ports.js';
-import { openStoreFolder, type StoreFolder } from '../../core/store/lmdb-reader.js';
+import { SeqError } from '../../core/base/errors.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { ChainStore } from '../../core/base/ports.js';
+import { openStoreFolder, type StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 
 /** One transaction takes at most this much, so that memory does not grow with the chain. */
 const AT_ONCE = { bytes: 16 * 1024 * 1024, blocks: 2000 };

@@ -1,7 +1,7 @@
 // What every command needs that asks the members of a cluster, and the steps that only the lab can name.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import type { SummarizeOptions } from '../../core/view/cluster-view.js';
-import type { NodePort } from '../../core/ports.js';
+import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
+import type { NodePort } from '../../core/base/ports.js';
 import { labDirectory, readState } from '../../lab/state.js';
 import { rowsOf, type ProcessRow } from '../../lab/status.js';
 import { nextForProcesses } from '../present/lab.js';

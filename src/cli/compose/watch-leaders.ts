@@ -1,9 +1,9 @@
 // A sequencer that could not forward to its leader says so: in its log, and in its presence record for `seq status`.
 import { setMaxListeners } from 'node:events';
-import type { SeqLog } from '../../core/log/log.js';
+import type { SeqLog } from '../../core/adapters/log/log.js';
 import { LeaderReach } from '../../core/nodes/leader-reach.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
-import type { SequencerApi } from '../../core/ports.js';
+import type { SequencerApi } from '../../core/base/ports.js';
 import type { RunSettings } from './run-settings.js';
 
 const EVERY_MS = 5000;

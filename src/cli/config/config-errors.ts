@@ -1,6 +1,6 @@
 // The errors of the config file: a file that cannot be used, and a context that is not in it.
 import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { ConfigFile } from './config-types.js';
 import { suggest } from '../support/suggest.js';
 

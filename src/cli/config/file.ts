@@ -6,8 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { link, open, readFile, rename, rm, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { configHome, makeFolder } from '../../core/home.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { configHome, makeFolder } from '../../core/base/home.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 

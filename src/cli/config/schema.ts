@@ -3,7 +3,7 @@
 import { blank, seq } from '../../core/base/steps.js';
 import { parseDocument, stringify } from './yaml.js';
 import { z } from 'zod';
-import { SeqError } from '../../core/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 import { SETTING_READERS } from './settings.js';

@@ -1,7 +1,7 @@
 // One rule for every setting: flag → SEQ_* → context → config file → default. The origin is kept, so that `config show
 // --origin` can show it.
 import { seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { ConfigFile, ContextEntry } from './config-types.js';
 import { badValue, parseCount, parseDuration, parseSize } from '../support/units.js';
 

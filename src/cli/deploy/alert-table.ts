@@ -1,6 +1,6 @@
 // Which alert does each code raise: how bad it is, which page of docs/RUNBOOKS.md is about it, and which command comes
 // first. The compiler holds the findings against the codes of `seq status`, so that no code is without its alert.
-import type { ReasonCode } from '../../core/view/cluster-view.js';
+import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 
 export type Severity = 'critical' | 'warning';
 

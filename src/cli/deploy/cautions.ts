@@ -1,7 +1,7 @@
 // What would keep printed containers from starting, as far as it can be seen on the host where they are printed.
 import { statSync } from 'node:fs';
 import { shellWord } from '../../core/base/step-lines.js';
-import { isLoopback } from '../../core/loopback.js';
+import { isLoopback } from '../../core/base/loopback.js';
 import { USER } from './containers.js';
 import type { Service } from './service.js';
 

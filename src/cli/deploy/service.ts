@@ -1,7 +1,7 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { credentialsOf, given, type SecretFile } from './credentials.js';
 

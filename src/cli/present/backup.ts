@@ -1,9 +1,9 @@
 // What the backup commands answer.
-import { gapsIn, headOf, type Catalog, type NotedChain } from '../../core/backup/catalog.js';
-import { describeDamage, type Damage } from '../../core/backup/errors.js';
-import type { SavedChain } from '../../core/backup/save.js';
+import { gapsIn, headOf, type Catalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
+import { describeDamage, type Damage } from '../../core/adapters/backup/errors.js';
+import type { SavedChain } from '../../core/adapters/backup/save.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
-import { EXIT } from '../../core/errors.js';
+import { EXIT } from '../../core/base/errors.js';
 import type { Height } from '../../core/protocol/types.js';
 import type { Column, Result } from './result.js';
 

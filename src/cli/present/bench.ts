@@ -1,6 +1,6 @@
 // A measurement → Result. Pure. The names in `data` are a contract (schemas/bench.json).
 import { shellLine } from '../../core/base/steps.js';
-import { EXIT } from '../../core/errors.js';
+import { EXIT } from '../../core/base/errors.js';
 import type { BenchReport, Timing } from '../../core/bench/bench.js';
 import type { Result } from './result.js';
 

@@ -1,6 +1,6 @@
 // An export → Result. Pure. The names in `data` are a contract (schemas/stream.export.json).
 import { seq } from '../../core/base/steps.js';
-import type { Exported } from '../../core/bundle/export.js';
+import type { Exported } from '../../core/adapters/bundle/export.js';
 import type { Result } from './result.js';
 import { rangeData } from './range.js';
 

@@ -1,6 +1,6 @@
 // Builds the JSON envelope `seq/v1`. Invariant: `ok` is false exactly when `error` is not null; 64-bit values are
 // strings.
-import type { SeqError } from '../../core/errors.js';
+import type { SeqError } from '../../core/base/errors.js';
 import type { Envelope, ErrorBody, Meta, Result } from './result.js';
 import { stepFields, type Aim } from '../../core/base/step-lines.js';
 import { orExplain, type NextStep } from '../../core/base/steps.js';

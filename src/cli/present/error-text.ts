@@ -1,6 +1,6 @@
 // A failure for people: five parts (code and sentence, why, changed, next), on stderr. Pure.
 import { printable } from '../../core/base/printable.js';
-import type { SeqError } from '../../core/errors.js';
+import type { SeqError } from '../../core/base/errors.js';
 import { paint, whole } from './text.js';
 import type { Wrap } from './wrap.js';
 import { stepLines, type Aim } from '../../core/base/step-lines.js';

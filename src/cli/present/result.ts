@@ -1,7 +1,7 @@
 // What a command returns for display: data for machines, and verdict, facts, rows and next commands for people. Pure
 // values, no printing.
 import type { NextStep } from '../../core/base/steps.js';
-import type { ExitCode } from '../../core/errors.js';
+import type { ExitCode } from '../../core/base/errors.js';
 
 export type Verdict = 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
 export type Cell = string | number | bigint | boolean | null | undefined;

@@ -1,7 +1,7 @@
 // What `seq trace` shows: where the item is, and what happened to it, in the order of time.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import { EXIT } from '../../core/errors.js';
-import type { ItemTrace, TraceStep, WantedItem, Witness } from '../../core/report/trace.js';
+import { EXIT } from '../../core/base/errors.js';
+import type { ItemTrace, TraceStep, WantedItem, Witness } from '../../core/inspect/report/trace.js';
 import type { Result } from './result.js';
 import { isoTime } from './text.js';
 

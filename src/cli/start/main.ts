@@ -3,11 +3,11 @@
 import { Config } from '@oclif/core';
 import { printableDocument } from '../../core/base/printable.js';
 import { seq, shellLine, type NextStep } from '../../core/base/steps.js';
-import { EXIT, type SeqError } from '../../core/errors.js';
+import { EXIT, type SeqError } from '../../core/base/errors.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
-import { masked } from '../../core/log/redact.js';
-import { disabledShortcuts } from '../../core/shortcuts.js';
+import { masked } from '../../core/adapters/log/redact.js';
+import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import { toSeqError, usageError } from '../support/failure.js';
 import { GLOBAL_FLAGS } from '../support/flags.js';
 import { anyThreadHangs } from '../support/hung-threads.js';

@@ -2,7 +2,7 @@
 // decides which, and keeps memory bounded.
 import { blanked, csvCell, printableDocument } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { OutputFormat } from '../support/flags.js';
 import { usageError } from '../support/failure.js';
 import { wire } from '../present/envelope.js';

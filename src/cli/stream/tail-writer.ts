@@ -2,8 +2,8 @@
 // json and yaml are one document and therefore bounded. All other formats can run for ever in constant memory.
 import { csvQuoted } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import type { CommittedBlock } from '../../core/ports.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
 import type { OutputFormat } from '../support/flags.js';
 import { pickFields } from '../present/fields.js';
 import {

@@ -1,6 +1,6 @@
 // Where does `seq submit` send? To the addresses named with --http, else to those of the context and those that
 // sequencers announce on the nodes.
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 
 /** The order does not matter: every address is asked who leads. */

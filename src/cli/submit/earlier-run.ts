@@ -3,9 +3,9 @@
 // Where a run may have existed and its state cannot be used, this refuses.
 import { basename, dirname } from 'node:path';
 import { advice, program, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
-import { familyOf, generationOf } from '../../core/generation.js';
+import { familyOf, generationOf } from '../../core/format/generation.js';
 import { NOTHING_DONE } from '../../core/submit/checkpoint.js';
 import { readStates, statePath, type ResumeState, type Run, type StateFile } from '../../core/submit/state-files.js';
 

@@ -1,8 +1,8 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
 import { advice, blank, seq } from '../../core/base/steps.js';
-import { keyProblem } from '../../core/chain/items.js';
-import { stateHome } from '../../core/home.js';
+import { keyProblem } from '../../core/format/items.js';
+import { stateHome } from '../../core/base/home.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';

@@ -1,6 +1,6 @@
 // Which item does somebody mean who asks what happened to it?
 import { blank, seq } from '../../core/base/steps.js';
-import { keyProblem } from '../../core/chain/items.js';
+import { keyProblem } from '../../core/format/items.js';
 import { usageError } from '../support/failure.js';
 
 type WantedItem = { key: string } | { height: number; index: number };

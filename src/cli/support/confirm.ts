@@ -6,7 +6,7 @@
 import { createInterface } from 'node:readline';
 import { printable } from '../../core/base/printable.js';
 import { shellLine } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 import { shellWord } from '../../core/base/step-lines.js';
 import { withoutSecrets } from './node-url.js';
 import { terminalWrap } from './terminal-wrap.js';

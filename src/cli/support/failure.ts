@@ -1,9 +1,9 @@
 // Turns whatever was thrown into one SeqError with one exit code. Parse errors are usage errors (64). An unexpected
 // error is a bug (70) and says so.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import type { ErrorCode } from '../../core/error-codes.js';
-import { EXIT, InvariantError, SeqError } from '../../core/errors.js';
-import { masked } from '../../core/log/redact.js';
+import type { ErrorCode } from '../../core/base/error-codes.js';
+import { EXIT, InvariantError, SeqError } from '../../core/base/errors.js';
+import { masked } from '../../core/adapters/log/redact.js';
 import { DeadlinePassed, Interrupted } from './interrupt.js';
 
 /** How far the command had come when it ended: nothing was sent, or a change was under way. */

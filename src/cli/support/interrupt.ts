@@ -1,6 +1,6 @@
 // Signals and deadlines as one AbortSignal. The first Ctrl-C (or SIGTERM, SIGHUP) cancels. The second one ends the
 // process at once.
-import { EXIT, type ExitCode } from '../../core/errors.js';
+import { EXIT, type ExitCode } from '../../core/base/errors.js';
 
 export class Interrupted extends Error {
   constructor(

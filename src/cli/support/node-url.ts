@@ -1,7 +1,7 @@
 // `[ID=]URL` → one node's address. A password in a URL would show in every process list and shell history. So it is
 // refused, and the error says how to pass it.
 import { advice, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 
 export interface NodeUrl {
   /**

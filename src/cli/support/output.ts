@@ -1,7 +1,7 @@
 // Where output goes. One writer for stdout handles closed pipes (quiet end) and full disks (74). Everything else goes
 // to stderr.
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
 
 /** The reader closed the pipe (`| head`). Nobody reads any more, so the command ends quietly with 0. */
 export class ReaderGone extends Error {

@@ -1,8 +1,8 @@
 // Durations, sizes and counts as people write them. A bare number is never a duration: nobody should have to guess its
 // unit.
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { masked } from '../../core/log/redact.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { masked } from '../../core/adapters/log/redact.js';
 
 const DURATION_UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const SIZE_UNITS: Record<string, number> = {

@@ -6,7 +6,7 @@ import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/compose/agreed-settings.js';
 import { setting } from '../../cli/config/settings.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
-import { bootstrap } from '../../core/operate/bootstrap.js';
+import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 
 export default class ClusterInit extends SeqCommand {

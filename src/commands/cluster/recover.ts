@@ -10,10 +10,15 @@ import type { Result } from '../../cli/present/result.js';
 import { unconfirmed } from '../../cli/support/confirm.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { advice, inLane, isSeq, seq, shellLine, type NextStep } from '../../core/base/steps.js';
-import { requireFinished } from '../../core/fleet/members/every-lane.js';
+import { requireFinished } from '../../core/change/members/every-lane.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
-import { applyRecovery, planRecovery, type Recovery, type RecoveryRequest } from '../../core/recovery/recovery.js';
-import { inspectCluster } from '../../core/view/inspect.js';
+import {
+  applyRecovery,
+  planRecovery,
+  type Recovery,
+  type RecoveryRequest,
+} from '../../core/change/recovery/recovery.js';
+import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
 export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Give the cluster a new generation when fewer than a quorum of nodes are admitted';

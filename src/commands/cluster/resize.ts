@@ -7,7 +7,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { parseNodeFlag } from '../../cli/support/node-url.js';
 import { blank, seq } from '../../core/base/steps.js';
-import { resizing } from '../../core/fleet/members/lane-changes.js';
+import { resizing } from '../../core/change/members/lane-changes.js';
 
 export default class ClusterResize extends ChangeCommand {
   static override summary = 'Add one node to the cluster, or remove one, while it runs';

@@ -8,7 +8,7 @@ import { changeText, membersChange } from '../../cli/present/cluster/members.js'
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
-import { changingSettings } from '../../core/fleet/members/lane-changes.js';
+import { changingSettings } from '../../core/change/members/lane-changes.js';
 
 export default class ClusterSet extends ChangeCommand {
   static override summary = 'Change the settings that all sequencers share: de-duplication, largest block, producer';

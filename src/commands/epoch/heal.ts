@@ -3,7 +3,7 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, epochFlag } from '../../cli/support/flags.js';
 import { healEffect, healResult } from '../../cli/present/cluster/epoch.js';
 import type { Result } from '../../cli/present/result.js';
-import { healEpochs } from '../../core/operate/epoch.js';
+import { healEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochHeal extends ChangeCommand {
   static override summary = "Raise nodes whose epoch lags to the leader's (or, without a leader, to the highest)";

@@ -3,7 +3,7 @@ import { READ_FLAGS } from '../../cli/support/flags.js';
 import { epochResult } from '../../cli/present/cluster/epoch.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { readEpochs } from '../../core/operate/epoch.js';
+import { readEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochShow extends SeqCommand {
   static override summary = "Show the fencing epoch of every node, who claimed it, and how it stands to the leader's";

@@ -5,7 +5,7 @@ import { inspectLab, LAB_CONTEXT, openLabCluster, withoutSettings } from '../../
 import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { positiveFlag } from '../../cli/support/flags.js';
-import { EXIT } from '../../core/errors.js';
+import { EXIT } from '../../core/base/errors.js';
 import { chooseDemoFile } from '../../lab/demo-file.js';
 import { demoHolds, labDemo } from '../../lab/demo.js';
 import { fleetDemo, labWithLanes } from '../../lab/fleet/demo.js';

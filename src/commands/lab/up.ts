@@ -7,7 +7,7 @@ import { LAB_CONTEXT, labOutside } from '../../cli/compose/lab.js';
 import { operatorOf } from '../../cli/support/operator.js';
 import { nextForLab, processTable } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
-import { EXIT } from '../../core/errors.js';
+import { EXIT } from '../../core/base/errors.js';
 import { LAB_LANES, type LabSettings } from '../../lab/plan.js';
 import { attachSelf } from '../../lab/self.js';
 import { labDirectory } from '../../lab/state.js';

@@ -5,7 +5,7 @@ import { acceptedViews } from '../../cli/compose/open-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
-import { addLanes } from '../../core/fleet/add-lanes.js';
+import { addLanes } from '../../core/change/members/add-lanes.js';
 import { levelOf } from '../../core/format/level.js';
 import { withSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom } from '../../core/protocol/open-settings.js';

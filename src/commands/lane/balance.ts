@@ -1,7 +1,7 @@
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/fleet/steer.js';
-import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneBalance extends SteerCommand {
   static override summary = 'Give every process of the fleet its share of the lanes';

@@ -3,7 +3,7 @@ import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { drainedResult, drainEffect } from '../../cli/present/fleet/steer.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { drainProcess, undoDrain } from '../../core/fleet/steer/drain-process.js';
+import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
 
 export default class LaneDrain extends SteerCommand {
   static override summary = 'Hand all lanes of a process to the others, and let it end';

@@ -4,7 +4,7 @@ import { refuseLaneFlag } from '../../cli/compose/lanes.js';
 import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
 import { listResult } from '../../cli/present/fleet/survey.js';
 import type { Result } from '../../cli/present/result.js';
-import { surveyFleet, type LaneOrder } from '../../core/fleet/report/survey.js';
+import { surveyFleet, type LaneOrder } from '../../core/inspect/fleet/survey.js';
 
 const RATE_MS = 250;
 const SORTED_RATE_MS = 2000;

@@ -4,7 +4,7 @@ import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/compose/lanes.js';
 import { placedResult } from '../../cli/present/fleet/steer.js';
-import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LanePin extends SteerCommand {
   static override summary = 'Keep lanes on one process of the fleet whenever it runs';

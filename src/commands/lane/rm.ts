@@ -4,7 +4,7 @@ import { asDuration } from '../../cli/config/settings.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
-import { removeLanes } from '../../core/fleet/remove-lanes.js';
+import { removeLanes } from '../../core/change/members/remove-lanes.js';
 
 export default class LaneRm extends ChangeCommand {
   static override summary = 'Remove lanes from the cluster, with their blocks on the nodes';

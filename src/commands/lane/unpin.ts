@@ -3,7 +3,7 @@ import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/compose/lanes.js';
 import { placedResult } from '../../cli/present/fleet/steer.js';
-import { placeLanes } from '../../core/fleet/steer/place-lanes.js';
+import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneUnpin extends SteerCommand {
   static override summary = 'Let the fleet place lanes again that were pinned or moved';

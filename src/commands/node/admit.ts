@@ -10,9 +10,9 @@ import { askOptions } from '../../cli/compose/target.js';
 import { scopeOf } from '../../cli/compose/change-lanes.js';
 import { laneAccess } from '../../cli/compose/lanes.js';
 import { withLanes } from '../../cli/present/cluster/every-lane.js';
-import { admittedInLanes } from '../../core/fleet/members/admitted-lanes.js';
-import { askReplacement } from '../../core/operate/readmit-damaged.js';
-import { awaitAdmission } from '../../core/operate/await-admission.js';
+import { admittedInLanes } from '../../core/change/members/admitted-lanes.js';
+import { askReplacement } from '../../core/change/operate/readmit-damaged.js';
+import { awaitAdmission } from '../../core/change/operate/await-admission.js';
 
 export default class NodeAdmit extends ChangeCommand {
   static override summary = 'Wait until nodes that lost their memory are admitted again, or say what stands in the way';

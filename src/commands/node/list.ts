@@ -3,8 +3,8 @@ import { READ_FLAGS } from '../../cli/support/flags.js';
 import { nodeListResult } from '../../cli/present/cluster/cluster-view.js';
 import { everyNamed } from '../../cli/compose/target.js';
 import type { Result } from '../../cli/present/result.js';
-import { inspectCluster } from '../../core/view/inspect.js';
-import { refuseNoAnswer } from '../../core/view/no-answer.js';
+import { inspectCluster } from '../../core/inspect/view/inspect.js';
+import { refuseNoAnswer } from '../../core/inspect/view/no-answer.js';
 
 export default class NodeList extends SeqCommand {
   static override summary = 'List the nodes: address, state, admission, holder, epoch, floor, head, lag';

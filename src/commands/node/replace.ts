@@ -7,7 +7,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { parseNodeFlag } from '../../cli/support/node-url.js';
 import { blank, seq } from '../../core/base/steps.js';
-import { replacing } from '../../core/fleet/members/lane-changes.js';
+import { replacing } from '../../core/change/members/lane-changes.js';
 
 export default class NodeReplace extends ChangeCommand {
   static override summary = 'Put another, empty server in the place of a node, and wait until it counts';

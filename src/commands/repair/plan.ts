@@ -3,7 +3,7 @@ import { planResult } from '../../cli/present/stream/repair.js';
 import type { Result } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
-import { plannedRepair } from '../../core/repair/repair.js';
+import { plannedRepair } from '../../core/change/repair/repair.js';
 
 export default class RepairPlan extends RepairCommand {
   static override summary =

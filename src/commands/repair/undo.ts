@@ -3,7 +3,7 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { undoneResult } from '../../cli/present/stream/repair.js';
 import type { Result } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
-import { undoRepair } from '../../core/repair/undo.js';
+import { undoRepair } from '../../core/change/repair/undo.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairUndo extends RepairCommand {

@@ -13,7 +13,7 @@ import { serviceOf, secretComments, type Service } from '../../cli/deploy/servic
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { positiveFlag } from '../../cli/support/flags.js';
-import { checkListen, parseListen } from '../../core/serve/listen.js';
+import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
 
 const KINDS = ['systemd', 'compose', 'kubernetes'] as const;
 

@@ -6,8 +6,8 @@ import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/sup
 import { diffResult } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { diffStreams } from '../../core/stream/matrix-diff.js';
-import { EXIT } from '../../core/errors.js';
+import { diffStreams } from '../../core/read/matrix-diff.js';
+import { EXIT } from '../../core/base/errors.js';
 
 export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
@@ -42,7 +42,7 @@ export default class StreamDiff extends SeqCommand {
     if (fuel !== null) {
       this.kind = 'fuel.diff';
       const [{ diffFuel }, { fuelDiffResult }] = await Promise.all([
-        import('../../core/dialect-fuel/diff.js'),
+        import('../../core/fuel/diff.js'),
         import('../../cli/present/stream/fuel.js'),
       ]);
       this.step(`comparing ${on.join(' and ')}`);

@@ -8,10 +8,10 @@ import { secretsOf } from '../../cli/support/operator.js';
 import { exportResult } from '../../cli/present/bundle.js';
 import type { Result } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
-import { exportBundle, type ExportOptions } from '../../core/bundle/export.js';
-import { FORMAT, VERSION } from '../../core/bundle/format.js';
-import { BundleWriter } from '../../core/bundle/writer.js';
-import { makeFolder } from '../../core/home.js';
+import { exportBundle, type ExportOptions } from '../../core/adapters/bundle/export.js';
+import { FORMAT, VERSION } from '../../core/adapters/bundle/format.js';
+import { BundleWriter } from '../../core/adapters/bundle/writer.js';
+import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
 

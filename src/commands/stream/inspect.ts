@@ -3,14 +3,14 @@ import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { FUEL_FLAGS, heightFlag, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
-import type { FuelRow } from '../../core/dialect-fuel/matrix.js';
+import type { FuelRow } from '../../core/fuel/matrix.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import { MatrixWriter } from '../../cli/stream/matrix-writer.js';
 import { matrixCells, matrixColumns, matrixResult, rowData, rowLine } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { strayText } from '../../core/stream/strays.js';
-import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/stream/matrix.js';
+import { strayText } from '../../core/read/strays.js';
+import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/read/matrix.js';
 
 export default class StreamInspect extends SeqCommand {
   static override summary = 'Show which block every node holds at every height, newest first, and what that adds up to';
@@ -119,7 +119,7 @@ export default class StreamInspect extends SeqCommand {
   ): Promise<Result | null> {
     this.kind = 'fuel.inspect';
     const [{ FuelSummary, openFuelMatrix }, { fuelCells, fuelColumns, fuelMatrixResult, fuelRowData }] =
-      await Promise.all([import('../../core/dialect-fuel/matrix.js'), import('../../cli/present/stream/fuel.js')]);
+      await Promise.all([import('../../core/fuel/matrix.js'), import('../../cli/present/stream/fuel.js')]);
     const { flags } = await this.parse(StreamInspect);
     this.step('reading the streams of every node');
     const reading = this.longReading('read');

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { advice } from '../../core/base/steps.js';
-import type { SeqError } from '../../core/errors.js';
+import type { SeqError } from '../../core/base/errors.js';
 import { asLane } from '../../cli/config/settings.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -9,7 +9,7 @@ import type { Result } from '../../cli/present/result.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
-import { tailBlocks } from '../../core/stream/tail.js';
+import { tailBlocks } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class StreamTail extends SeqCommand {

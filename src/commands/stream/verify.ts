@@ -6,8 +6,8 @@ import { verifyResult } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { verifyStreams, type VerifyOptions } from '../../core/stream/verify.js';
-import { EXIT } from '../../core/errors.js';
+import { verifyStreams, type VerifyOptions } from '../../core/read/verify.js';
+import { EXIT } from '../../core/base/errors.js';
 
 export default class StreamVerify extends SeqCommand {
   static override summary =
@@ -71,7 +71,7 @@ export default class StreamVerify extends SeqCommand {
   private async performFuel(cluster: FuelCluster): Promise<Result> {
     this.kind = 'fuel.verify';
     const [{ verifyFuel }, { fuelVerifyResult }] = await Promise.all([
-      import('../../core/dialect-fuel/verify.js'),
+      import('../../core/fuel/verify.js'),
       import('../../cli/present/stream/fuel.js'),
     ]);
     const { flags } = await this.parse(StreamVerify);

@@ -1,7 +1,7 @@
 // Writes next steps as lines. A command is labelled `next` and runs as it stands: it names the cluster and the lane of
 // the command that shows it. Everything else is labelled `advice`. Pure.
 import { printable } from './printable.js';
-import { withoutPasswords } from '../url-password.js';
+import { withoutPasswords } from './url-password.js';
 import { isBlank, isSeq, type NextStep, type RedisStep, type SeqStep, type StepFlags, type Word } from './steps.js';
 
 export interface StepLine {

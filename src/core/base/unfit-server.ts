@@ -1,7 +1,7 @@
 // A server that answers and cannot be a node: it is in cluster mode, lacks a command, or does not show the ids by which
 // a lost memory is recognised (docs/PROTOCOL.md section 8). Waiting does not help, so this is never "unreachable".
 // Pure.
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from './errors.js';
 import type { NodeReply } from '../protocol/types.js';
 import { advice, seq } from './steps.js';
 

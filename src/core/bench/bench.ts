@@ -5,12 +5,12 @@
 import { seq } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
 import { tellAll } from '../nodes/ask-all.js';
-import { familyOf } from '../generation.js';
-import { EXIT, SeqError } from '../errors.js';
-import { genesisHash, makeBlock } from '../chain/block.js';
-import type { BenchServer, Clock, NodePort, Random } from '../ports.js';
+import { familyOf } from '../format/generation.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { genesisHash, makeBlock } from '../format/block.js';
+import type { BenchServer, Clock, NodePort, Random } from '../base/ports.js';
 import type { Block, NodeCall, ReplyTo } from '../protocol/types.js';
-import { bootstrap } from '../operate/bootstrap.js';
+import { bootstrap } from '../change/operate/bootstrap.js';
 
 export interface BenchOptions {
   servers: readonly { node: NodePort; server: BenchServer }[];

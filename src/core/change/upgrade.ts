@@ -3,24 +3,24 @@
 // level in the configuration, so that nodes that are admitted later get it. A lane without a leader leaves that to its
 // next one. No progress is stored: a second run finds on the nodes what is done.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
-import { applyLanes, planLanes, requireFinished } from '../fleet/members/every-lane.js';
-import type { EveryLaneDone, EveryLaneOptions, LaneOutcome, LanePlan } from '../fleet/members/every-lane.js';
-import { findLane, memberViews, openFound, type FoundLane } from '../fleet/members/find-lane.js';
-import type { SharedOptions } from '../fleet/members/lane-changes.js';
-import { hasNoMembers } from '../fleet/members/lanes-held.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { applyLanes, planLanes, requireFinished } from './members/every-lane.js';
+import type { EveryLaneDone, EveryLaneOptions, LaneOutcome, LanePlan } from './members/every-lane.js';
+import { findLane, memberViews, openFound, type FoundLane } from './members/find-lane.js';
+import type { SharedOptions } from './members/lane-changes.js';
+import { hasNoMembers } from './members/lanes-held.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import { refuseNewerNodes } from '../format/newer.js';
 import { releasesOf, releasesText, type SequencerRelease } from '../format/skew.js';
 import { askAll } from '../nodes/ask-all.js';
 import { recordChange } from '../nodes/audit-record.js';
-import { changeMembers } from '../operate/change-members.js';
-import type { NodePort } from '../ports.js';
-import { PROCESS_LANE } from '../process-lane.js';
+import { changeMembers } from './operate/change-members.js';
+import type { NodePort } from '../base/ports.js';
+import { PROCESS_LANE } from '../format/process-lane.js';
 import { memoryNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
-import { absentSequencers } from '../view/presence.js';
+import { absentSequencers } from '../inspect/view/presence.js';
 
 export interface UpgradeOptions extends SharedOptions {
   /** The lane whose nodes the command was given. */

@@ -1,8 +1,8 @@
 // One entry of the lane registry, and what the registries of several nodes say together (docs/decisions/0015). The
 // registry says which lanes there are. No rule of safety depends on it. Pure, but for a cache.
-import { quorumOf } from '../config.js';
+import { quorumOf } from '../base/config.js';
 import { formatNewer } from '../format/newer.js';
-import { LIST_WAS_LOST } from '../process-lane.js';
+import { LIST_WAS_LOST } from '../format/process-lane.js';
 import { MAX_NUMBER, type LaneText } from '../protocol/types.js';
 
 /**

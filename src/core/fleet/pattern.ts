@@ -1,7 +1,7 @@
 // Which lanes are meant by `--lanes`? A pattern as in a shell: `*` is any text, `?` one character. Several patterns
 // have commas between them. Pure.
 import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 
 const PATTERN = /^[a-z0-9*?-]{1,64}$/;
 

@@ -2,11 +2,11 @@
 // when q members that remember the registry stored it, and a reader needs the answers of q such members. So a reader
 // sees every change that counted. Who the members are is agreed by the default lane.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import { quorumOf } from '../config.js';
-import { EXIT, SeqError } from '../errors.js';
-import { PROCESS_LANE } from '../process-lane.js';
+import { quorumOf } from '../base/config.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { PROCESS_LANE } from '../format/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
-import type { Clock, NodePort } from '../ports.js';
+import type { Clock, NodePort } from '../base/ports.js';
 import { memoryNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
 import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';

@@ -1,7 +1,7 @@
 // The format level of a lane (docs/UPGRADING.md): which forms may stand on its nodes, and so which releases may use
 // them. It is an agreed setting of the configuration, and each node's record repeats it. It never falls. Pure.
 import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 import { newest } from '../protocol/configuration.js';
 import type { NodeView, Presence } from '../protocol/types.js';
 

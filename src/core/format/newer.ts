@@ -1,7 +1,7 @@
 // What a later release has written is refused by name. It is never read by guesswork and never overwritten, and no
 // next step deletes it.
 import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
 

@@ -1,7 +1,7 @@
 // Does a fleet's process hold the default lane? That lane agrees on the nodes of the registry and on whose memory
 // counts, and only its leader brings a node back. So the fleet holds it where nobody runs it for its own sake, unless
 // its blocks are made by a child.
-import { MANY_LANES } from '../process-lane.js';
+import { MANY_LANES } from '../format/process-lane.js';
 import { newest } from '../protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../protocol/producers.js';
 import type { NodeView } from '../protocol/types.js';

@@ -1,5 +1,5 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
-import type { SequencerApi } from '../ports.js';
+import type { SequencerApi } from '../base/ports.js';
 
 export interface HostStatus {
   id: string;

@@ -1,19 +1,19 @@
 // The source of a host with --lanes (docs/decisions/0015): every open lane of the registry that fits the pattern. The
 // host shares them out with the other processes of its fleet. A lane that fails ends alone, and is started again.
-import type { SeqError } from '../errors.js';
-import type { SeqEvent } from '../events.js';
+import type { SeqError } from '../base/errors.js';
+import type { SeqEvent } from '../base/events.js';
 import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
-import { DefaultLaneNodes } from '../fleet/members/default-lane.js';
-import { findLane, memberViews, openFound } from '../fleet/members/find-lane.js';
+import { DefaultLaneNodes } from '../change/members/default-lane.js';
+import { findLane, memberViews, openFound } from '../change/members/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';
-import { FleetProcess } from '../fleet/process/fleet-process.js';
-import { MANY_LANES, PROCESS_LANE } from '../process-lane.js';
+import { FleetProcess } from './fleet/fleet-process.js';
+import { MANY_LANES, PROCESS_LANE } from '../format/process-lane.js';
 import { describeTwin } from '../nodes/twin.js';
-import type { NodePort } from '../ports.js';
+import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
-import type { HandOver } from '../schedule.js';
-import { fatalError } from '../sequencer/fatal-error.js';
-import { HOST_TIMES } from '../times.js';
+import type { HandOver } from '../base/schedule.js';
+import { fatalError } from '../lane/fatal-error.js';
+import { HOST_TIMES } from '../base/times.js';
 import { DefaultLaneHold } from './default-lane-hold.js';
 import { Drain } from './drain.js';
 import type { LaneSeat } from './hosted-lane.js';

@@ -1,11 +1,11 @@
 // `seq run`: one process that hosts one lane or many (docs/decisions/0015). It has one start, one store, one HTTP
 // server and one stop, and decides their order. At the stop the locks are released first. Which lanes run is the matter
 // of its source (lane-source.ts).
-import type { SeqError } from '../errors.js';
-import type { SeqEvent, StopCode } from '../events.js';
+import type { SeqError } from '../base/errors.js';
+import type { SeqEvent, StopCode } from '../base/events.js';
 import { aborted } from '../nodes/pause.js';
-import type { Sequencer } from '../sequencer/sequencer.js';
-import { HOST_TIMES } from '../times.js';
+import type { Sequencer } from '../lane/sequencer.js';
+import { HOST_TIMES } from '../base/times.js';
 import type { LaneDirectory } from './directory.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';

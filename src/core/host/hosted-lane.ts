@@ -1,14 +1,14 @@
 // One lane in a host: its sequencer, joined with its nodes, chain, inbox and producer. Every sequencer is made here, so
 // a lane has the same parts and its own agreed settings wherever it runs.
-import { MIB } from '../config.js';
-import type { SeqError } from '../errors.js';
-import type { EmitEvent, StopCode } from '../events.js';
-import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../ports.js';
-import { largestItem } from '../produce/batch.js';
+import { MIB } from '../base/config.js';
+import type { SeqError } from '../base/errors.js';
+import type { EmitEvent, StopCode } from '../base/events.js';
+import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
+import { largestItem } from '../adapters/produce/batch.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
-import type { Schedule } from '../schedule.js';
-import { Inbox } from '../sequencer/lead/inbox.js';
-import { Sequencer, type SequencerOptions } from '../sequencer/sequencer.js';
+import type { Schedule } from '../base/schedule.js';
+import { Inbox } from '../lane/lead/inbox.js';
+import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
 

@@ -1,11 +1,11 @@
 // The source of a host without --lanes: the one lane that its cluster was opened for. That lane has the host's address
 // and log to itself, and its failure ends the process.
-import type { SeqEvent } from '../events.js';
+import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { aborted } from '../nodes/pause.js';
-import type { NodePort, SequencerStatus } from '../ports.js';
-import { loneSchedule } from '../sequencer/lone-schedule.js';
-import { HOST_TIMES } from '../times.js';
+import type { NodePort, SequencerStatus } from '../base/ports.js';
+import { loneSchedule } from '../lane/lone-schedule.js';
+import { HOST_TIMES } from '../base/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { HostPorts } from './ports.js';

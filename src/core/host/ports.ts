@@ -1,15 +1,15 @@
 // What a host is given: its settings, and its ports to the outside. `seq run` builds them from Redis, LMDB, HTTP and
 // child processes (cli/compose/run-host.ts), and the simulator from memory.
-import type { Limits, Timing } from '../config.js';
-import type { EmitEvent, SeqEvent } from '../events.js';
-import type { LaneAccess } from '../fleet/members/find-lane.js';
-import type { SeqLog } from '../log/log.js';
-import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../ports.js';
+import type { Limits, Timing } from '../base/config.js';
+import type { EmitEvent, SeqEvent } from '../base/events.js';
+import type { LaneAccess } from '../change/members/find-lane.js';
+import type { SeqLog } from '../adapters/log/log.js';
+import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../base/ports.js';
 import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
-import type { CatchUpOptions } from '../sequencer/follow/catch-up.js';
-import type { SequencerOptions } from '../sequencer/options.js';
+import type { CatchUpOptions } from '../lane/follow/catch-up.js';
+import type { SequencerOptions } from '../lane/options.js';
 import type { LaneDirectory } from './directory.js';
 
 /** What all lanes of a host have alike. */
@@ -43,7 +43,7 @@ export interface HostSettings extends LaneSettings {
   capacity: number;
   /** How long a signal lets it hand lanes over, before the ordinary stop. */
   drainTimeoutMs: number;
-  /** How many changes of leader in a second are a burst (fleet/process/pace.ts). */
+  /** How many changes of leader in a second are a burst (host/fleet/pace.ts). */
   rushLanes?: number;
 }
 

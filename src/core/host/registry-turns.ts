@@ -1,12 +1,12 @@
 // When a host reads the lane registry, and what it logs of it. Each reading also gives the nodes the entries that they
 // lack (fleet/keep-registry.ts).
-import type { SeqError } from '../errors.js';
+import type { SeqError } from '../base/errors.js';
 import { entryText, type Lanes } from '../fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { pause } from '../nodes/pause.js';
-import type { Clock } from '../ports.js';
-import { HOST_TIMES } from '../times.js';
+import type { Clock } from '../base/ports.js';
+import { HOST_TIMES } from '../base/times.js';
 import type { HostLog, HostPorts } from './ports.js';
 
 /** After a change of a node, the registry is read at most this many times in quick succession. */

@@ -1,8 +1,8 @@
 // May a lane of the registry be started? Only where a quorum of its members holds it for this cluster.
 import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
-import { whatLaneShows } from '../fleet/lane-nodes.js';
-import { memberViews, type FoundLane } from '../fleet/members/find-lane.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { whatLaneShows } from '../change/members/lane-nodes.js';
+import { memberViews, type FoundLane } from '../change/members/find-lane.js';
 
 /** Throws why it may not. `cluster`: the one that the lane should belong to. */
 export function requireMade(found: FoundLane, cluster: string): void {

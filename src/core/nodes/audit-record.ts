@@ -1,7 +1,7 @@
 // Writes a record of every operator's change on every node that answers (docs/PROTOCOL.md section 2, `seq:ops:audit`).
 // When fewer than a quorum take the record, that is a warning, not a failure: the change itself has happened.
-import { quorumOf } from '../config.js';
-import type { Clock, NodePort } from '../ports.js';
+import { quorumOf } from '../base/config.js';
+import type { Clock, NodePort } from '../base/ports.js';
 import { askAll } from './ask-all.js';
 
 const RECORDS = 10_000;

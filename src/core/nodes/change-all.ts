@@ -1,9 +1,9 @@
 // Makes one change on several nodes: the answer of each node, and the result of all. The change is done when a quorum
 // accepted it. An unknown outcome is never reported as a refusal.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import type { ErrorCode } from '../error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../errors.js';
-import type { Clock, NodePort } from '../ports.js';
+import type { ErrorCode } from '../base/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
+import type { Clock, NodePort } from '../base/ports.js';
 import { describeReply } from '../protocol/describe.js';
 import type { NodeReply } from '../protocol/types.js';
 import { askAll } from './ask-all.js';

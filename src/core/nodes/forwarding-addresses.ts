@@ -1,9 +1,9 @@
 // Where a caller goes on when a drained process says that its lane has moved (docs/LANES.md). Such an address is
 // checked like one that was given: by the cluster and lane of its status, or by the links of its blocks.
-import type { ErrorWord } from '../http-answer.js';
-import { targetOf } from '../http-call.js';
+import type { ErrorWord } from '../base/http-answer.js';
+import { targetOf } from '../base/http-call.js';
 import type { StatusAnswer } from './sequencer-client.js';
-import { isLoopback } from '../loopback.js';
+import { isLoopback } from '../base/loopback.js';
 
 const MOST_KEPT = 4;
 

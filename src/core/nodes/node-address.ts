@@ -1,7 +1,7 @@
 // Which of two servers is the node, when a list and the configuration name two addresses for it (docs/PROTOCOL.md
 // section 8)? The memory decides. Where neither server shows it, the address that has the say decides: the one that a
 // leader gave the node, or else the one of the list. Pure.
-import { familyOf } from '../generation.js';
+import { familyOf } from '../format/generation.js';
 import type { Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
 

@@ -1,5 +1,5 @@
 // The one way to wait for a while. It uses the clock of the port, so that the simulator decides how long it takes.
-import type { Clock } from '../ports.js';
+import type { Clock } from '../base/ports.js';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. It never rejects: the caller checks the signal. */
 export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {

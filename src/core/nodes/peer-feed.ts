@@ -6,12 +6,12 @@
 // Memory: 32 bytes a block while proving, and at most `keepBytes` of payload.
 import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
-import { blockHash } from '../chain/block.js';
-import { MAX_BLOCK_BYTES } from '../config.js';
-import { EXIT, SeqError } from '../errors.js';
-import { errorWord, inBetween, parseObject, type ErrorWord } from '../http-answer.js';
-import { openRequest, targetOf, type ClientTls } from '../http-call.js';
-import type { CommittedBlock } from '../ports.js';
+import { blockHash } from '../format/block.js';
+import { MAX_BLOCK_BYTES } from '../base/config.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
+import type { CommittedBlock } from '../base/ports.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 export interface PeerRange {

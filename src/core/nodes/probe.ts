@@ -1,8 +1,8 @@
 // A sequencer's probe of all nodes: which nodes answer, which are free, what do they hold? This is the pre-vote of
 // docs/PROTOCOL.md section 5. Only nodes that *say* that they are admitted and free count. A node without an answer is
 // not "free".
-import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../generation.js';
-import type { Clock, NodePort } from '../ports.js';
+import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/generation.js';
+import type { Clock, NodePort } from '../base/ports.js';
 import { memberOf, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {

@@ -3,7 +3,7 @@
 import { askAll, tellAll } from './ask-all.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import { isProducerWord } from '../protocol/producers.js';
-import type { Clock, NodePort } from '../ports.js';
+import type { Clock, NodePort } from '../base/ports.js';
 import type { MembersChange } from '../protocol/configuration.js';
 import type { LeaderRequest } from '../protocol/types.js';
 

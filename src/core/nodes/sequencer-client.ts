@@ -1,8 +1,8 @@
 // Asks running sequencers over HTTP: what is the status of each, and which one should a client use? It reports the
 // answers and decides nothing else.
-import { errorWord, inBetween, parseObject } from '../http-answer.js';
-import { httpCall, type Agents, type ClientTls } from '../http-call.js';
-import type { SequencerStatus } from '../ports.js';
+import { errorWord, inBetween, parseObject } from '../base/http-answer.js';
+import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
+import type { SequencerStatus } from '../base/ports.js';
 
 export interface SequencerAccess {
   token?: string;

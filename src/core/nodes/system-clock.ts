@@ -1,6 +1,6 @@
 // The machine's own clock and randomness, as ports. Timers do not keep a finished process alive.
 import { randomBytes } from 'node:crypto';
-import type { Clock, Random } from '../ports.js';
+import type { Clock, Random } from '../base/ports.js';
 
 /** Length of the last part of a wait for a moment. In this part, every turn of the event loop checks the time. */
 const TURNS_MS = 2;

@@ -36,7 +36,7 @@ export type Owner = string & { readonly __flavour?: 'owner' };
 /** A node's memory from one admission to the next. */
 export type Incarnation = string & { readonly __flavour?: 'incarnation' };
 
-/** A block without its payload. `hash` covers height, parent, timestamp and data (chain/block.ts). */
+/** A block without its payload. `hash` covers height, parent, timestamp and data (format/block.ts). */
 export interface Header {
   height: Height;
   hash: Hash;

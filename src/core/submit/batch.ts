@@ -1,7 +1,7 @@
 // Which items go into the next request, and as which bytes? A batch takes the items of the waiting calls in their
 // order, up to a size that grows while requests succeed, and shrinks when one is too large or the inbox is full.
 import { isUtf8 } from 'node:buffer';
-import { itemDigest } from '../chain/items.js';
+import { itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Call, Outgoing } from './call.js';
 import { itemChangedFault, itemTooLargeFault, type Fault } from './faults.js';

@@ -1,7 +1,7 @@
 // One call of a session: its items, how far they have got, and what may be told about them when the call fails.
 // Receipts are handed out in the order of the items, each once.
-import { SeqError } from '../errors.js';
-import type { Receipt } from '../ports.js';
+import { SeqError } from '../base/errors.js';
+import type { Receipt } from '../base/ports.js';
 import type { Fault } from './faults.js';
 
 /** An item on its way to a sequencer. */

@@ -2,8 +2,8 @@
 // they were cut from. A later run goes on behind it only if its input still begins with exactly those bytes.
 import { createHash } from 'node:crypto';
 import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
-import type { Receipt } from '../ports.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import type { Receipt } from '../base/ports.js';
 import type { RawItem } from './item-reader.js';
 
 /** Everything before this point has been sequenced. `--resume` goes on from here. */

@@ -1,9 +1,9 @@
 // The failures of a submission, in words. A fault becomes a SeqError once it is known what the failed call has changed:
 // one fault may end many calls, and each has got a different way.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import { isErrorCode, type ErrorCode } from '../error-codes.js';
-import { EXIT, type ExitCode, type SeqErrorParts } from '../errors.js';
-import { TRUST_IT } from '../http-call.js';
+import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
+import { EXIT, type ExitCode, type SeqErrorParts } from '../base/errors.js';
+import { TRUST_IT } from '../base/http-call.js';
 
 export type Fault = Omit<SeqErrorParts, 'changed'>;
 

@@ -1,6 +1,6 @@
 // One batch on its way to one sequencer. The attempt ends early when that sequencer stops answering or no longer
 // leads: a former leader may keep a request for long, and the keys make it safe to send the items again.
-import { httpCall, type HttpAnswer } from '../http-call.js';
+import { httpCall, type HttpAnswer } from '../base/http-call.js';
 import { askStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
 import type { Batch } from './batch.js';
 

@@ -3,7 +3,7 @@
 // chunk. An item over the limit, or a frame that is cut short, ends the reading with its number, before it is read
 // whole. All earlier items are handed over first.
 import { advice, blank, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 
 export interface RawItem {
   /** From 1: the line or frame number within the whole input. */

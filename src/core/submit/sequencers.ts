@@ -4,9 +4,9 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';
-import { SeqError } from '../errors.js';
-import { familyOf, generationOf } from '../generation.js';
-import { Agents, type ClientTls } from '../http-call.js';
+import { SeqError } from '../base/errors.js';
+import { familyOf, generationOf } from '../format/generation.js';
+import { Agents, type ClientTls } from '../base/http-call.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
 import {
   askStatus,

@@ -7,11 +7,11 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { backoffMs, jittered } from '../base/backoff.js';
-import type { HttpAnswer } from '../http-call.js';
+import type { HttpAnswer } from '../base/http-call.js';
 import { pause } from '../nodes/pause.js';
 import { LANE_ADDRESS, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
 import { systemClock } from '../nodes/system-clock.js';
-import type { Receipt } from '../ports.js';
+import type { Receipt } from '../base/ports.js';
 import { Batcher, type Batch, type BatchSize, type Part } from './batch.js';
 import { Call, type Caller, type CallOptions, type Outgoing } from './call.js';
 import { givingUpFault, interruptedFault, isAccessCode, laneNotFoundFault, type Fault } from './faults.js';

@@ -7,7 +7,7 @@ import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { program } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 
 export interface SourceIdentity {
   /** Absolute path, '' for a pipe. */

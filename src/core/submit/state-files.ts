@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import { renameSync, writeFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makeFolder } from '../home.js';
-import { parseObject } from '../http-answer.js';
+import { makeFolder } from '../base/home.js';
+import { parseObject } from '../base/http-answer.js';
 import type { Checkpoint } from './checkpoint.js';
 
 /** What tells one submission from another. `keyPrefix` is the one that was given. */

@@ -2,7 +2,7 @@
 // the chain through a session. Nothing is skipped: the first item that cannot be taken ends the run, and the error has
 // its number.
 import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
-import type { Receipt } from '../ports.js';
+import type { Receipt } from '../base/ports.js';
 import { mostBytes } from './batch.js';
 import type { Outgoing } from './call.js';
 import { Checkpoints, NOTHING_DONE, type Checkpoint } from './checkpoint.js';

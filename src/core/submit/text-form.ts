@@ -3,7 +3,7 @@
 // first item is sent, and `--text` makes lines of UTF-8 of it.
 import { TextDecoder } from 'node:util';
 import { advice, blank, program } from '../base/steps.js';
-import { EXIT, SeqError } from '../errors.js';
+import { EXIT, SeqError } from '../base/errors.js';
 
 /** What was found in the first bytes. CR LF and blank lines are looked for everywhere. */
 export type TextForm = 'utf-16le' | 'utf-16be' | 'byte-order-mark' | 'crlf' | 'cr' | 'blank-lines';

@@ -1,8 +1,15 @@
 // What does the answer to a batch say about each item? An item has its receipt, is refused for good, or is to be sent
 // again. Only a sequencer's own JSON counts: whatever a proxy answers decides nothing about an item.
-import { errorWord, inBetween, parseObject, refusedOnTheWay, type Answered, type ErrorWord } from '../http-answer.js';
-import type { HttpAnswer } from '../http-call.js';
-import type { Receipt } from '../ports.js';
+import {
+  errorWord,
+  inBetween,
+  parseObject,
+  refusedOnTheWay,
+  type Answered,
+  type ErrorWord,
+} from '../base/http-answer.js';
+import type { HttpAnswer } from '../base/http-call.js';
+import type { Receipt } from '../base/ports.js';
 import type { Call, Outgoing } from './call.js';
 import {
   accessFault,

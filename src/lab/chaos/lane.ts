@@ -1,6 +1,6 @@
 // One chain of a chaos run: its addresses, its nodes and its history. A run has the default lane, or the lanes of a
 // fleet. Each lane is checked by itself, by the same checkers.
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import { askStatus } from './readers.js';
 import type { Recorder } from './recorder.js';

@@ -1,10 +1,10 @@
 // Which nodes still have their memory? If two of three nodes lose it at once, a quorum can promise nothing
 // (docs/PROTOCOL.md section 8). So the scheduler always keeps a quorum with memory. A node counts again only after a
 // leader has re-admitted it.
-import { quorumOf } from '../../core/config.js';
+import { quorumOf } from '../../core/base/config.js';
 import { surveyRegistry } from '../../core/fleet/registry.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import { memoryNamed, newest } from '../../core/protocol/configuration.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 

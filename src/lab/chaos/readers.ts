@@ -2,12 +2,12 @@
 // heads, and status. A reader that was cut off continues at the next height. A reader whose next block is no longer
 // available starts over under a new name.
 import type { IncomingMessage } from 'node:http';
-import { blockHash } from '../../core/chain/block.js';
+import { blockHash } from '../../core/format/block.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { tailBlocks } from '../../core/stream/tail.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { httpCall, openRequest, targetOf } from '../../core/http-call.js';
-import type { CommittedBlock, NodePort } from '../../core/ports.js';
+import { tailBlocks } from '../../core/read/tail.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { httpCall, openRequest, targetOf } from '../../core/base/http-call.js';
+import type { CommittedBlock, NodePort } from '../../core/base/ports.js';
 import type { Prng } from './prng.js';
 import type { Recorder } from './recorder.js';
 

@@ -1,7 +1,7 @@
 // Collects the history during the run: one clock, entries in memory and, line by line, in history.ndjson. The file
 // survives a crash of this process.
 import { createWriteStream, type WriteStream } from 'node:fs';
-import type { CommittedBlock } from '../../core/ports.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Entry, StatusRead, Trouble } from './history.js';
 
 export class Recorder {

@@ -4,7 +4,7 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodePort } from '../../core/ports.js';
+import type { NodePort } from '../../core/base/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
 import { JOURNAL, laneNames, pathsOf, sequencerNames } from '../plan.js';
 import { checkHistory } from './checkers/index.js';

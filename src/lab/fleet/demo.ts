@@ -3,8 +3,8 @@
 // lines. Each lane gets its lines in three parts: one before the kill, one that is under way at the kill, one after it.
 import { setMaxListeners } from 'node:events';
 import { seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { inTurns, type OpenLane } from '../../core/fleet/lane-nodes.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { inTurns, type OpenLane } from '../../core/change/members/lane-nodes.js';
 import { systemRandom } from '../../core/nodes/system-clock.js';
 import { submitItems } from '../../core/submit/submit.js';
 import { labKill } from '../act.js';

@@ -1,7 +1,7 @@
 // Who leads the lanes of a lab? Its sequencers are asked (`GET /v1/lanes`).
 import { seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/errors.js';
-import { parseObject } from '../../core/http-answer.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { parseObject } from '../../core/base/http-answer.js';
 import { httpGet } from '../http-get.js';
 import { waitUntil } from '../processes.js';
 import type { LabState } from '../state.js';

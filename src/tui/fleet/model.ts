@@ -1,5 +1,11 @@
 // What the screen of a fleet knows, and what a reading or a key changes. Pure. No key changes the cluster.
-import { LANE_ORDERS, rateOf, type FleetSurvey, type LaneOrder, type LaneRow } from '../../core/fleet/report/survey.js';
+import {
+  LANE_ORDERS,
+  rateOf,
+  type FleetSurvey,
+  type LaneOrder,
+  type LaneRow,
+} from '../../core/inspect/fleet/survey.js';
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import type { Key } from '../model-ui.js';
 import type { Size } from '../size.js';

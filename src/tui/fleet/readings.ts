@@ -1,8 +1,8 @@
 // Reads a fleet again and again, and shows it where there is no live screen: as one frame, or as appended lines.
 import type { Aim } from '../../core/base/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
-import type { LaneReader } from '../../core/fleet/report/reader.js';
-import { surveyFleet } from '../../core/fleet/report/survey.js';
+import type { LaneReader } from '../../core/inspect/fleet/reader.js';
+import { surveyFleet } from '../../core/inspect/fleet/survey.js';
 import { pause } from '../../core/nodes/pause.js';
 import { isWorse } from '../model-since.js';
 import type { Size } from '../size.js';

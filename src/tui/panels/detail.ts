@@ -1,5 +1,5 @@
 // All that is known about one node, height, sequencer or event. Enter opens it, Esc closes it.
-import { serverName } from '../../core/server-name.js';
+import { serverName } from '../../core/base/server-name.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { describeVerdict, shortHash } from '../../core/protocol/describe.js';
 import { agreementOf, entryAt } from '../model-agreement.js';

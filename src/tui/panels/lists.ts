@@ -3,7 +3,7 @@ import { agreementList, EVENT_SORTS, eventList, SEQUENCER_SORTS, sequencerList }
 import type { AgreementRow } from '../model-agreement.js';
 import type { WatchEvent } from '../model-events.js';
 import { since } from '../model-since.js';
-import type { SequencerRow } from '../../core/view/presence.js';
+import type { SequencerRow } from '../../core/inspect/view/presence.js';
 import { clockOf, shortAge, widthOf } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { table, type Column } from './box.js';

@@ -1,5 +1,5 @@
 // What is a run with many lanes made of? Servers, processes, lanes, and faults with their times, all drawn from a seed.
-import { DEFAULT_TIMING, type Timing } from '../../../src/core/config.js';
+import { DEFAULT_TIMING, type Timing } from '../../../src/core/base/config.js';
 import { Prng } from '../random.js';
 
 const KINDS = [

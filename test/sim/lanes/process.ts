@@ -1,11 +1,11 @@
 // One process of a simulated fleet, life after life: the shipped host with `--lanes '*'` on simulated ports.
-import type { SeqError } from '../../../src/core/errors.js';
+import type { SeqError } from '../../../src/core/base/errors.js';
 import type { Lanes } from '../../../src/core/fleet/entries.js';
-import { generationOf } from '../../../src/core/generation.js';
+import { generationOf } from '../../../src/core/format/generation.js';
 import { Host } from '../../../src/core/host/host.js';
 import type { HostCluster, HostLog } from '../../../src/core/host/ports.js';
-import type { ClusterIdentity, NodePort } from '../../../src/core/ports.js';
-import type { Sequencer } from '../../../src/core/sequencer/sequencer.js';
+import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
+import type { Sequencer } from '../../../src/core/lane/sequencer.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../../support/host-parts.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { MemoryStore } from '../../support/memory-store.js';

@@ -1,12 +1,12 @@
 // The operator of a simulated fleet after a power cut: `seq cluster recover` with the store of every process, again and
 // again until it has gone through. It runs the shipped recovery.
-import { SeqError } from '../../../src/core/errors.js';
+import { SeqError } from '../../../src/core/base/errors.js';
 import { entryText } from '../../../src/core/fleet/entries.js';
 import { pause } from '../../../src/core/nodes/pause.js';
-import type { ClusterIdentity, NodePort } from '../../../src/core/ports.js';
+import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
-import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/recovery/recovery.js';
-import type { FolderAtHand } from '../../../src/core/recovery/witnesses.js';
+import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
+import type { FolderAtHand } from '../../../src/core/change/recovery/witnesses.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';

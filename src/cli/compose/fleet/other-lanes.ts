@@ -1,8 +1,8 @@
 // A command without `--lanes` judges the default lane first. It says OK only if every other lane can commit, too:
 // `status`, `check all`, `doctor` and `wait --for healthy` all ask here, and get the same finding.
 import { seq } from '../../../core/base/steps.js';
-import type { FleetSurvey } from '../../../core/fleet/report/survey.js';
-import type { Judgement } from '../../../core/fleet/report/whole.js';
+import type { FleetSurvey } from '../../../core/inspect/fleet/survey.js';
+import type { Judgement } from '../../../core/inspect/fleet/whole.js';
 import { tellAll } from '../../../core/nodes/ask-all.js';
 import type { Cluster } from '../open-cluster.js';
 import type { Fleet } from './read-lanes.js';
@@ -44,7 +44,7 @@ export async function judgeOtherLanes(cluster: Cluster, interrupted: AbortSignal
   const late = AbortSignal.timeout(SURVEY_MS);
   const fleet = await otherLanes(cluster, AbortSignal.any([interrupted, late]));
   if (fleet === null) return null;
-  const { surveyFleet } = await import('../../../core/fleet/report/survey.js');
+  const { surveyFleet } = await import('../../../core/inspect/fleet/survey.js');
   try {
     const survey = await surveyFleet(fleet.reader, await fleet.reader.list());
     const { verdict, reasonCode, reason, next } = survey.whole;

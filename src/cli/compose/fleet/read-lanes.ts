@@ -1,10 +1,10 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant, and how a command for one lane runs for
 // each.
 import { seq } from '../../../core/base/steps.js';
-import { EXIT, SeqError } from '../../../core/errors.js';
+import { EXIT, SeqError } from '../../../core/base/errors.js';
 import { lanePattern } from '../../../core/fleet/pattern.js';
-import { LaneReader, type LaneList, type ReadLane } from '../../../core/fleet/report/reader.js';
-import { whichLanes } from '../../../core/fleet/report/whole.js';
+import { LaneReader, type LaneList, type ReadLane } from '../../../core/inspect/fleet/reader.js';
+import { whichLanes } from '../../../core/inspect/fleet/whole.js';
 import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
 import type { Result } from '../../present/result.js';
 import { fleetOf, laneAccess } from '../lanes.js';

@@ -3,8 +3,8 @@
 import { seq } from '../../../core/base/steps.js';
 import { whyNewerEntry } from '../../../core/fleet/entries.js';
 import { formatNewer } from '../../../core/format/newer.js';
-import { EXIT, SeqError } from '../../../core/errors.js';
-import { MANY_LANES } from '../../../core/process-lane.js';
+import { EXIT, SeqError } from '../../../core/base/errors.js';
+import { MANY_LANES } from '../../../core/format/process-lane.js';
 import { readRegistry, type Registry } from '../../../core/fleet/registry.js';
 import { newest } from '../../../core/protocol/configuration.js';
 import type { Surroundings } from '../../cluster/settings.js';

@@ -1,12 +1,12 @@
 // ClusterView → Result: verdict, facts, nodes, sequencers, next. Pure. The names in `data` are a contract
 // (schemas/status.json).
 import { formatText } from '../../../core/format/skew.js';
-import { serverName } from '../../../core/server-name.js';
-import type { ClusterView, NodeRow } from '../../../core/view/cluster-view.js';
-import { restartSafety } from '../../../core/view/restart-safety.js';
-import type { SequencerRow } from '../../../core/view/presence.js';
+import { serverName } from '../../../core/base/server-name.js';
+import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import { restartSafety } from '../../../core/inspect/view/restart-safety.js';
+import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
-import { lastSeen } from '../../../core/view/why-unable.js';
+import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 
 /** `only`: the nodes that are shown (`--on`); the verdict is over all of them. */
 export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {

@@ -1,8 +1,8 @@
 // The answer of `seq doctor`: the findings, worst first, and below them each server in numbers.
-import { duration } from '../../../core/duration.js';
-import { mib } from '../../../core/report/doctor-memory.js';
-import type { DoctorFinding, Severity } from '../../../core/report/doctor-finding.js';
-import type { CheckedFacts } from '../../../core/report/doctor.js';
+import { duration } from '../../../core/base/duration.js';
+import { mib } from '../../../core/inspect/report/doctor-memory.js';
+import type { DoctorFinding, Severity } from '../../../core/inspect/report/doctor-finding.js';
+import type { CheckedFacts } from '../../../core/inspect/report/doctor.js';
 import type { Result } from '../result.js';
 
 export interface DoctorData {

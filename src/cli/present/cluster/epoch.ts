@@ -1,11 +1,11 @@
 // Epochs of the nodes → Result. Pure. The names in `data` are a contract (schemas/epoch.show.json,
 // schemas/epoch.heal.json).
 import { seq, shellLine } from '../../../core/base/steps.js';
-import type { HealDone, HealPlan } from '../../../core/operate/epoch.js';
+import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
-import { deleteEpoch, type EpochView } from '../../../core/view/epochs.js';
+import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.js';
 import type { Result, Table } from '../result.js';
-import { saidByAll } from '../../../core/view/standstill.js';
+import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
 export function epochResult(epochs: EpochView, lane = ''): Result {
   const { leader, reference, rows, view } = epochs;

@@ -1,6 +1,6 @@
 // A change of many lanes → lines before the question, and Result. Lanes that fare alike are one row. Pure. The names in
 // `data` are a contract (schemas/lanes.change.json).
-import { laneNamesText, type EveryLaneDone, type LaneOutcome } from '../../../core/fleet/members/every-lane.js';
+import { laneNamesText, type EveryLaneDone, type LaneOutcome } from '../../../core/change/members/every-lane.js';
 import type { NextStep } from '../../../core/base/steps.js';
 import type { Result, Table } from '../result.js';
 

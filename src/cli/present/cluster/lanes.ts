@@ -1,9 +1,9 @@
 // `seq lane add|rm` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/lane.add.json, schemas/lane.rm.json).
 import { seq, shellLine } from '../../../core/base/steps.js';
-import { type Added, type AddLanesDone } from '../../../core/fleet/add-lanes.js';
-import { namesText } from '../../../core/fleet/lane-nodes.js';
-import type { RemoveLanesDone, RemovePlan } from '../../../core/fleet/remove-lanes.js';
+import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
+import { namesText } from '../../../core/change/members/lane-nodes.js';
+import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
 import type { Result } from '../result.js';
 
 const HOW: Record<Added, string> = {

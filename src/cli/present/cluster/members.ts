@@ -2,8 +2,8 @@
 // contract (schemas/cluster.resize.json, schemas/cluster.set.json).
 import { advice, seq, shellLine, type NextStep } from '../../../core/base/steps.js';
 import { producerText } from '../../../core/protocol/producers.js';
-import { duration } from '../../../core/duration.js';
-import type { ChangeDone, ChangePlan, Retired } from '../../../core/operate/change-members.js';
+import { duration } from '../../../core/base/duration.js';
+import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/operate/change-members.js';
 import type { MembersChange } from '../../../core/protocol/configuration.js';
 import type { Result } from '../result.js';
 

@@ -1,13 +1,13 @@
 // A recovery as text and data: what is proven, what each node will do, and the doubts.
 import { seq, type NextStep } from '../../../core/base/steps.js';
-import { laneNamesText } from '../../../core/fleet/members/every-lane.js';
-import type { Recovery } from '../../../core/recovery/recovery.js';
+import { laneNamesText } from '../../../core/change/members/every-lane.js';
+import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, withLanes } from './every-lane.js';
-import { EXIT } from '../../../core/errors.js';
-import type { RecoveryDecision, RecoveryPlan } from '../../../core/recovery/plan.js';
+import { EXIT } from '../../../core/base/errors.js';
+import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
 import type { Result } from '../result.js';
-import { saidByAll } from '../../../core/view/standstill.js';
-import type { ClusterView } from '../../../core/view/cluster-view.js';
+import { saidByAll } from '../../../core/inspect/view/standstill.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 
 type NotNeeded = Extract<RecoveryDecision, { outcome: 'not-needed' }>;
 

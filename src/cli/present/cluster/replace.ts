@@ -1,7 +1,7 @@
 // `seq node replace` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/node.replace.json).
 import { advice, shellLine } from '../../../core/base/steps.js';
-import type { ReplaceDone, ReplacePlan } from '../../../core/operate/replace-node.js';
+import type { ReplaceDone, ReplacePlan } from '../../../core/change/operate/replace-node.js';
 import type { Result } from '../result.js';
 import { KEEP_SERVER } from './members.js';
 

@@ -1,8 +1,8 @@
 // What `seq lane move`, `pin`, `unpin`, `balance` and `drain` answer.
 import { seq, shellLine } from '../../../core/base/steps.js';
 import { remainingText } from '../../../core/fleet/processes.js';
-import type { Drained } from '../../../core/fleet/steer/drain-process.js';
-import type { Placed, PlacedLane } from '../../../core/fleet/steer/place-lanes.js';
+import type { Drained } from '../../../core/change/steer/drain-process.js';
+import type { Placed, PlacedLane } from '../../../core/change/steer/place-lanes.js';
 import type { Result, Table } from '../result.js';
 
 interface Around {

@@ -7,8 +7,8 @@ import {
   type FleetSurvey,
   type LaneOrder,
   type LaneRow,
-} from '../../../core/fleet/report/survey.js';
-import { countsText, worstFirst, type Judgement } from '../../../core/fleet/report/whole.js';
+} from '../../../core/inspect/fleet/survey.js';
+import { countsText, worstFirst, type Judgement } from '../../../core/inspect/fleet/whole.js';
 import type { Result, Table } from '../result.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 

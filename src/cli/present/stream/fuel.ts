@@ -1,11 +1,11 @@
 // What the other dialect's nodes hold → Result (docs/FUEL.md). Pure. The names in `data` are a contract
 // (schemas/fuel.*.json).
 import { seq } from '../../../core/base/steps.js';
-import type { FuelDiff } from '../../../core/dialect-fuel/diff.js';
-import type { FuelProbe, FuelOptions, FuelView } from '../../../core/dialect-fuel/probe.js';
-import type { FuelMatrix, FuelRow, FuelSummary } from '../../../core/dialect-fuel/matrix.js';
-import type { FuelVerified } from '../../../core/dialect-fuel/verify.js';
-import { short } from '../../../core/dialect-fuel/describe.js';
+import type { FuelDiff } from '../../../core/fuel/diff.js';
+import type { FuelProbe, FuelOptions, FuelView } from '../../../core/fuel/probe.js';
+import type { FuelMatrix, FuelRow, FuelSummary } from '../../../core/fuel/matrix.js';
+import type { FuelVerified } from '../../../core/fuel/verify.js';
+import { short } from '../../../core/fuel/describe.js';
 import { marginText, seconds } from '../cluster/cluster-view.js';
 import type { Cell, Column, Result } from '../result.js';
 import { rangeData } from '../range.js';

@@ -1,5 +1,5 @@
 // Orphans of the nodes → Result. Pure. The names in `data` are a contract (schemas/stream.orphans.json).
-import type { NodeOrphans } from '../../../core/stream/orphans.js';
+import type { NodeOrphans } from '../../../core/read/orphans.js';
 import { sequencerOf } from '../../../core/protocol/types.js';
 import type { Result } from '../result.js';
 import { seconds } from '../cluster/cluster-view.js';

@@ -1,11 +1,11 @@
 // A repair as text and data: what is wrong on which node, what each step writes, what cannot be decided and why. Pure.
 // The names in `data` are a contract (schemas/repair.plan.json, repair.apply.json, repair.json, repair.verify.json).
 import { advice, distinct, seq, shellLine } from '../../../core/base/steps.js';
-import { EXIT } from '../../../core/errors.js';
-import type { RepairPlan, Undecidable } from '../../../core/repair/plan.js';
-import type { Repaired } from '../../../core/repair/repair.js';
-import type { Undone } from '../../../core/repair/undo.js';
-import { andYet, VERDICT_RANK } from '../../../core/view/standstill.js';
+import { EXIT } from '../../../core/base/errors.js';
+import type { RepairPlan, Undecidable } from '../../../core/change/repair/plan.js';
+import type { Repaired } from '../../../core/change/repair/repair.js';
+import type { Undone } from '../../../core/change/repair/undo.js';
+import { andYet, VERDICT_RANK } from '../../../core/inspect/view/standstill.js';
 import type { Result, Verdict } from '../result.js';
 
 const SHORT = 8;

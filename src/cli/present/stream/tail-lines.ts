@@ -2,9 +2,9 @@
 // UTF-8 is shown unchanged. Any other item, and one that itself starts with `base64:`, becomes `base64:…`. So every
 // line can be read back to the same bytes.
 import { seq } from '../../../core/base/steps.js';
-import { decodeBlockData } from '../../../core/chain/items.js';
-import { EXIT, SeqError } from '../../../core/errors.js';
-import type { CommittedBlock } from '../../../core/ports.js';
+import { decodeBlockData } from '../../../core/format/items.js';
+import { EXIT, SeqError } from '../../../core/base/errors.js';
+import type { CommittedBlock } from '../../../core/base/ports.js';
 import type { Column } from '../result.js';
 
 export interface ShownItem {

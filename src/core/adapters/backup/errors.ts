@@ -1,0 +1,67 @@
+// What can be wrong with a backup. A backup that is refused is not changed.
+import { advice, seq } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import type { Height } from '../../protocol/types.js';
+
+export const laneName = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
+
+/** A file that is wrong, or heights that no sound file holds. */
+export interface Damage {
+  lane: string;
+  /** null for a note. */
+  range: { from: Height; to: Height } | null;
+  /** null where a file is missing. */
+  file: string | null;
+  why: string;
+}
+
+export function describeDamage({ lane, range, file, why }: Damage): string {
+  const where = range === null ? 'a note' : `blocks ${range.from} to ${range.to}`;
+  return `${where} of ${laneName(lane)}${file === null ? '' : ` (${file})`}: ${why}`;
+}
+
+export function backupDamaged(target: string, damage: Damage): SeqError {
+  return new SeqError({
+    code: 'BACKUP_DAMAGED',
+    exit: EXIT.data,
+    message: `the backup in ${target} is damaged`,
+    why: describeDamage(damage),
+    changed: 'nothing',
+    next: [seq('backup verify', target)],
+  });
+}
+
+export function backupForeign(target: string, why: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_FOREIGN',
+    exit: EXIT.precondition,
+    message: `the backup in ${target} belongs to another chain`,
+    why,
+    changed: 'nothing',
+    next: [seq('backup ls', target), advice('keep that backup as it is, and name another target for this chain')],
+  });
+}
+
+/** `lacks`: the part that was asked for. Without it there is no backup at all. */
+export function backupNotFound(target: string, lacks?: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
+    why: 'no backup has written such a thing there',
+    changed: 'nothing',
+    next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target)],
+  });
+}
+
+export function nothingToSave(source: string, lane: string | undefined): SeqError {
+  return new SeqError({
+    code: 'STORE_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: `${source} holds no chain${lane === undefined ? '' : ` of ${laneName(lane)}`}`,
+    why: 'its sequencer has not begun to run such a lane',
+    changed: 'nothing',
+    retryable: true,
+    next: [advice('name the store or the address of a sequencer that runs the lane')],
+  });
+}

@@ -1,0 +1,72 @@
+// The chains of a running sequencer as the source of a backup, read over its HTTP address.
+import { advice } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { familyOf, generationOf } from '../../format/generation.js';
+import { parseObject } from '../../base/http-answer.js';
+import { httpCall } from '../../base/http-call.js';
+import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import { HELD_LANE } from '../../format/process-lane.js';
+import { peerArchive } from '../../read/tail-peer.js';
+import type { BackupSource, SourceChain } from './save.js';
+
+const LIMIT_MS = 10_000;
+const MOST_LIST_BYTES = 16 * 1024 ** 2;
+
+/** Every lane that the process runs. Throws NO_SEQUENCER (69). */
+export async function peerSource(address: string, access: SequencerAccess, signal: AbortSignal): Promise<BackupSource> {
+  const url = address.replace(/\/+$/, '');
+  const own = await chainAt(url, access, signal);
+  if (typeof own !== 'string') return { chains: [own], registry: undefined };
+  const limits = { limitMs: LIMIT_MS, connectMs: LIMIT_MS, maxReplyBytes: MOST_LIST_BYTES };
+  const answer = await httpCall({ url, path: '/v1/lanes', ...access, ...limits, signal });
+  const { lanes, wanted } = (answer.outcome === 'answered' && parseObject(answer.body)) || {};
+  if (!Array.isArray(lanes)) throw unanswered(url, own);
+  if (Number(wanted) > lanes.length)
+    throw unanswered(url, `it runs only ${lanes.length} of its ${Number(wanted)} lanes`);
+  const chains: SourceChain[] = [];
+  for (const name of [HELD_LANE, ...lanes.map((one: { lane?: unknown }) => String(one.lane))]) {
+    const chain = await chainAt(`${url}/lanes/${encodeURIComponent(name)}`, access, signal);
+    if (typeof chain !== 'string') chains.push(chain);
+    // Only some processes of a fleet hold the default lane.
+    else if (name !== HELD_LANE) throw unanswered(url, `lane ${name}: ${chain}`);
+  }
+  return { chains, registry: undefined };
+}
+
+async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal): Promise<SourceChain | string> {
+  const answer = await askStatus(url, access, LIMIT_MS, signal);
+  if (!answer.answered) return answer.why;
+  const { cluster, lane, height, config } = answer.status;
+  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it names a lane that cannot be one';
+  const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS });
+  return {
+    note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
+    head: height,
+    async *read(from, to) {
+      let next = from;
+      try {
+        for await (const block of feed.read(from, to, signal)) {
+          yield block;
+          if (++next > to) return;
+        }
+      } catch (error) {
+        signal.throwIfAborted();
+        throw unanswered(url, (error as Error).message);
+      }
+      signal.throwIfAborted();
+      throw unanswered(url, `its feed ended before block ${next}`);
+    },
+  };
+}
+
+function unanswered(url: string, why: string): SeqError {
+  return new SeqError({
+    code: 'NO_SEQUENCER',
+    exit: EXIT.noQuorum,
+    message: `the sequencer at ${url} did not give its chain`,
+    why,
+    changed: 'unknown',
+    retryable: true,
+    next: [advice('run the same command again, also against another sequencer: it adds only what the backup lacks')],
+  });
+}

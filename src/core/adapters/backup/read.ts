@@ -1,0 +1,65 @@
+// Reads the blocks of a backup. Each is proven by its hash and by its link to the one before.
+import { genesisHash } from '../../format/block.js';
+import { SeqError } from '../../base/errors.js';
+import { MOST_FILE_BYTES, decodeSegment, type SegmentFile } from './files.js';
+import type { CommittedBlock } from '../../base/ports.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { gapsIn, headOf, type NotedChain } from './catalog.js';
+import { backupDamaged, type Damage } from './errors.js';
+import type { BackupTarget } from './target.js';
+
+export const NOT_HELD = 'no file holds them';
+export const NOT_LINKED = 'they do not continue the blocks below them';
+
+/** The blocks of a segment, or what is wrong with it. Throws BACKUP_UNREACHABLE (74). */
+export async function readSegment(target: BackupTarget, file: SegmentFile): Promise<CommittedBlock[] | string> {
+  if (file.bytes > MOST_FILE_BYTES) return 'it is larger than any segment';
+  return decodeSegment(file, await target.read(file.name)).catch((error: Error) => {
+    if (error instanceof SeqError) throw error;
+    return error.message;
+  });
+}
+
+export function damageOf(lane: string, { name, from, to }: SegmentFile, why: string): Damage {
+  return { lane, range: { from, to }, file: name, why };
+}
+
+/** Throws BACKUP_DAMAGED (65) when files are missing, before anything is read. */
+export function mustHold(target: BackupTarget, { lane, segments }: NotedChain, from: Height, to: Height): void {
+  const [range] = gapsIn(segments, from, to);
+  if (range) throw backupDamaged(target.name, { lane, range, file: null, why: NOT_HELD });
+}
+
+/**
+ * Blocks from…to, as far as the backup goes, a segment's worth at a time. Where two writers have left overlapping
+ * segments, a damaged one is passed over. Throws BACKUP_DAMAGED (65).
+ */
+export async function* readBackup(
+  target: BackupTarget,
+  chain: NotedChain,
+  from: Height,
+  to: Height = Infinity,
+): AsyncGenerator<CommittedBlock[]> {
+  const { lane, note } = chain;
+  const last = Math.min(to, headOf(chain));
+  mustHold(target, chain, from, last);
+  let next = from;
+  let parent: Hash | undefined = from === 1 ? genesisHash(note.cluster, lane) : undefined;
+  let damage: Damage | undefined;
+  for (const file of chain.segments) {
+    if (next > last || file.from > next) break;
+    if (file.to < next) continue;
+    const read = await readSegment(target, file);
+    if (typeof read === 'string') {
+      damage = damageOf(lane, file, read);
+      continue;
+    }
+    const blocks = read.slice(next - file.from, last - file.from + 1);
+    if (parent !== undefined && blocks[0]!.parent !== parent)
+      throw backupDamaged(target.name, damageOf(lane, file, NOT_LINKED));
+    next += blocks.length;
+    parent = blocks.at(-1)!.hash;
+    yield blocks;
+  }
+  if (next <= last) throw backupDamaged(target.name, damage!);
+}

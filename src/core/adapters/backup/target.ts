@@ -1,0 +1,35 @@
+// Where a backup lies: a directory or a bucket. Names are paths with `/`, relative to the target.
+import { advice } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+
+export interface BackupTarget {
+  /** As the operator wrote it. */
+  readonly name: string;
+  /** The files whose names begin with `prefix` and sort behind `after`, in that order. */
+  list(prefix: string, after?: string): AsyncIterable<{ name: string; bytes: number }>;
+  read(name: string): Promise<Buffer>;
+  /** Resolves when the file is durable. It appears whole or not at all. */
+  write(name: string, bytes: Buffer): Promise<void>;
+  close(): void;
+}
+
+/** Every method of a target fails with this. */
+export function targetFailed(target: string, doing: 'read' | 'written', cause: unknown): SeqError {
+  return new SeqError({
+    code: 'BACKUP_UNREACHABLE',
+    exit: EXIT.output,
+    message: `the backup in ${target} could not be ${doing}`,
+    why: cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause),
+    changed: doing === 'read' ? 'nothing' : 'unknown',
+    cause,
+    retryable: true,
+    next: [
+      advice(
+        target.startsWith('s3:')
+          ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment'
+          : 'check that the directory may be read and written, and that its disk has room',
+      ),
+      advice('then run the same command again: the files that are there stay valid'),
+    ],
+  });
+}

@@ -1,0 +1,58 @@
+// What an error reply of a server proves (docs/PROTOCOL.md section 1). Only a known wording is a refusal, which proves
+// that nothing was executed. Redis 6.2, Redis 7, Redis 8 and Valkey word the same error differently. The scripts pass
+// an error on only before their first write; after it they answer `half done`, which is unknown.
+import { SERVER_REASONS, type RefusalReason, type Refused, type Unknown } from '../../protocol/types.js';
+
+/** By the first word of the error. NOSCRIPT is handled where calls are sent. */
+const BY_FIRST_WORD: ReadonlyMap<string, RefusalReason> = new Map<string, RefusalReason>([
+  ...SERVER_REASONS.map((reason) => [reason, reason] as const),
+  ['WRONGPASS', 'NOAUTH'],
+  ['MASTERDOWN', 'READONLY'],
+]);
+/** Redis 6.2 names the place in the script first, and leaves out `ERR`. An error that was raised begins differently. */
+const PLACE_IN_SCRIPT = /^@user_script: ?\d+: (-?)/;
+const DENIED_IN_SCRIPT = /^ERR (The user executing the script can't|ACL failure in script)/;
+const CLUSTER_MODE = /^(CROSSSLOT|CLUSTERDOWN|MOVED|ASK|TRYAGAIN)\b|^ERR SELECT is not allowed in cluster mode/;
+const UNKNOWN_COMMAND = /^ERR unknown command [`']([\w|-]{1,40})[`']/;
+const UNKNOWN_IN_SCRIPT = /^ERR (Unknown (\w+ )?command called from|This \w+ command is not allowed from)/;
+/** From the scripts (lua, "common: run id"). */
+const NO_MEMORY_ID = /^UNSUPPORTED no-memory-id (\S+)/;
+const NO_INFO = /^UNSUPPORTED no-info (.*)/;
+/** In place of the server's own text, which names its remedies after 300 characters. */
+const PROTECTED_MODE = 'it is in protected mode and lets no other host in: set a password on that server (requirepass)';
+const MOST_CHARACTERS = 200;
+
+/** The server has answered, so the connection is fine. */
+export function parseErrorReply(message: string): Refused | Unknown {
+  const line = (message.split('\n', 1)[0] ?? '').replace(PLACE_IN_SCRIPT, (_, dash) => (dash === '' ? 'ERR ' : ''));
+  if (/^DENIED .*protected mode/.test(line)) return refusal('NOAUTH', PROTECTED_MODE);
+  const unsupported = unsupportedBy(line);
+  if (unsupported !== null) return unsupported;
+  const reason = BY_FIRST_WORD.get(DENIED_IN_SCRIPT.test(line) ? 'NOPERM' : (/^[A-Z]+/.exec(line)?.[0] ?? ''));
+  if (reason !== undefined) return refusal(reason, line);
+  const cause = line === '' ? 'an empty error' : line.slice(0, MOST_CHARACTERS);
+  return { outcome: 'unknown', step: 'reply', cause, alarm: true };
+}
+
+/** A server that answers and cannot be a node, however long one waits. */
+function unsupportedBy(line: string): Refused | null {
+  if (CLUSTER_MODE.test(line)) return refusal('UNSUPPORTED', 'it is part of a Redis Cluster', 'cluster-mode');
+  const field = NO_MEMORY_ID.exec(line)?.[1];
+  if (field !== undefined) return refusal('UNSUPPORTED', `its INFO shows no ${field}`, 'no-memory-id');
+  const infoError = NO_INFO.exec(line)?.[1];
+  if (infoError !== undefined) {
+    // A missing right can be granted. Every other wording is a vendor's own.
+    const reply = parseErrorReply(infoError);
+    if (reply.outcome === 'refused' && reply.reason !== 'UNSUPPORTED') return reply;
+    return refusal('UNSUPPORTED', `it does not allow INFO in a script (${infoError})`, 'no-memory-id');
+  }
+  // The rest of this error quotes the arguments, which may be a password.
+  const command = UNKNOWN_COMMAND.exec(line)?.[1];
+  if (command !== undefined) return refusal('UNSUPPORTED', `it has no command ${command.toUpperCase()}`, 'command');
+  if (UNKNOWN_IN_SCRIPT.test(line)) return refusal('UNSUPPORTED', `a script lacks a command (${line})`, 'command');
+  return null;
+}
+
+function refusal(reason: RefusalReason, sentence: string, why?: string): Refused {
+  return { outcome: 'refused', reason, detail: { message: sentence.slice(0, MOST_CHARACTERS), ...(why && { why }) } };
+}

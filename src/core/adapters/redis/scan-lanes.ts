@@ -1,0 +1,46 @@
+// Which lanes have keys on a server? The registry knows only those that `seq lane add` listed, and only while a quorum
+// remembers it.
+import type { LanesScanned } from '../../base/ports.js';
+import type { NodeReply } from '../../protocol/types.js';
+import { send, type Connection } from './connection.js';
+import { keysOf } from './keys.js';
+import { list, readOrUnknown, text } from './replies.js';
+
+/** A lane's record, or the presence that its sequencers write on a server that has lost everything. */
+const KEY_OF_LANE = /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/;
+
+/** `limitMs` is for each page of keys. */
+export async function scanLanes(connection: Connection, limitMs: number): Promise<NodeReply<LanesScanned>> {
+  const names = await scanNames(connection, limitMs);
+  if (names.outcome !== 'accepted') return names;
+  // In capitals, because ioredis turns the answer to `hgetall` into an object.
+  const answer = await connection.run(limitMs, (wire) => send(wire, 'HGETALL', [keysOf('').lanes]));
+  if (!answer.answered) return answer.reply;
+  return readOrUnknown((): NodeReply<LanesScanned> => {
+    const fields = list(answer.value).map(text);
+    const listed = fields.flatMap((name, at) => (at % 2 === 0 ? [{ name, text: fields[at + 1] ?? '' }] : []));
+    return { ...names, value: { names: names.value, listed } };
+  });
+}
+
+async function scanNames(connection: Connection, limitMs: number): Promise<NodeReply<string[]>> {
+  const lanes = new Set<string>();
+  for (let cursor = '0'; ;) {
+    const answer = await connection.run(limitMs, (wire) =>
+      send(wire, 'scan', [cursor, 'MATCH', 'seq:*', 'COUNT', 2000]),
+    );
+    if (!answer.answered) return answer.reply;
+    const page = readOrUnknown((): NodeReply<string[]> => {
+      const [next, keys] = list(answer.value);
+      cursor = text(next);
+      return {
+        outcome: 'accepted',
+        incarnation: '',
+        value: list(keys).flatMap((key) => KEY_OF_LANE.exec(text(key))?.[1] ?? []),
+      };
+    });
+    if (page.outcome !== 'accepted') return page;
+    for (const lane of page.value) lanes.add(lane);
+    if (cursor === '0') return { ...page, value: [...lanes] };
+  }
+}

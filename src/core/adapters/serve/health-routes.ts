@@ -1,0 +1,84 @@
+// Health and metrics. Health has three separate questions. Is the process alive (/livez: its event loop runs, whatever
+// Redis does)? Could it lead (/readyz)? Does it lead right now (/leader: by remaining validity)?
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import { quorumOf } from '../../base/config.js';
+import type { LaneDirectory } from '../../host/directory.js';
+import type { SequencerStatus } from '../../base/ports.js';
+import { retryAfter } from './envelope.js';
+import { countLanes } from './lanes.js';
+import type { ProcessMetrics } from './metrics/process-metrics.js';
+
+export interface HealthRouteOptions {
+  lanes: LaneDirectory;
+  metrics: ProcessMetrics;
+  /** Live feeds now. */
+  feeds(): number;
+  /** /livez fails when the event loop last ran longer ago than this. */
+  loopAgeLimitMs: number;
+}
+
+export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
+  const { lanes, metrics, feeds, loopAgeLimitMs } = options;
+  const { only } = lanes;
+  const lanesReady = lanesReadyOf(lanes);
+  app.get('/livez', async (_request, reply) => {
+    const { loopAgeMs } = lanes.status();
+    const live = loopAgeMs <= loopAgeLimitMs;
+    return health(reply, live, { live, loopAgeMs, limitMs: loopAgeLimitMs, pid: process.pid });
+  });
+  app.get('/readyz', async (_request, reply) => {
+    if (only === undefined) return lanesReady(reply);
+    const { ready, why, blocked } = only.status();
+    const could = ready && blocked === '';
+    return health(reply, could, { ready: could, why: ready ? blocked || why : why });
+  });
+  app.get('/leader', async (_request, reply) => {
+    if (only === undefined) return lanesLed(reply, lanes);
+    const { role, leaseMs, epoch, id, leader } = only.status();
+    // A leader whose lease has run out is not a leader, even before it knows.
+    const leads = role === 'leader' && leaseMs > 0;
+    return health(reply, leads, leads ? { leader: true, id, epoch, leaseMs } : { leader: false, id, seen: leader });
+  });
+  app.get('/metrics', async (_request, reply) => {
+    const { type, text } = await metrics.render(lanes.status(), feeds());
+    return reply.header('content-type', type).send(text);
+  });
+}
+
+/**
+ * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold or damaged is so in every
+ * process: if it counted, a balancer would take the whole fleet out for it.
+ */
+function lanesReadyOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyReply {
+  let caughtUp = false;
+  return (reply) => {
+    const { wanted, running, ready, why } = countLanes(lanes);
+    const started = running + lanes.failed() >= wanted;
+    caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()));
+    const draining = lanes.draining?.aborted === true;
+    const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
+    const counts = { wanted, running, ready };
+    return health(reply, could, { ready: could, why: draining ? 'it is being drained' : why, lanes: counts });
+  };
+}
+
+/** It is ready, or the lane's nodes say that nobody can be. */
+function hasDoneItsPart({ ready, role, nodes }: SequencerStatus): boolean {
+  const mayVote = nodes.filter(({ state }) => state === 'admitted' || state === 'unknown');
+  return ready || (role === 'follower' && nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
+}
+
+/** It leads one lane at least. */
+function lanesLed(reply: FastifyReply, lanes: LaneDirectory): FastifyReply {
+  const { id } = lanes.status();
+  const { leader, running } = countLanes(lanes);
+  return health(reply, leader > 0, { leader: leader > 0, id, lanes: { led: leader, running } });
+}
+
+function health(reply: FastifyReply, good: boolean, body: object): FastifyReply {
+  if (!good) reply.header('retry-after', retryAfter({ status: 503 }) ?? '1');
+  return reply
+    .code(good ? 200 : 503)
+    .header('cache-control', 'no-store')
+    .send(body);
+}

@@ -1,0 +1,58 @@
+// The numbers of a process that runs many lanes: how many lanes are in which state. Only the busiest lanes are a label,
+// because a thousand lanes would be a thousand series of everything.
+import type { SeqEvent } from '../../../base/events.js';
+import type { LaneDirectory } from '../../../host/directory.js';
+import { countLanes } from '../lanes.js';
+import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';
+
+const BUSIEST = 10;
+const WINDOW_MS = 10_000;
+
+export class FleetMetrics extends ProcessMetrics {
+  readonly #failures = this.counter('lane_failures_total', 'Lanes that ended with an error and were tried again');
+  readonly #roles = this.gauge('lanes', 'Lanes of this process, by role', ['role']);
+  readonly #wanted = this.gauge('lanes_wanted', 'Lanes that should run in this process');
+  readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');
+  readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes of this process in which it sees no leader');
+  readonly #rates = this.gauge('lane_items_per_second', 'Items committed lately, for the busiest lanes', ['lane']);
+  /** Items by lane since `#countedSince`. */
+  readonly #items = new Map<string, number>();
+  #countedSince = performance.now();
+  #ratesDueAt = 0;
+
+  constructor(
+    private readonly directory: LaneDirectory,
+    options: MetricsOptions,
+  ) {
+    super(options);
+  }
+
+  override observe(event: SeqEvent, lane = ''): void {
+    // The default lane is only held here. Its terms and blocks are nobody's work.
+    if (lane === '' && event.type !== 'alarm') return;
+    super.observe(event, lane);
+    if (event.type === 'fatal-error') this.#failures.inc();
+    if (event.type === 'committed' && event.items > 0)
+      this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
+  }
+
+  protected show(): { items: number; bytes: number } {
+    const counts = countLanes(this.directory);
+    for (const role of ['leader', 'follower', 'promoting'] as const) this.#roles.set({ role }, counts[role]);
+    this.#wanted.set(counts.wanted);
+    this.#ready.set(counts.ready);
+    this.#leaderless.set(this.directory.list().filter(({ api }) => api.status().leader === null).length);
+    this.#showBusiest(performance.now());
+    return { items: counts.inboxItems, bytes: counts.inboxBytes };
+  }
+
+  /** Scrapes that follow each other closely see the same rates. */
+  #showBusiest(now: number): void {
+    if (now < this.#ratesDueAt) return;
+    this.#rates.reset();
+    for (const [lane, items] of [...this.#items].sort(([, a], [, b]) => b - a).slice(0, BUSIEST))
+      this.#rates.set({ lane }, (1000 * items) / (now - this.#countedSince));
+    this.#items.clear();
+    [this.#countedSince, this.#ratesDueAt] = [now, now + WINDOW_MS];
+  }
+}

@@ -1,0 +1,192 @@
+// The numbers that every `seq run` has, whether it runs one lane or many: what its events count and time, its HTTP
+// traffic, the process itself. Prefix `seq_`, in a registry of its own. With many lanes they are totals.
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { printableLines } from '../../../base/printable.js';
+import type { SeqEvent } from '../../../base/events.js';
+import { withOldMetrics } from '../../../format/old-names.js';
+import type { HostStatus } from '../../../host/directory.js';
+import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
+
+/** From a part of a millisecond to some seconds: commits, syncs of the store, requests, phases of a takeover. */
+const BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+/** What is noted for later is bounded: a follower that catches up outruns its store, and nobody may ever scrape. */
+const MOST_NOTED = 1024;
+
+export interface MetricsOptions {
+  /** Of the program. */
+  version?: string;
+  /** Reads the nodes, for the figures of each node and for the findings. Absent: those are not shown. */
+  readCluster?: () => Promise<ClusterReading>;
+}
+
+type Phase = 'claim' | 'first_block';
+
+export abstract class ProcessMetrics {
+  readonly #registry = new Registry();
+  readonly #counters = {
+    blocks: this.counter('committed_blocks_total', 'Blocks committed, by the part this sequencer had in it', ['by']),
+    items: this.counter('committed_items_total', 'Items in committed blocks'),
+    bytes: this.counter('committed_bytes_total', 'Payload bytes of committed blocks'),
+    elections: this.counter('elections_total', 'Promotions tried by this sequencer', ['result']),
+    stepdowns: this.counter('stepdowns_total', 'Terms of this sequencer that ended', ['code']),
+    renewals: this.counter('term_renewals_total', 'Terms renewed to regain a node'),
+    alarms: this.counter('alarms_total', 'Alarms raised', ['code']),
+    producer: this.counter('producer_failures_total', 'Failures of the producer'),
+    backfilled: this.counter('backfilled_blocks_total', 'Blocks copied to a node that lacked them', ['node']),
+    submissions: this.counter('submissions_total', 'Submitted items over HTTP, by outcome', ['outcome']),
+    requests: this.counter('http_requests_total', 'HTTP requests that were answered', ['route', 'method', 'status']),
+  };
+  readonly #gauges = {
+    info: this.gauge('info', 'Constant 1, who this is', ['id']),
+    build: this.gauge('build_info', 'Constant 1, what runs', ['version', 'node_version']),
+    inboxItems: this.gauge('inbox_items', 'Items waiting for a block'),
+    inboxBytes: this.gauge('inbox_bytes', 'Bytes waiting for a block'),
+    loopAge: this.gauge('loop_age_seconds', 'Time since the main loop last turned'),
+    memory: this.gauge('resident_memory_bytes', 'Resident memory of the process'),
+    started: this.gauge('start_time_seconds', 'When it started, seconds since the epoch of Unix'),
+    alarmAt: this.gauge('alarm_timestamp_seconds', 'When this alarm was last raised, seconds since the epoch of Unix', [
+      'code',
+    ]),
+    stepdownAt: this.gauge('stepdown_timestamp_seconds', 'When a term last ended so, seconds since the epoch of Unix', [
+      'code',
+    ]),
+    feeds: this.gauge('feeds', 'Live feeds being served'),
+  };
+  readonly #times = {
+    commit: this.histogram('commit_seconds', 'From proposal to acceptance by a quorum, blocks of this leader'),
+    sync: this.histogram('store_sync_seconds', 'From the commit of a block to its sync in the local store'),
+    takeover: this.histogram(
+      'takeover_seconds',
+      'Phases of taking over: claim (from the promotion until it leads), first_block (until its first commit)',
+      ['phase'],
+    ),
+    request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', ['route']),
+  };
+  readonly #cluster: ClusterMetrics | undefined;
+  /** When each block that is not synced yet was committed, by lane and height. */
+  readonly #unsynced = new Map<string, number>();
+  /** The takeovers under way, by lane. */
+  readonly #takeovers = new Map<string, { phase: Phase; since: number }>();
+  /** Noted while a takeover runs, and counted at the next scrape: nothing waits for a histogram meanwhile. */
+  readonly #phases: { phase: Phase; seconds: number }[] = [];
+
+  constructor(private readonly options: MetricsOptions = {}) {
+    // The first promotion must be a step from 0, not a series that begins with 1.
+    for (const result of ['won', 'failed']) this.#counters.elections.inc({ result }, 0);
+    for (const phase of ['claim', 'first_block']) this.#times.takeover.zero({ phase });
+    if (options.readCluster) this.#cluster = new ClusterMetrics(this.#registry, options.readCluster);
+  }
+
+  /** Sets the gauges of the lane or lanes at a scrape, so that none is older than the scrape. Returns what waits. */
+  protected abstract show(): { items: number; bytes: number };
+
+  protected counter(name: string, help: string, labelNames: string[] = []): Counter {
+    return new Counter({ name: `seq_${name}`, help, labelNames, registers: [this.#registry] });
+  }
+
+  protected gauge(name: string, help: string, labelNames: string[] = []): Gauge {
+    return new Gauge({ name: `seq_${name}`, help, labelNames, registers: [this.#registry] });
+  }
+
+  private histogram(name: string, help: string, labelNames: string[] = []): Histogram {
+    return new Histogram({ name: `seq_${name}`, help, labelNames, registers: [this.#registry], buckets: BUCKETS });
+  }
+
+  observe(event: SeqEvent, lane = ''): void {
+    const count = this.#counters;
+    switch (event.type) {
+      case 'committed':
+        count.blocks.inc({ by: event.by });
+        count.items.inc(event.items);
+        count.bytes.inc(event.bytes);
+        if (event.by === 'leader') this.#times.commit.observe(event.commitMs / 1000);
+        if (this.#unsynced.size >= MOST_NOTED) this.#unsynced.clear();
+        this.#unsynced.set(`${lane} ${event.height}`, performance.now());
+        this.#phaseEnded(lane, 'first_block');
+        break;
+      case 'stored':
+        this.#synced(`${lane} ${event.height}`);
+        break;
+      case 'role':
+        this.#changed(lane, event.to);
+        if (event.to === 'leader') count.elections.inc({ result: 'won' });
+        break;
+      case 'promotion-failed':
+        count.elections.inc({ result: 'failed' });
+        break;
+      case 'leadership-ended':
+        count.stepdowns.inc({ code: event.code });
+        this.#gauges.stepdownAt.set({ code: event.code }, Date.now() / 1000);
+        break;
+      case 'term-renewed':
+        count.renewals.inc();
+        break;
+      case 'alarm':
+        count.alarms.inc({ code: event.code });
+        this.#gauges.alarmAt.set({ code: event.code }, Date.now() / 1000);
+        break;
+      case 'producer':
+        if (event.state === 'failed') count.producer.inc();
+        break;
+      case 'backfill':
+        count.backfilled.inc({ node: event.node }, Math.max(0, event.to - event.from + 1));
+        break;
+      default:
+        break;
+    }
+  }
+
+  #synced(block: string): void {
+    const committedAt = this.#unsynced.get(block);
+    if (committedAt === undefined) return;
+    this.#unsynced.delete(block);
+    this.#times.sync.observe((performance.now() - committedAt) / 1000);
+  }
+
+  #changed(lane: string, role: string): void {
+    if (role === 'leader') this.#phaseEnded(lane, 'claim');
+    if (role !== 'leader' && role !== 'promoting') this.#takeovers.delete(lane);
+    else this.#takeovers.set(lane, { phase: role === 'leader' ? 'first_block' : 'claim', since: performance.now() });
+  }
+
+  #phaseEnded(lane: string, phase: Phase): void {
+    const takeover = this.#takeovers.get(lane);
+    if (takeover?.phase !== phase) return;
+    this.#takeovers.delete(lane);
+    // A lane of a fleet rests until it has work, so its first block says nothing about the takeover.
+    if (this.#phases.length >= MOST_NOTED || (phase === 'first_block' && lane !== '')) return;
+    this.#phases.push({ phase, seconds: (performance.now() - takeover.since) / 1000 });
+  }
+
+  submitted(outcome: string, items: number): void {
+    this.#counters.submissions.inc({ outcome }, items);
+  }
+
+  /**
+   * `route` is the pattern of the path, never the path itself: heights must not become labels. `ms` is null for a feed,
+   * which ends when its reader leaves.
+   */
+  answered({ route, method, status, ms }: { route: string; method: string; status: number; ms: number | null }): void {
+    this.#counters.requests.inc({ route, method, status });
+    if (ms !== null) this.#times.request.observe({ route }, ms / 1000);
+  }
+
+  /** Every sample gets the labels `cluster` and `lane`, so that one rule serves several clusters. */
+  async render(status: HostStatus, feeds: number): Promise<{ type: string; text: string }> {
+    await this.#cluster?.update(performance.now());
+    for (const { phase, seconds } of this.#phases.splice(0)) this.#times.takeover.observe({ phase }, seconds);
+    const lane = status.lane === '' ? {} : { lane: status.lane };
+    this.#registry.setDefaultLabels({ cluster: status.cluster, ...lane });
+    const waiting = this.show();
+    const show = this.#gauges;
+    show.info.set({ id: status.id }, 1);
+    show.build.set({ version: this.options.version ?? '', node_version: process.version }, 1);
+    show.inboxItems.set(waiting.items);
+    show.inboxBytes.set(waiting.bytes);
+    show.loopAge.set(status.loopAgeMs / 1000);
+    show.memory.set(process.memoryUsage.rss());
+    show.started.set(status.startedAtMs / 1000);
+    show.feeds.set(feeds);
+    return { type: this.#registry.contentType, text: printableLines(withOldMetrics(await this.#registry.metrics())) };
+  }
+}

@@ -1,0 +1,61 @@
+// A process that is being drained tells its callers where each lane has gone (docs/HTTP.md). New requests get 307, or
+// 421 when the new leader has no address. A live feed gets a last line with `moved`.
+import { setMaxListeners } from 'node:events';
+import type { FastifyRequest } from 'fastify';
+import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { envelope, HttpError, type HttpFailure } from './envelope.js';
+import { HOP_HEADER } from './forward.js';
+
+/** What needs the leader, or would keep this process waiting. */
+const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks)(?:\?.*)?)$/;
+
+/** Null while the lane is led here, or by nobody that this process knows. `path`: below `/v1` of the lane. */
+function movedFailure({ id, lane, role, leader }: SequencerStatus, path: string): HttpFailure | null {
+  if (role === 'leader' || role === 'promoting' || leader === null || leader.id === id) return null;
+  const location = `${leader.url.replace(/\/+$/, '')}/v1${path}`;
+  return {
+    ...(leader.url === ''
+      ? { status: 421, next: [`ask another process: ${leader.id} runs without --http`] }
+      : { status: 307, location, next: [`send the same request to ${location}`] }),
+    code: 'LANE_MOVED',
+    message: `lane ${lane} has moved to ${leader.id}`,
+    why: `${id} is being drained`,
+    retryable: true,
+    facts: { leader: leader.id, url: leader.url },
+  };
+}
+
+/** Throws for a lane that has moved. A sequencer that forwards finds the leader by itself. */
+export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
+  const path = SENT_ON.exec(request.url)?.[1];
+  if (path === undefined || request.headers[HOP_HEADER] !== undefined) return;
+  const failure = movedFailure(api.status(), path);
+  if (failure !== null) throw new HttpError(failure);
+}
+
+/** The last line of a feed that goes on elsewhere at `from`. It is an error, too, for readers that know only those. */
+export function movedLine(status: SequencerStatus, from: number): string | null {
+  const failure = movedFailure(status, `/blocks?from=${from}`);
+  return failure && `${JSON.stringify({ moved: { ...failure.facts, from }, ...envelope(failure) })}\n`;
+}
+
+/** Calls `moved` when the process drains and the lane has another leader. Returns a function that stops it. */
+export function onMoved(
+  api: SequencerApi,
+  draining: AbortSignal,
+  moved: (status: SequencerStatus) => void,
+): () => void {
+  let stop = (): void => draining.removeEventListener('abort', watch);
+  const check = (status: SequencerStatus): void => {
+    if (movedFailure(status, '') !== null) moved(status);
+  };
+  const watch = (): void => {
+    stop = api.onLeadership(check);
+    check(api.status());
+  };
+  // Every open feed listens.
+  setMaxListeners(0, draining);
+  if (draining.aborted) watch();
+  else draining.addEventListener('abort', watch, { once: true });
+  return () => stop();
+}

@@ -1,0 +1,213 @@
+// POST /v1/submit takes one item (the raw body, key in `Idempotency-Key`) or NDJSON lines. It answers only when the
+// outcome of every item is known. One item: 200 `{height,index,epoch}` or one error. NDJSON: one line per item, in
+// order, `{height,index,epoch}` or `{error:{…}}`. Its status is 200 when all items were committed, 207 when some were,
+// otherwise the status of the first failure. A malformed or over-long line refuses the whole request before anything is
+// accepted. An item that was sequenced before gets its first receipt; `seq-duplicates` counts such items. A follower
+// forwards the request once, or keeps it until somebody leads (submission-routing.ts). Unknown is answered 504
+// OUTCOME_UNKNOWN, never as a failure.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
+import { BodyReader } from './body.js';
+import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, type HttpFailure } from './envelope.js';
+import { HOP_HEADER } from './forward.js';
+import type { HttpLimits } from './limits.js';
+import type { ProcessMetrics } from './metrics/process-metrics.js';
+import type { RecentSubmissions } from './recent-submissions.js';
+import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
+import { parseBatch } from './submission-batch.js';
+import { parseSingle, refuseUndeclaredBatch } from './submission.js';
+
+export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
+  /** Who answers this request. Throws for a lane that does not run here. */
+  apiOf(request: FastifyRequest): SequencerApi;
+  /** In front of the path. */
+  prefix: string;
+  /** Shared by all paths of the server: it bounds what they hold together. */
+  bodies: BodyReader;
+  limitsOf(api: SequencerApi): HttpLimits;
+  metrics: ProcessMetrics;
+  /** Told of every submission. */
+  recent: RecentSubmissions;
+  /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
+  submissions: { open: number; answeredAt: number };
+}
+
+const NDJSON = 'application/x-ndjson';
+const SMALL_BODY_BYTES = 64 * 1024;
+
+export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
+  const { apiOf, prefix, bodies, limitsOf, metrics, recent } = options;
+  // Made once for each lane, not for each request.
+  const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string; limits: HttpLimits }>();
+
+  app.post(`${prefix}/submit`, (request, reply) => submit(request, reply, false));
+  // A path of its own, so that an earlier release answers 404, and does not take the items without their condition.
+  app.post(`${prefix}/submit/after`, (request, reply) => submit(request, reply, true));
+
+  async function submit(request: FastifyRequest, reply: FastifyReply, isConditional: boolean): Promise<unknown> {
+    const api = apiOf(request);
+    const order = orderOf(request, api, isConditional);
+    if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
+    const routing = routings.get(api)!;
+    const { limits } = routing;
+    if (request.headers['content-encoding'] !== undefined) {
+      throw new HttpError({
+        status: 415,
+        code: 'ENCODED_BODY',
+        message: 'the body is compressed',
+        why: 'bodies are taken as they are',
+        next: ['send it without Content-Encoding'],
+        retryable: false,
+      });
+    }
+    const type = typeOf(request);
+    const batch = isNdjson(type);
+    const hopped = request.headers[HOP_HEADER] !== undefined;
+    // Nobody can accept it: say so before megabytes are read for nothing. A small body is read first, so that a
+    // malformed item is reported as malformed.
+    if (isLarge(request)) refuseInVain(api.status(), hopped);
+    return bodies.hold(request.raw, routing, async (sent) => {
+      if (!batch) refuseUndeclaredBatch(sent, type);
+      const { items, body, keysInHeader } = batch
+        ? parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits)
+        : {
+            items: [parseSingle(sent, request.raw.headersDistinct['idempotency-key'] ?? [], limits, api)],
+            body: sent,
+            keysInHeader: false,
+          };
+      refuseOtherChain(request, api);
+      const caller = new AbortController();
+      const gone = () => {
+        if (!reply.raw.writableFinished) caller.abort();
+      };
+      reply.raw.on('close', gone);
+      const record = recent.begin(routing.lane, items, hopped);
+      options.submissions.open += 1;
+      try {
+        const routed = await routeSubmission(
+          { items, body, keysInHeader, order, headers: passedHeaders(request), hopped, caller },
+          routing,
+        );
+        recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
+        return routed.by === 'self'
+          ? answer(reply, items, routed.outcomes, batch, metrics)
+          : await handBack(reply, routed, api.status().id);
+      } catch (error) {
+        recent.failed(record, error);
+        throw error;
+      } finally {
+        options.submissions.open -= 1;
+        if (!hopped) options.submissions.answeredAt = performance.now();
+        reply.raw.off('close', gone);
+      }
+    });
+  }
+}
+
+function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
+  const { batch, after } = request.query as Record<string, unknown>;
+  if (batch === undefined && after === undefined && !isConditional) return undefined;
+  const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
+  if (isName(batch) && !isConditional && after === undefined) return { batch };
+  if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after };
+  throw malformed('this is no order of batches', 'a name is 1 to 64 letters, digits, dots, dashes or underscores', [
+    'POST /v1/submit?batch=NAME',
+    'POST /v1/submit/after?batch=NAME&after=NAME',
+  ]);
+}
+
+/** A caller that keeps an address does not see when a sequencer of another cluster or generation is started there. */
+function refuseOtherChain(request: FastifyRequest, api: SequencerApi): void {
+  const wanted = (request.query as { chain?: unknown }).chain;
+  if (wanted === undefined) return;
+  const { id, cluster, lane } = api.status();
+  if (wanted === `${cluster}/${lane}`) return;
+  throw new HttpError({
+    status: 421,
+    code: 'WRONG_CLUSTER',
+    message: `${id} is of cluster ${cluster}, lane ${JSON.stringify(lane)}`,
+    why: 'the request names another chain',
+    next: ['GET /v1/status'],
+    retryable: false,
+  });
+}
+
+/** Without its parameters; '' when there is none. */
+function typeOf(request: FastifyRequest): string {
+  const type = request.headers['content-type'] ?? '';
+  return (type.includes(';') ? type.slice(0, type.indexOf(';')) : type).trim().toLowerCase();
+}
+
+function isNdjson(type: string): boolean {
+  return type === NDJSON || type === 'application/ndjson' || type === 'application/jsonl';
+}
+
+function answer(
+  reply: FastifyReply,
+  items: Item[],
+  outcomes: SubmitOutcome[],
+  batch: boolean,
+  metrics: ProcessMetrics,
+): string {
+  let committed = 0;
+  let duplicates = 0;
+  let first: HttpFailure | undefined;
+  let text = '';
+  for (const [at, outcome] of outcomes.entries()) {
+    if (outcome.outcome === 'committed') {
+      const { height, index, epoch } = outcome.receipt;
+      committed += 1;
+      if (outcome.duplicate) duplicates += 1;
+      text += `{"height":${height},"index":${index},"epoch":${epoch}}\n`;
+      continue;
+    }
+    const failure = failureOf(outcome, items[at]?.key !== undefined);
+    first ??= failure;
+    metrics.submitted(failure.code, 1);
+    text += `${JSON.stringify(envelope(failure))}\n`;
+  }
+  if (committed > duplicates) metrics.submitted('committed', committed - duplicates);
+  if (duplicates > 0) metrics.submitted('duplicate', duplicates);
+  if (!batch && first) throw new HttpError(first);
+  reply.header('seq-duplicates', duplicates);
+  if (first && committed === 0) {
+    const wait = retryAfter(first);
+    if (wait !== undefined) reply.header('retry-after', wait);
+  }
+  reply.code(first === undefined ? 200 : committed > 0 ? 207 : first.status).type(batch ? NDJSON : 'application/json');
+  return batch ? text : text.slice(0, -1);
+}
+
+/** A body of unknown length counts as large. */
+function isLarge(request: FastifyRequest): boolean {
+  const length = Number(request.headers['content-length'] ?? Infinity);
+  return !(length <= SMALL_BODY_BYTES);
+}
+
+function passedHeaders(request: FastifyRequest): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const name of ['content-type', 'idempotency-key']) {
+    const value = request.headers[name];
+    if (typeof value === 'string') headers[name] = value;
+  }
+  return headers;
+}
+
+/** Returns the leader's answer unchanged. */
+async function handBack(
+  reply: FastifyReply,
+  { id, answer: answered, repeated }: Extract<RoutedSubmission, { by: 'leader' }>,
+  self: string,
+): Promise<unknown> {
+  if (answered.status === 401 || answered.status === 403)
+    throw unavailable(
+      'FORWARD_DENIED',
+      `the leader ${id} refused the ${answered.status === 401 ? 'token' : 'certificate'} of ${self}`,
+      'the sequencers of one cluster need the same --http-token-file, and certificates of one --http-client-ca',
+    );
+  for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
+    const value = answered.headers[name];
+    if (typeof value === 'string') reply.header(name, value);
+  }
+  return reply.code(answered.status).header('seq-leader', id).send(answered.body);
+}

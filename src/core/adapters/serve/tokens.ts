@@ -1,0 +1,135 @@
+// Who may call, and what for? A token file has a line for each token: the token, then what it is for. Without a word it
+// is for everything. The file is read again when it changes, so tokens are replaced while the server runs: add the new
+// one below on every sequencer, move it to the top, remove the old one.
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { shellWord } from '../../base/step-lines.js';
+import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+
+const SCOPES = ['submit', 'read', 'metrics'] as const;
+export type Scope = (typeof SCOPES)[number];
+
+export interface HttpToken {
+  token: string;
+  scopes: readonly Scope[];
+}
+
+const MOST_BYTES = 64 * 1024;
+const RETRY_MS = 500;
+
+/** The first line's token, for a caller. Throws SeqError 78. */
+export function readTokenFile(path: string): string {
+  return readTokens(path)[0]!.token;
+}
+
+/** The tokens of a file that may change. */
+export class TokenFile {
+  private tokens: readonly [HttpToken, ...HttpToken[]];
+  private version: string;
+  /** A file that is of no use is not read for every request. */
+  private refused: { version: string; until: number } | undefined;
+
+  /** Throws SeqError 78. */
+  constructor(private readonly path: string) {
+    this.version = versionOf(path);
+    this.tokens = this.read();
+  }
+
+  /**
+   * Looks at the file each time: a script takes the next step of a rotation as soon as it has written it. A file that
+   * cannot be read now, or holds no tokens, changes nothing.
+   */
+  current(): readonly [HttpToken, ...HttpToken[]] {
+    const version = versionOf(this.path);
+    if (version === this.version) return this.tokens;
+    if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
+    try {
+      this.reload();
+    } catch {
+      this.refused = { version, until: performance.now() + RETRY_MS };
+    }
+    return this.tokens;
+  }
+
+  /** Reads the file now. Throws SeqError 78, and keeps what it had. */
+  reload(): void {
+    const version = versionOf(this.path);
+    this.tokens = this.read();
+    this.version = version;
+  }
+
+  private read(): [HttpToken, ...HttpToken[]] {
+    const tokens = readTokens(this.path);
+    if (tokens[0].scopes.length >= SCOPES.length) return tokens;
+    throw refusal(
+      this.path,
+      `the first token of ${this.path} is not for everything`,
+      'the sequencers use it with each other: to forward submissions, and to read blocks',
+    );
+  }
+}
+
+function versionOf(path: string): string {
+  try {
+    const { ino, size, mtimeMs } = statSync(path);
+    return `${ino} ${size} ${mtimeMs}`;
+  } catch {
+    return '';
+  }
+}
+
+function readTokens(path: string): [HttpToken, ...HttpToken[]] {
+  const refuse = (message: string, why: string, cause?: unknown) => refusal(path, message, why, cause);
+  let text: string;
+  try {
+    if (statSync(path).size > MOST_BYTES)
+      throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'a token is one short line');
+    text = readFileSync(path, 'utf8');
+  } catch (error) {
+    if (error instanceof SeqError) throw error;
+    throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);
+  }
+  const [first, ...others] = text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'))
+    .map((line): HttpToken => {
+      const [token = '', words, ...rest] = line.split(/\s+/);
+      const scopes = words === undefined ? [...SCOPES] : words.split(',');
+      if (/^[\x21-\x7e]{8,4096}$/.test(token) && rest.length === 0 && scopes.every(isScope)) return { token, scopes };
+      throw refuse(
+        `the token file ${path} does not hold a token in each line`,
+        `a line is at least 8 printable ASCII characters, and then, if wanted, some of ${SCOPES.join(',')}`,
+      );
+    });
+  if (first === undefined) throw refuse(`the token file ${path} does not hold a token`, 'it has no line');
+  return [first, ...others];
+}
+
+function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {
+  return new SeqError({
+    code: 'HTTP_TOKEN_FILE',
+    exit: EXIT.config,
+    message,
+    why,
+    changed: 'nothing',
+    next: stepsFor(path, (cause as NodeJS.ErrnoException | undefined)?.code),
+    cause,
+  });
+}
+
+/** Callers and the other sequencers have the token of a file that exists, so only a missing file is made. */
+function stepsFor(path: string, cause: string | undefined): NextStep[] {
+  if (cause === 'ENOENT')
+    return [
+      advice('if other sequencers have a token file, copy it. For a new cluster, make one'),
+      shellLine(`(umask 077 && set -C && head -c 32 /dev/urandom | base64 > ${shellWord(path)})`),
+    ];
+  const remedy = cause === 'EACCES' ? `let user ${process.getuid?.()} read the file` : 'correct the file';
+  return [program('ls', '-ld', resolve(path)), advice(remedy)];
+}
+
+function isScope(word: string): word is Scope {
+  return (SCOPES as readonly string[]).includes(word);
+}

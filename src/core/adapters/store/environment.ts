@@ -1,0 +1,113 @@
+// Opens an LMDB file of a store, and gives each chain its part of the four tables. `overlappingSync` is off, so that a
+// write resolves only after fdatasync of the data and a synced meta page (docs/PROTOCOL.md section 6.2: synced before
+// any receipt).
+import { join } from 'node:path';
+import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
+import { SeqError } from '../../base/errors.js';
+import type { ChainFile, Table } from './chain-file.js';
+import { mapBytes } from './map-size.js';
+import { checkPages } from './meta-pages.js';
+import { lmdbSays, unreadable } from './store-errors.js';
+import { MOST_PAGES } from './tree-pages.js';
+
+type Plain = Database<Buffer, Buffer>;
+
+export interface Environment {
+  root: RootDatabase<Buffer, Buffer>;
+  meta: Plain;
+  headers: Plain;
+  blocks: Plain;
+  keys: Plain;
+}
+
+export interface Opening {
+  readOnly?: boolean;
+  /** The last writer crashed. A damaged page may have been the cause, so every page is checked. */
+  afterCrash?: boolean;
+}
+
+const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
+/** Ends the name of the lane in a key. No lane's name contains it. */
+const END = 0;
+/** Keys that one transaction removes when a table is cleared. */
+const CLEARED_AT_ONCE = 4096;
+
+/** The file that holds every lane of a store. */
+export const lanesPath = (dir: string): string => join(dir, 'lanes.mdb');
+
+/** Throws STORE_UNREADABLE (78). */
+export function openEnvironment(dir: string, path: string, { readOnly = false, afterCrash }: Opening): Environment {
+  checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : MOST_PAGES });
+  try {
+    const root = open<Buffer, Buffer>({
+      ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: mapBytes(dir, path) },
+      ...BINARY,
+    });
+    try {
+      const table = (name: string): Plain => root.openDB<Buffer, Buffer>(name, BINARY);
+      return { root, meta: table('meta'), headers: table('headers'), blocks: table('blocks'), keys: table('keys') };
+    } catch (error) {
+      void root.close();
+      throw error;
+    }
+  } catch (error) {
+    if (error instanceof SeqError) throw error;
+    throw unreadable(dir, lmdbSays(error), error);
+  }
+}
+
+/** The lanes that have records in `lanes.mdb`. */
+export function lanesIn({ meta }: Environment): string[] {
+  return [...new Set(meta.getKeys().map((key) => key.toString('utf8', 0, key.indexOf(END))))];
+}
+
+/** One lane of `lanes.mdb`: every key begins with the lane's name. */
+export function laneFile(environment: Environment, lane: string): ChainFile {
+  return chainFile(environment, Buffer.from(`${lane}\0`));
+}
+
+/** The only chain of `chain.mdb`: its keys have no prefix. */
+export function wholeFile(environment: Environment): ChainFile {
+  return chainFile(environment, Buffer.alloc(0));
+}
+
+function chainFile({ root, meta, headers, blocks, keys }: Environment, prefix: Buffer): ChainFile {
+  return {
+    root,
+    meta: tableUnder(meta, prefix),
+    headers: tableUnder(headers, prefix),
+    blocks: tableUnder(blocks, prefix),
+    keys: tableUnder(keys, prefix),
+  };
+}
+
+function tableUnder(table: Plain, prefix: Buffer): Table {
+  const within = (key: Buffer): Buffer => Buffer.concat([prefix, key]);
+  const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
+  const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
+  const downwards = { ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }), reverse: true };
+  const firstOf = (range: RangeOptions): Buffer | undefined => {
+    for (const key of table.getKeys({ ...range, limit: 1 })) return key.subarray(prefix.length);
+    return undefined;
+  };
+  return {
+    get: (key) => table.get(within(key)),
+    put: (key, value) => table.put(within(key), value),
+    remove: (key) => table.remove(within(key)),
+    prefetch: async (keys) => void (await table.prefetch(keys.map(within))),
+    clearAsync: async () => {
+      for (;;) {
+        const some = [...table.getKeys({ ...upwards, limit: CLEARED_AT_ONCE })];
+        if (some.length === 0) return;
+        await Promise.all(some.map((key) => table.remove(key)));
+      }
+    },
+    firstKey: () => firstOf(upwards),
+    lastKey: () => firstOf(downwards),
+    entries: (after, limit) => {
+      const from = after === undefined ? {} : { start: within(after), exclusiveStart: true };
+      const found = [...table.getRange({ ...upwards, ...from, limit })];
+      return found.map(({ key, value }) => ({ key: key.subarray(prefix.length), value }));
+    },
+  };
+}

@@ -1,0 +1,105 @@
+// The store of a process: the chains of all its lanes in one LMDB file (docs/decisions/0015). Appends of all lanes in
+// one turn of the event loop share a transaction, and so a sync. The chains stay apart: each lane has its own head, its
+// own window of keys, and its own check when it is opened.
+import { makeFolder } from '../../base/home.js';
+import type { RegistryCopy } from '../../base/ports.js';
+import { META, claimFor, readRetained, verifiedHead, written } from './chain-file.js';
+import { laneFile, lanesPath, openEnvironment, type Environment } from './environment.js';
+import { LmdbStore, type StoreOptions } from './lmdb-store.js';
+import { migrate, type MoveWatcher } from './migrate.js';
+import { watchReaders } from './readers.js';
+import { cannotBeMade, readFailed } from './store-errors.js';
+import { takeWriterLock } from './writer-lock.js';
+
+export interface StoreWatcher extends MoveWatcher {
+  /** A living process has read for so long that the file grows, because its pages cannot be used again. */
+  heldBack?: (pid: number) => void;
+}
+
+export class LaneStores {
+  private readonly open = new Set<LmdbStore>();
+
+  private constructor(
+    private readonly dir: string,
+    private readonly environment: Environment,
+    private readonly stopWatching: () => void,
+    private readonly unlock: () => void,
+  ) {}
+
+  /**
+   * Takes the writer's lock for all lanes, and migrates the `chain.mdb` of an earlier release. Throws SeqError
+   * STORE_UNREADABLE, STORE_LOCKED or STORE_NO_ROOM (78), STORE_FOREIGN (76), or the reason of `watcher.signal`.
+   */
+  static async open(dir: string, watcher: StoreWatcher = {}): Promise<LaneStores> {
+    try {
+      makeFolder(dir);
+    } catch (error) {
+      throw cannotBeMade(dir, error);
+    }
+    const lock = takeWriterLock(dir);
+    const { afterCrash } = lock;
+    let environment: Environment | undefined;
+    const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
+    try {
+      await migrate(dir, opened, { ...watcher, afterCrash });
+      const stopWatching = watchReaders(opened().root, (pid) => watcher.heldBack?.(pid));
+      return new LaneStores(dir, opened(), stopWatching, () => lock.release());
+    } catch (error) {
+      await environment?.root.close();
+      lock.release(!afterCrash);
+      throw error === watcher.signal?.reason ? error : readFailed(dir, error);
+    }
+  }
+
+  /**
+   * Opens or creates the chain of one lane. Closing it calls `closed`, and leaves the other lanes open. Throws SeqError
+   * STORE_FOREIGN (76) or STORE_UNREADABLE (78).
+   */
+  async lane(options: Omit<StoreOptions, 'dir'>, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
+    const { cluster, lane, generation = 0 } = options;
+    const file = laneFile(this.environment, lane);
+    try {
+      await claimFor(file, this.dir, { cluster, lane, generation });
+      const head = verifiedHead(file, this.dir, { cluster, lane });
+      const forget = (): Promise<void> => {
+        this.open.delete(store);
+        return closed();
+      };
+      const store = new LmdbStore(file, forget, { ...options, dir: this.dir }, head, readRetained(file));
+      this.open.add(store);
+      if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);
+      return store;
+    } catch (error) {
+      throw readFailed(this.dir, error);
+    }
+  }
+
+  /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */
+  keepRegistry(copy: RegistryCopy): Promise<void> {
+    return written(this.dir, laneFile(this.environment, '').meta.put(META.registry, Buffer.from(JSON.stringify(copy))));
+  }
+
+  /** How many write transactions the environment has had. */
+  get transactions(): number {
+    return (this.environment.root.getStats() as { lastTxnId: number }).lastTxnId;
+  }
+
+  /** Closes the lanes that are still open, and then the file. */
+  async close(): Promise<void> {
+    this.stopWatching();
+    await Promise.all([...this.open].map((store) => store.close()));
+    await this.environment.root.close();
+    this.unlock();
+  }
+}
+
+/** Opens the store and one lane of it. Closing the lane closes the store. */
+export async function openStore(options: StoreOptions): Promise<LmdbStore> {
+  const stores = await LaneStores.open(options.dir);
+  try {
+    return await stores.lane(options, () => stores.close());
+  } catch (error) {
+    await stores.close();
+    throw error;
+  }
+}

@@ -1,0 +1,151 @@
+// Reads a store from another process while its sequencer writes. Every call sees the newest synced state. The reader
+// changes nothing except the file's length, where LMDB cut off the end (meta-pages.ts).
+import { existsSync } from 'node:fs';
+import { blockHash, genesisHash } from '../../format/block.js';
+import { parseObject } from '../../base/http-answer.js';
+import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import {
+  META,
+  isMarker,
+  lastHeight,
+  mustBeOneChain,
+  readAbout,
+  readBlock,
+  readHeader,
+  type About,
+  type ChainFile,
+} from './chain-file.js';
+import { laneFile, lanesIn, lanesPath, openEnvironment } from './environment.js';
+import { openFirstChain } from './first-layout.js';
+import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
+
+export interface StoreReader {
+  readonly cluster: string;
+  readonly lane: string;
+  /** The newest generation of the cluster that its sequencer served. 0 when it was not recorded. */
+  readonly generation: number;
+  /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
+  readonly config: string | undefined;
+  /** Highest synced block; height 0 and the genesis hash when empty. */
+  head(): { height: Height; hash: Hash };
+  /** Throws STORE_DAMAGED when the block's bytes do not match its hash. */
+  get(height: Height): CommittedBlock | undefined;
+  /** Blocks from…to (inclusive; the default is the present head), in order. They are read one by one. */
+  range(from: Height, to?: Height): IterableIterator<CommittedBlock>;
+  close(): Promise<void>;
+}
+
+/** Every chain in a store's directory, whichever release wrote it. */
+export interface StoreFolder {
+  readonly lanes: string[];
+  readonly registry: RegistryCopy | undefined;
+  chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
+  close(): Promise<void>;
+}
+
+interface Chain {
+  file: ChainFile;
+  about: About;
+}
+
+/** Throws SeqError STORE_NOT_FOUND (66), STORE_FOREIGN (76) or STORE_UNREADABLE (78). */
+export function openStoreFolder(dir: string): StoreFolder {
+  const chains = new Map<string, Chain>();
+  let registry: RegistryCopy | undefined;
+  const closers: (() => Promise<void>)[] = [];
+  const close = async (): Promise<void> => void (await Promise.all(closers.map((closer) => closer())));
+  try {
+    // First the file that a migration replaces: what has left it by now is whole in the other one.
+    const first = openFirstChain(dir, { readOnly: true });
+    if (typeof first !== 'string') {
+      closers.push(first.close);
+      chains.set(first.about.lane, first);
+    }
+    if (existsSync(lanesPath(dir))) {
+      const environment = openEnvironment(dir, lanesPath(dir), { readOnly: true });
+      closers.push(() => environment.root.close());
+      registry = readRegistryCopy(laneFile(environment, ''));
+      for (const lane of lanesIn(environment)) {
+        const [file, other] = [laneFile(environment, lane), chains.get(lane)];
+        const about = other && isMarker(file) ? undefined : readAbout(file, dir);
+        if (about) chains.set(lane, other ? longerOf(other, { file, about }, dir) : { file, about });
+      }
+    } else if (chains.size === 0) throw absent(dir);
+  } catch (error) {
+    void close();
+    throw readFailed(dir, error);
+  }
+  const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
+    const chain = chains.get(lane);
+    return chain && reader(chain.file, dir, chain.about);
+  };
+  return { lanes: [...chains.keys()], registry, chainOf, close };
+}
+
+/** A damaged copy counts as none: the chains do not depend on it. */
+function readRegistryCopy({ meta }: ChainFile): RegistryCopy | undefined {
+  const { cluster, entries } = (parseObject(meta.get(META.registry) ?? Buffer.alloc(0)) ?? {}) as Partial<RegistryCopy>;
+  if (typeof cluster !== 'string' || !Array.isArray(entries)) return undefined;
+  return { cluster, entries: entries.filter((one) => typeof one?.name === 'string' && typeof one.text === 'string') };
+}
+
+/** Release 0.1.0 may have left a lane in both files: once it ran alone, and once with `--lanes`. */
+function longerOf(a: Chain, b: Chain, dir: string): Chain {
+  if (a.about.cluster !== b.about.cluster) throw twoChains(dir, a.about.lane);
+  mustBeOneChain(a.file, b.file, dir, a.about.lane);
+  const generation = Math.max(a.about.generation, b.about.generation);
+  return { file: lastHeight(a.file) > lastHeight(b.file) ? a.file : b.file, about: { ...a.about, generation } };
+}
+
+/** The chain of `lane`. Without a lane, a store of a single lane gives that one. Throws as `openStoreFolder`. */
+export function openStoreReader(dir: string, lane = ''): StoreReader {
+  const folder = openStoreFolder(dir);
+  const chain = folder.chainOf(lane === '' && folder.lanes.length === 1 ? folder.lanes[0]! : lane);
+  if (chain !== undefined) return { ...chain, close: () => folder.close() };
+  void folder.close();
+  throw noSuchLane(dir, lane, folder.lanes);
+}
+
+function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, 'close'> {
+  /** Each read has a transaction of its own. One that stayed open would keep the writer from reusing pages. */
+  const fresh = <T>(read: () => T): T => {
+    file.root.resetReadTxn();
+    try {
+      return read();
+    } catch (error) {
+      throw readFailed(dir, error);
+    } finally {
+      file.root.resetReadTxn();
+    }
+  };
+  const get = (height: Height): CommittedBlock | undefined =>
+    fresh(() => {
+      const block = Number.isSafeInteger(height) && height >= 1 ? readBlock(file, height) : undefined;
+      if (block !== undefined && blockHash(block) !== block.hash) throw damagedBlock(height, dir);
+      return block;
+    });
+  const head = (): { height: Height; hash: Hash } =>
+    fresh(() => {
+      const height = lastHeight(file);
+      if (height === 0) return { height, hash: genesisHash(about.cluster, about.lane) };
+      const header = readHeader(file, height);
+      if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);
+      return { height, hash: header.hash };
+    });
+  return {
+    cluster: about.cluster,
+    lane: about.lane,
+    generation: about.generation,
+    config: file.meta.get(META.config)?.toString(),
+    head,
+    get,
+    *range(from, to = head().height) {
+      for (let height = Math.max(1, from); height <= to; height++) {
+        const block = get(height);
+        if (block === undefined) return;
+        yield block;
+      }
+    },
+  };
+}

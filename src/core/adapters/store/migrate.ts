@@ -1,0 +1,179 @@
+// Moves a chain from the `chain.mdb` of release 0.1.0 into `lanes.mdb`, and back (docs/UPGRADING.md). Records are
+// copied as they are, so receipts stay the same. At every moment one of the two files holds the whole chain and the
+// other is refused by every release, or both hold it. So `kill -9` loses nothing, and the next start goes on.
+import { existsSync, rmSync, statfsSync, statSync } from 'node:fs';
+import type { Height } from '../../protocol/types.js';
+import {
+  META,
+  isMarker,
+  lastHeight,
+  mustBeOneChain,
+  readAbout,
+  readHeader,
+  syncDirectory,
+  verifiedHead,
+  writeMarker,
+  written,
+  type About,
+  type ChainFile,
+} from './chain-file.js';
+import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
+import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
+import { heightKey } from './records.js';
+import { absent, noRoom, noSuchLane, readFailed, twoChains } from './store-errors.js';
+import { takeWriterLock } from './writer-lock.js';
+
+export interface MoveWatcher {
+  /** Called before the first block is copied and after each transaction. */
+  progress?: (at: { lane: string; done: Height; total: Height }) => void;
+  /** Ends the move between two transactions. The next attempt goes on from there. */
+  signal?: AbortSignal;
+}
+
+/** One transaction copies at most this much, so that memory does not grow with the chain. */
+const AT_ONCE = { bytes: 16 * 1024 * 1024, records: 20_000 };
+/** The keys of `lanes.mdb` are longer, and LMDB needs pages to copy into. */
+const ROOM_FACTOR = 1.2;
+
+/** The caller holds the writer's lock. `lanes` opens `lanes.mdb`: a store that is refused gets no new file. */
+export async function migrate(
+  dir: string,
+  lanes: () => Environment,
+  watcher: MoveWatcher & { afterCrash: boolean },
+): Promise<void> {
+  const first = openFirstChain(dir, { afterCrash: watcher.afterCrash });
+  if (first === 'marker') return;
+  if (first !== 'none') await moveIntoLanes(dir, first, lanes, watcher).finally(() => first.close());
+  await markFirstChain(dir);
+}
+
+async function moveIntoLanes(
+  dir: string,
+  { file: source, about }: FirstChain,
+  lanes: () => Environment,
+  watcher: MoveWatcher,
+): Promise<void> {
+  const height = verifiedHead(source, dir, about)?.height ?? 0;
+  const target = laneFile(lanes(), about.lane);
+  const unfinished = isMarker(target);
+  const there = unfinished ? undefined : readAbout(target, dir);
+  if (there !== undefined && there.cluster !== about.cluster) throw twoChains(dir, about.lane);
+  mustBeOneChain(source, target, dir, about.lane);
+  const held = lastHeight(target);
+  if (unfinished && held > height) throw twoChains(dir, about.lane);
+  const merged = { ...about, generation: Math.max(about.generation, there?.generation ?? 0) };
+  if (there === undefined || held < height) {
+    mustHaveRoom(dir, (allocatedBytes(chainPath(dir)) * (height - held)) / Math.max(1, height));
+    await writeMarker(target, dir, merged);
+    await copyChain({ dir, source, target, about: merged }, watcher);
+  } else await written(dir, target.meta.put(META.about, Buffer.from(JSON.stringify(merged))));
+  verifiedHead(target, dir, merged);
+  syncDirectory(dir);
+}
+
+export interface Downgrade {
+  /** `there`: the lane was in `chain.mdb` before. */
+  outcome: 'moved' | 'there';
+  height: Height;
+}
+
+/**
+ * Moves one lane into `chain.mdb`, for an earlier release that runs it alone. Throws as `LaneStores.open` does, or
+ * STORE_NOT_FOUND (66).
+ */
+export async function downgrade(dir: string, lane: string, watcher: MoveWatcher = {}): Promise<Downgrade> {
+  if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw absent(dir);
+  const lock = takeWriterLock(dir);
+  let environment: Environment | undefined;
+  try {
+    if (!existsSync(lanesPath(dir))) return await alreadyThere(dir, lane, []);
+    const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
+    if (!lanesIn(lanes).includes(lane)) return await alreadyThere(dir, lane, lanesIn(lanes));
+    // An interrupted move, or a store that an earlier release used both ways, becomes one file first.
+    await migrate(dir, () => lanes, { ...watcher, afterCrash: lock.afterCrash });
+    const [source, names] = [laneFile(lanes, lane), lanesIn(lanes)];
+    const about = readAbout(source, dir);
+    if (about === undefined) throw absent(dir);
+    const height = verifiedHead(source, dir, about)?.height ?? 0;
+    mustHaveRoom(dir, names.length === 1 ? allocatedBytes(lanesPath(dir)) : payloadBytes(source));
+    await replaceFirstChain(dir, (target) => copyChain({ dir, source, target, about }, watcher));
+    // Release 0.1.0 prefers `lanes.mdb` when it recovers, and would take the copy that grows stale there for the chain.
+    await writeMarker(source, dir, about);
+    if (names.length === 1) for (const end of ['', '-lock']) rmSync(`${lanesPath(dir)}${end}`, { force: true });
+    return { outcome: 'moved', height };
+  } catch (error) {
+    throw error === watcher.signal?.reason ? error : readFailed(dir, error);
+  } finally {
+    await environment?.root.close();
+    lock.release(!lock.afterCrash);
+  }
+}
+
+async function alreadyThere(dir: string, lane: string, others: string[]): Promise<Downgrade> {
+  const first = openFirstChain(dir, {});
+  if (typeof first === 'string') throw noSuchLane(dir, lane, others);
+  const height = lastHeight(first.file);
+  await first.close();
+  if (first.about.lane !== lane) throw noSuchLane(dir, lane, [first.about.lane, ...others]);
+  return { outcome: 'there', height };
+}
+
+interface Copy {
+  dir: string;
+  source: ChainFile;
+  target: ChainFile;
+  about: About;
+}
+
+/** Copies the blocks that `target` lacks, and all keys. The last transaction makes `target` a chain that opens. */
+async function copyChain({ dir, source, target, about }: Copy, { progress, signal }: MoveWatcher): Promise<void> {
+  const transaction = (work: () => void): Promise<void> => {
+    signal?.throwIfAborted();
+    return written(dir, target.root.batch(work));
+  };
+  const total = lastHeight(source);
+  let done = lastHeight(target);
+  progress?.({ lane: about.lane, done, total });
+  while (done < total) {
+    const last = Math.min(total, done + AT_ONCE.records);
+    await transaction(() => {
+      for (let bytes = 0; done < last && bytes < AT_ONCE.bytes;) bytes += copyBlock(source, target, ++done);
+    });
+    progress?.({ lane: about.lane, done, total });
+  }
+  await target.keys.clearAsync();
+  let keys = source.keys.entries(undefined, AT_ONCE.records);
+  for (; keys.length > 0; keys = source.keys.entries(keys.at(-1)!.key, AT_ONCE.records))
+    await transaction(() => keys.forEach(({ key, value }) => void target.keys.put(key, value)));
+  await transaction(() => {
+    for (const key of [META.head, META.window, META.rebuild]) {
+      const value = source.meta.get(key);
+      void (value === undefined ? target.meta.remove(key) : target.meta.put(key, value));
+    }
+    void target.meta.put(META.about, Buffer.from(JSON.stringify(about)));
+  });
+}
+
+/** A damaged block is copied as it is: its sequencer finds it and repairs it. Returns the size of the payload. */
+function copyBlock(source: ChainFile, target: ChainFile, height: Height): number {
+  const key = heightKey(height);
+  const [header, data] = [source.headers.get(key), source.blocks.get(key)];
+  if (header !== undefined) void target.headers.put(key, header);
+  if (data !== undefined) void target.blocks.put(key, data);
+  return data?.length ?? 0;
+}
+
+function mustHaveRoom(dir: string, bytes: number): void {
+  const { bavail, bsize } = statfsSync(dir);
+  const needed = Math.ceil(bytes * ROOM_FACTOR);
+  if (bavail * bsize < needed) throw noRoom(dir, { needed, free: bavail * bsize });
+}
+
+/** Not the file's length: LMDB may leave holes. */
+const allocatedBytes = (path: string): number => statSync(path).blocks * 512;
+
+function payloadBytes(file: ChainFile): number {
+  let bytes = 0;
+  for (let height = lastHeight(file); height > 0; height--) bytes += readHeader(file, height)?.size ?? 0;
+  return bytes;
+}

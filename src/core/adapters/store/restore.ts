@@ -1,0 +1,69 @@
+// Makes a store from chains that come from elsewhere. It is written into a draft directory, and appears in one step
+// when it is whole: a part of a chain must never pass for the chain in a recovery.
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { makeFolder } from '../../base/home.js';
+import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
+import { syncDirectory, type About } from './chain-file.js';
+import { lanesPath } from './environment.js';
+import { chainPath, markFirstChain, openFirstChain } from './first-layout.js';
+import { LaneStores } from './lane-stores.js';
+import { cannotBeMade, notEmpty } from './store-errors.js';
+import { takeWriterLock } from './writer-lock.js';
+
+export interface RestoredChain extends Omit<About, 'format'> {
+  config?: string | undefined;
+  blocks: AsyncIterable<CommittedBlock[]>;
+}
+
+/** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what a chain's blocks throw. */
+export async function restoreStore(dir: string, chains: RestoredChain[], registry?: RegistryCopy): Promise<void> {
+  try {
+    makeFolder(dir);
+  } catch (error) {
+    throw cannotBeMade(dir, error);
+  }
+  const lock = takeWriterLock(dir);
+  const draft = join(dir, 'restore.draft');
+  try {
+    if (existsSync(lanesPath(dir)) || (existsSync(chainPath(dir)) && !(await isMarked(dir)))) throw notEmpty(dir);
+    rmSync(draft, { recursive: true, force: true });
+    const stores = await LaneStores.open(draft);
+    try {
+      for (const chain of chains) await fill(stores, chain);
+      if (registry) await stores.keepRegistry(registry);
+    } finally {
+      await stores.close();
+    }
+    await markFirstChain(dir);
+    renameSync(lanesPath(draft), lanesPath(dir));
+    syncDirectory(dir);
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+    lock.release();
+  }
+}
+
+async function isMarked(dir: string): Promise<boolean> {
+  const first = openFirstChain(dir, {});
+  if (typeof first !== 'string') await first.close();
+  return first === 'marker';
+}
+
+async function fill(stores: LaneStores, { cluster, lane, generation, config, blocks }: RestoredChain): Promise<void> {
+  const configuration = parseConfiguration(config ?? '');
+  // Where the lane's window is not known, every key is kept. The sequencer narrows the window at its first block.
+  const { dedupItems = Infinity, dedupMs = Infinity } = configuration?.settings ?? {};
+  const store = await stores.lane({ cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
+  if (configuration) store.keepSettings(configuration);
+  // One part is synced while the next is read.
+  let syncing: Promise<unknown> = Promise.resolve();
+  for await (const some of blocks) {
+    await syncing;
+    syncing = Promise.all(some.map((block) => store.append(block)));
+    syncing.catch(() => undefined);
+  }
+  await syncing;
+  await store.close();
+}

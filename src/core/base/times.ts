@@ -1,0 +1,181 @@
+// Every time that a lane or its host waits for, in one place (docs/PROTOCOL.md section 10). All are in ms. They say who
+// tries what and when; the only time that safety depends on is the usable lease (config.ts).
+import type { Backoff } from './backoff.js';
+import { usableLeaseMs, type Timing } from './config.js';
+
+/**
+ * A round trip on a local network, with the work at both ends. Loops that pause for a multiple of it also wait for
+ * their answers, so a slower link slows them down by itself.
+ */
+const ROUND_TRIP_MS = 5;
+/** From the release of a lock to the first block of the successor: probe, promotion, claim, write and two syncs. */
+const TAKEOVER_MS = 6 * ROUND_TRIP_MS;
+const SECOND = 1000;
+const MINUTE = 60 * SECOND;
+
+/** The times that no setting changes. */
+export const TIMES = {
+  /** The pause between two attempts or probes while somebody waits for the result. */
+  retryMs: ROUND_TRIP_MS,
+  /** Candidates try this far apart, so that they do not split the votes. Also the pause while a follower catches up. */
+  turnMs: 3 * ROUND_TRIP_MS,
+  /** Calls that would compete with a successor's first block wait this long. */
+  takeoverMs: TAKEOVER_MS,
+  /** When one node reports that the lock is gone, the others have this long to report it, too. */
+  hintsMs: 2,
+  /** After a sync, a leader waits at least this long for the submitters that it has just answered. */
+  batchingMs: 2,
+  /** A leader is not called stalled sooner, however short its block time is. */
+  stalledMs: 250,
+  /** A release is not awaited longer: the lock expires anyway. */
+  releaseLimitMs: 100,
+  /** The reading of a lease is planned this much earlier than needed, because timers may be late. */
+  leaseSlackMs: 50,
+  /** An idle lane checks this often for news that belong in its presence record. */
+  newsCheckMs: 5 * SECOND,
+  /** Damage is reported to the leader again after this time, which is longer than a report stays on the nodes. */
+  damageReportMs: 12 * SECOND,
+  /** A leader gives up an operator's repair order after this time. */
+  repairLimitMs: 10 * MINUTE,
+  /** The pause between two renewals of a term for the same node. Twice the longest without one resets it. */
+  termRenewal: { firstMs: SECOND, mostMs: MINUTE },
+  /** A block's timestamp gains at most this much on the time that has passed since its parent. */
+  timestampGainMs: SECOND,
+  /** A leap of the nodes' clocks that lasts this long is believed. */
+  clockLeapMs: MINUTE,
+  /** The limit for reading the copy of a damaged block, and the pause before the next attempt. */
+  storeRepairMs: 2 * SECOND,
+  /** The scrub of a store pauses between two steps, and between two passes. */
+  scrubStepMs: 100,
+  scrubPassMs: 60 * MINUTE,
+} as const;
+
+/** The times of a host, for what it does besides running each lane. */
+export const HOST_TIMES = {
+  /** The host notes this often that its event loop runs. */
+  loopMs: 500,
+  /** The pause before a lane that has failed is started again. A lane that ran for the longest pause starts afresh. */
+  laneRestart: { firstMs: SECOND, mostMs: MINUTE },
+  /** The registry is read this often. A large one is read less often, because a change asks for a reading anyway. */
+  registry: { everyMs: 2 * SECOND, perLaneMs: 10, mostMs: 20 * SECOND },
+  /** After a node has changed, the registry is read this often until all nodes remember it. */
+  registryRetryMs: 100,
+  /** A lone leader of the default lane checks this often that the nodes remember the registry. */
+  registryKeepMs: 5 * SECOND,
+  /** Resting lanes are renewed in groups this far apart. The leases of a group end together when the host dies. */
+  restTickMs: 150,
+  /** Only a few probes or promotions begin within this time, because the commits of other lanes wait behind them. */
+  burstMs: 4 * ROUND_TRIP_MS,
+  /** Background work keeps its slot at least this long, and while the host is busy, at least `busySlotMs`. */
+  slotMs: 8 * ROUND_TRIP_MS,
+  busySlotMs: 600,
+  /** The host is busy when enough lanes have changed their leader or re-admitted a node within this time. */
+  busyWithinMs: SECOND,
+  /** A re-admission keeps its slot at least this long. A longer hold is computed anew after `regainCheckMs`. */
+  regainSlotMs: 12 * ROUND_TRIP_MS,
+  regainCheckMs: 500,
+  /** Hand-overs are this far apart. Those of a drain begin at its multiples, so that they share calls and syncs. */
+  handOverStepMs: 5 * ROUND_TRIP_MS,
+  /** A drain checks this often what remains, and reports it this often. */
+  drainPollMs: 10 * ROUND_TRIP_MS,
+  drainProgressMs: 250,
+  /** When no lane has left for this long, the log names those that hold the drain up. */
+  drainStuckMs: 2 * SECOND,
+  /** A drained host waits this long for a busy client's next request, whose reply says that the lane has moved. */
+  nextRequestMs: 500,
+  /** The last record of a process stays long enough for `seq lane drain --wait` to read it. */
+  lastRecordMs: 30 * SECOND,
+  /** A server that no lane has used for this long is let go. A lane writes its record at least twice in that time. */
+  unusedNodeMs: 400 * SECOND,
+} as const;
+
+/** The times that follow from the settings, and from how much of the process a lane may use. */
+export interface LaneTimes {
+  /** A resting lane extends its lease this often. */
+  restMs: number;
+  /** The last probe of a lease is made this long before its end, when its holder has given up by its own clock. */
+  beforeExpiryMs: number;
+  /** A hand-over keeps the lane for the successor this long. If that has just died, the others wait as long. */
+  handOverMs: number;
+  /** A leader that stops looks for its successor this long, to pass waiting submissions on. */
+  successorLimitMs: number;
+  /** A disk whose sync takes longer counts as hung. */
+  syncLimitMs: number;
+  /** The pause after attempts to lead that keep failing for the same reason. */
+  attempts: Backoff;
+  /** A leader probes a node that it has lost this often. */
+  regainMs: number;
+  /** A node that is not where the list has it is sought at its other address this often. */
+  addressCheckMs: number;
+  /** Readers take a presence record for stale after this time. */
+  recordTtlMs: number;
+
+  /** A node that answers this much later than a quorum still takes part. */
+  graceMs: number;
+  /** The limit of a leader's call to one node. */
+  termCallMs: number;
+  /** One read of a node's stream waits this long for a block. */
+  tailMs: number;
+  /** A settled follower only reads the lease, and probes after one to two times this long. 0: it probes every poll. */
+  settledProbeMs: number;
+  /** A follower that is not next probes this long after a lock went, and sees the successor too. 0: at once. */
+  standbyMs: number;
+  /** The first presence record is written after this time. */
+  firstRecordMs: number;
+  /** A change of role is announced this much later, so that it does not delay the first block of a term. */
+  announceMs: number;
+  /** A presence record without news is written again after one to two times this long, and at most once a poll. */
+  rewriteMs: number;
+  /** The nodes keep a presence record this long. */
+  recordKeptMs: number;
+  /** The first scrub of the store begins at a random moment within this time. */
+  firstScrubMs: number;
+}
+
+/** For a lane that has the process and its connections to itself. */
+export function laneTimes({ ttlMs, blockTimeMs, nodeTimeoutMs, pollMs, retryMs }: Timing): LaneTimes {
+  const recordTtlMs = Math.max(3 * SECOND, 4 * pollMs);
+  return {
+    // Every 1.5 s, if as much of the lease is left then. Short block times must not make quiet lanes expensive.
+    restMs: Math.max(blockTimeMs, Math.min(1500, ttlMs - 1500)),
+    beforeExpiryMs: Math.min(ROUND_TRIP_MS, ttlMs - usableLeaseMs(ttlMs)),
+    handOverMs: Math.ceil(ttlMs / 3),
+    successorLimitMs: Math.min(ttlMs, 400),
+    syncLimitMs: Math.max(ttlMs, SECOND),
+    attempts: { firstMs: 2 * retryMs, mostMs: Math.max(5 * SECOND, 2 * ttlMs) },
+    regainMs: Math.min(pollMs, ttlMs / 3),
+    addressCheckMs: 4 * pollMs,
+    recordTtlMs,
+
+    graceMs: 3,
+    termCallMs: nodeTimeoutMs,
+    tailMs: Math.min(pollMs, ttlMs),
+    settledProbeMs: 0,
+    standbyMs: 0,
+    firstRecordMs: 0,
+    announceMs: TAKEOVER_MS,
+    rewriteMs: 0,
+    recordKeptMs: recordTtlMs,
+    firstScrubMs: MINUTE,
+  };
+}
+
+/** For one of many lanes. Its calls queue behind those of others, and whatever it does when idle is multiplied. */
+export function sharedLaneTimes(timing: Timing): LaneTimes {
+  return {
+    ...laneTimes(timing),
+    graceMs: 4 * ROUND_TRIP_MS,
+    termCallMs: Math.max(timing.nodeTimeoutMs, Math.min(250, timing.ttlMs / 12)),
+    tailMs: 10 * MINUTE,
+    settledProbeMs: MINUTE,
+    standbyMs: TAKEOVER_MS + 2 * ROUND_TRIP_MS,
+    // By then the first probe has been answered. Others pass over a process that says it is not ready.
+    firstRecordMs: timing.pollMs,
+    // By then the first block is stored, which would be news again.
+    announceMs: 5 * TAKEOVER_MS,
+    // The record of the process proves that the lane's record is alive.
+    rewriteMs: 90 * SECOND,
+    recordKeptMs: 10 * MINUTE,
+    firstScrubMs: 15 * MINUTE,
+  };
+}

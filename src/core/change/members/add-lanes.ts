@@ -1,0 +1,130 @@
+// Adds lanes to a cluster (`seq lane add`): makes each one on the nodes, then lists them in the registry
+// (docs/decisions/0015). So an open entry names a lane that exists. Many lanes go in pieces. After a break the same
+// command goes on: what is made is found, what is listed is left as it is.
+import { shellLine } from '../../base/steps.js';
+import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { requireNewName } from '../operate/bootstrap.js';
+import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
+import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
+import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
+import { inTurns, namesText } from './lane-nodes.js';
+import {
+  changeLanes,
+  isForgotten,
+  readRegistry,
+  surveyRegistry,
+  type Registry,
+  type RegistryNodes,
+} from '../../fleet/registry.js';
+
+export interface AddLanesOptions extends RegistryNodes, Omit<MakeOptions, 'nodes'> {
+  names: readonly string[];
+  operator: Operator;
+  reason: string;
+  step: (doing: string) => void;
+}
+
+/** `listed`: it was there. `found`: it was made before, and is listed now. `made`: both were done now. */
+export type Added = 'listed' | 'found' | 'made';
+
+interface AddedLane {
+  name: string;
+  how: Added;
+}
+
+export interface AddLanesDone {
+  lanes: AddedLane[];
+  warnings: string[];
+}
+
+const AT_ONCE = 16;
+/** Lanes that are made before they are listed. */
+const PIECE = 128;
+
+export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> {
+  const { names, random, operator, clock, command } = options;
+  options.step('reading the lanes of the cluster');
+  const registry = await registryFor(options);
+  const { lanes: known, possible } = registry;
+  refuseNewerEntries(registry, names);
+  const removed = names.filter(
+    (name) => known.get(name)?.state === 'removed' || possible.get(name)?.state === 'removed',
+  );
+  if (removed.length > 0) throw laneRemoved(removed);
+  const isListed = (name: string): boolean => known.get(name)?.state === 'open';
+  const done = new Map<string, Added>();
+  for (const name of names) if (isListed(name) && !options.anew) done.set(name, 'listed');
+  const rest = names.filter((name) => !done.has(name));
+  rest.forEach(requireNewName);
+  const warnings: string[] = [];
+  for (let at = 0; at < rest.length; at += PIECE) {
+    const piece = rest.slice(at, at + PIECE);
+    options.step(`making lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
+    const made = await inTurns(piece, AT_ONCE, async (name) => ({
+      name,
+      ...(await makeLane(name, registry, options)),
+    }));
+    for (const { name, how } of made) done.set(name, how === 'found' && isListed(name) ? 'listed' : how);
+    if (at === 0) warnings.push(...cautions(made));
+    if (options.dryRun) continue;
+    const writer = random.hex(8);
+    const atMs = Math.floor(clock.wall());
+    const entries = made
+      .filter(({ name }) => done.get(name) !== 'listed')
+      .map(({ name, isAnew }): LaneEntry => {
+        // A store may have an entry of the lane's predecessor. No count of changes comes near the time in seconds.
+        const version = Math.max(nextVersion(registry, name), isAnew ? Math.floor(atMs / 1000) : 0);
+        return { name, version, state: 'open', writer, by: operator.by, atMs };
+      });
+    options.step('listing them on the nodes');
+    options.changing('unknown', []);
+    const { stored, failed } = await changeLanes(options, registry, entries, [shellLine(command)]);
+    options.changing('some', stored);
+    for (const { node, why } of failed) if (at === 0) warnings.push(`${node} does not list them yet: ${why}`);
+  }
+  const lanes = names.map((name) => ({ name, how: done.get(name)! }));
+  const changed = lanes.filter(({ how }) => how !== 'listed');
+  if (!options.dryRun && changed.length > 0) {
+    const record = await recordAdded(changed, options);
+    if (record !== '') warnings.push(record);
+  }
+  return { lanes, warnings };
+}
+
+/** The registry as it is read, or as an operator says that it goes on. */
+async function registryFor(options: AddLanesOptions): Promise<Registry> {
+  const { dryRun, listWasLost, random, operator, clock } = options;
+  if (dryRun) return readRegistry(options);
+  if (!listWasLost || !isForgotten(await surveyRegistry(options))) return (await keepRegistry(options)).registry;
+  options.changing('unknown', []);
+  const mark = lostListEntry({ writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) });
+  return adoptRegistry(options, [mark]);
+}
+
+/** One record for all of them: its text has the first names and their number. */
+function recordAdded(lanes: readonly AddedLane[], { nodes, operator, clock, limitMs, reason }: AddLanesOptions) {
+  return recordChange(
+    nodes,
+    {
+      what: 'lane add',
+      reason,
+      before: 'not listed',
+      after: namesText(lanes.map(({ name }) => name)),
+      outcome: 'open',
+    },
+    operator,
+    clock,
+    limitMs,
+  );
+}
+
+function cautions(made: readonly (MadeLane & { name: string })[]): string[] {
+  const anew = made.filter(({ isAnew }) => isAnew).map(({ name }) => name);
+  const absent = [...new Set(made.flatMap((one) => one.absent))];
+  return [
+    anew.length > 0 &&
+      `${namesText(anew)}: a new chain with a cluster id of its own, because an earlier lane of this name cannot be ` +
+        'ruled out; no receipt, cursor or store of such a lane fits it, and processes of release 0.1.0 do not run it',
+    absent.length > 0 && `made without ${absent.join(', ')}: the leader of each lane admits a node when it is back`,
+  ].filter((text) => text !== false);
+}

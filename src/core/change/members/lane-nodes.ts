@@ -1,0 +1,51 @@
+// What do the nodes hold of one lane? The same servers hold many lanes; each lane has its own record there.
+import { quorumOf } from '../../base/config.js';
+import { clusterNamed, clusterIdOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
+import { refuseNewerNodes } from '../../format/newer.js';
+import type { NodePort } from '../../base/ports.js';
+import { memberViews, type FoundLane } from './find-lane.js';
+
+/** Opens a lane on the nodes of the cluster. All lanes share the connections; whoever opens them closes those. */
+export type OpenLane = (lane: string) => NodePort[];
+
+/** `made`: q nodes are admitted. `begun`: there is something, but no q. */
+export type LaneShows = 'nothing' | 'begun' | 'made' | 'removed' | 'other-cluster' | 'too-few-answers';
+
+/** `cluster`: the one that the lane should belong to, in whatever generation. Throws FORMAT_NEWER. */
+export function whatLaneShows(found: FoundLane, cluster: string): LaneShows {
+  const views = memberViews(found);
+  const quorum = quorumOf(found.members.length);
+  refuseNewerNodes(views, found.members.length);
+  const removed = views.filter(isOfRemovedLane);
+  const others = views.filter((view) => !removed.includes(view));
+  const strange = others.some(
+    (view) => view.cluster !== '' && clusterIdOf(clusterNamed(view.cluster)) !== clusterIdOf(cluster),
+  );
+  if (strange) return 'other-cluster';
+  const remembered = others.filter((view) => view.cluster !== '' && view.pending === '' && !isRetired(view));
+  // One node's word removes no lane: a quorum remembers it.
+  if (remembered.length >= quorum) return 'made';
+  if (removed.length > 0) return 'removed';
+  if (views.length < quorum) return 'too-few-answers';
+  return views.every((view) => view.admission === 'pristine') ? 'nothing' : 'begun';
+}
+
+/** Runs `work` for each, `atOnce` at a time: a pipeline of a thousand scripts would be everybody's time. */
+export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (one: T) => Promise<R>): Promise<R[]> {
+  const results = new Array<R>(all.length);
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < all.length) {
+      const at = next++;
+      results[at] = await work(all[at]!);
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(atOnce, all.length) }, worker));
+  return results;
+}
+
+/** The first few names, and how many there are. */
+export function namesText(names: readonly string[]): string {
+  const shown = names.slice(0, 5).join(', ');
+  return names.length <= 5 ? shown : `${shown} and ${names.length - 5} more`;
+}

@@ -1,0 +1,94 @@
+// Which lanes stand on these servers, and which of them still count one server? Lanes are found through the nodes of
+// the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given to a second
+// chain. So the default lane leaves a server last (docs/decisions/0015).
+import { advice, seq, type NextStep } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { isOfRemovedLane } from '../../format/generation.js';
+import { describeReply } from '../../protocol/describe.js';
+import { serverOf } from '../../protocol/types.js';
+import { entriesOf, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
+import { inTurns, namesText } from './lane-nodes.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess, type NodeAt } from './find-lane.js';
+
+export const LANES_AT_ONCE = 32;
+
+/**
+ * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.
+ * Removed lanes are left out. Throws LANES_UNKNOWN unless q nodes answer.
+ */
+export async function lanesHeld(at: RegistryNodes): Promise<string[]> {
+  const { names, lists } = await scanNodes(at);
+  const listed = [...mergeLanes(lists).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name));
+  return [...new Set([...names, ...listed])].sort();
+}
+
+/**
+ * The lanes that have keys, and each node's registry as it stands: after a power cut none of them counts. Throws
+ * LANES_UNKNOWN unless q nodes answer.
+ */
+export async function scanNodes(at: RegistryNodes): Promise<{ names: string[]; lists: Lanes[] }> {
+  const { nodes, limitMs } = at;
+  const replies = await Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs)));
+  const told = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
+  if (told.length < quorumOf(nodes.length)) {
+    const silent = replies.flatMap((reply, i) =>
+      reply && reply.outcome !== 'accepted' ? [`${nodes[i]!.id}: ${describeReply(reply)}`] : [],
+    );
+    const denied = replies.some((reply) => reply?.outcome === 'refused' && reply.reason === 'NOPERM');
+    throw new SeqError({
+      code: 'LANES_UNKNOWN',
+      exit: denied ? EXIT.denied : EXIT.noQuorum,
+      message: `${told.length} of ${nodes.length} nodes told which lanes they hold: ${silent.join('; ')}`,
+      why: 'each lane has members of its own, and one that is not known would be left behind',
+      changed: 'nothing',
+      next: denied ? [advice('give the user the right +scan'), seq('doctor', { acl: true })] : [seq('status')],
+      retryable: !denied,
+    });
+  }
+  const lists = told.map((one) => entriesOf(one.listed));
+  // One node's word hides no lane with keys.
+  const agreed = judgeLanes(lists, nodes.length).lanes;
+  return { names: told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed'), lists };
+}
+
+/** A quorum of its nodes has given it up. */
+export function isRemoved(found: FoundLane): boolean {
+  const views = memberViews(found);
+  return views.filter(isOfRemovedLane).length >= quorumOf(found.members.length);
+}
+
+/** It was removed, or every node says that it has no record of it: it has no members to change. */
+export function hasNoMembers(found: FoundLane): boolean {
+  return isRemoved(found) || (found.cluster === '' && memberViews(found).length === found.members.length);
+}
+
+/** `cluster init --lane` may have given the same servers other ids. In such a lane an id means another server. */
+export function hasOtherIds({ members }: FoundLane, home: readonly NodeAt[]): boolean {
+  return members.some(({ id, url }) => home.some((node) => node.url === url && node.id !== id));
+}
+
+export function isSameServer(one: AskedNode, other: AskedNode): boolean {
+  const [a, b] = [one, other].map(({ reply }) => (reply.outcome === 'accepted' ? serverOf(reply.value.runId) : ''));
+  return one.url === other.url || (a !== '' && a === b);
+}
+
+/** Throws LANES_LEFT, with `next`, while a lane counts the server that the default lane has for node `id`. */
+export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string, next: NextStep[]): Promise<void> {
+  const server = (await findLane(at, '')).members.find((member) => member.id === id);
+  if (server === undefined) return;
+  const counting = await inTurns(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
+    const found = await findLane(at, lane);
+    return !hasNoMembers(found) && found.members.some((member) => isSameServer(member, server)) ? [lane] : [];
+  });
+  const left = counting.flat();
+  if (left.length === 0) return;
+  const lanes = left.length === 1 ? 'lane' : `${left.length} lanes:`;
+  throw lanesLeft(`${server.url} is still a node of ${lanes} ${namesText(left)}`, next);
+}
+
+export function lanesLeft(message: string, next: NextStep[]): SeqError {
+  const why = 'lanes are found through the nodes of the default lane, so the default lane leaves a server last';
+  return new SeqError({ code: 'LANES_LEFT', exit: EXIT.safety, message, why, changed: 'nothing', next });
+}

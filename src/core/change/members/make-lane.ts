@@ -1,0 +1,131 @@
+// Makes one lane on the nodes, for `seq lane add`. Invariant: a new lane can never pass for an earlier lane of its
+// name. Where the registry and the nodes prove that there was none, it gets the cluster's id. Otherwise it gets an id
+// of its own, and with that another genesis block (docs/decisions/0015).
+import { advice, seq, shellLine } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { generationOf, madeAnew } from '../../format/generation.js';
+import { bootstrap, laneLost } from '../operate/bootstrap.js';
+import type { Random } from '../../base/ports.js';
+import { memberOf, type AgreedSettings } from '../../protocol/configuration.js';
+import { LIST_WAS_LOST } from '../../format/process-lane.js';
+import { namesText, whatLaneShows } from './lane-nodes.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './find-lane.js';
+import type { Registry } from '../../fleet/registry.js';
+
+export interface MadeLane {
+  how: 'found' | 'made';
+  /** It has a cluster id of its own. */
+  isAnew: boolean;
+  /** The members that took no part. */
+  absent: string[];
+}
+
+export interface MakeOptions extends LaneAccess {
+  /** The cluster to which the lanes belong, with its generation. */
+  cluster: string;
+  random: Random;
+  /** The cluster's agreed settings: every lane begins with them. */
+  settings: AgreedSettings;
+  dryRun: boolean;
+  /** The operator says that the list was lost: what the nodes hold of it together counts from now on. */
+  listWasLost: boolean;
+  /** The operator gives up the chain of a lane that no node holds any more: the name begins a new chain. */
+  anew?: boolean;
+  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
+  /** The command, to be repeated after a break. */
+  command: string;
+}
+
+/** The format level from which every process runs a lane that has a cluster id of its own. */
+const ANEW_LEVEL = 2;
+
+export async function makeLane(name: string, registry: Registry, options: MakeOptions): Promise<MadeLane> {
+  const { limitMs, clock, random, settings, dryRun } = options;
+  const found = await findLane(options, name);
+  const shows = whatLaneShows(found, options.cluster);
+  if (shows === 'made') return { how: 'found', isAnew: false, absent: [] };
+  if (shows === 'removed') throw laneRemoved([name]);
+  if (shows === 'other-cluster')
+    throw otherCluster(
+      name,
+      memberViews(found).map((view) => view.cluster),
+      options.cluster,
+    );
+  if (shows === 'nothing' && !options.anew && hadChain(name, registry, options)) throw laneLost(name);
+  const { isAnew, absent } = shows === 'nothing' ? howToBegin(found, registry, options) : howToFinish(found);
+  const cluster = isAnew ? madeAnew(options.cluster, random.hex(4)) : found.cluster || options.cluster;
+  const members = found.members.filter(({ id }) => !absent.includes(id));
+  const nodes = await openFound(options, { ...found, members }, cluster);
+  try {
+    const changing = (): void => options.changing('unknown', []);
+    const left = found.members.filter((member) => !members.includes(member));
+    await bootstrap({ nodes, absent: left, cluster, limitMs, clock, random, settings, dryRun, changing });
+    return { how: 'made', isAnew, absent };
+  } catch (error) {
+    throw aboutLane(name, error, options.command);
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}
+
+/** The lane was listed: the registry says so, or the operator does after a recovery that lost the registry. */
+function hadChain(name: string, { highest }: Registry, { listWasLost, cluster }: MakeOptions): boolean {
+  return highest.has(name) || (listWasLost && highest.has(LIST_WAS_LOST) && generationOf(cluster) > 1);
+}
+
+/** No node that answers holds anything of the lane, and a quorum answers. */
+function howToBegin({ lane, members }: FoundLane, registry: Registry, options: MakeOptions): Omit<MadeLane, 'how'> {
+  const absent = members.flatMap(({ id, reply }) => (reply.outcome === 'unknown' ? id : []));
+  if (registry.highest.has(LIST_WAS_LOST) || registry.highest.has(lane)) return { isAnew: true, absent };
+  // Every lane was made on a quorum. So a quorum that has never lost its memory would show an earlier one.
+  const original = [...registry.answers].filter(([id, { isOriginal }]) => isOriginal && !absent.includes(id));
+  if (absent.length === 0 || original.length >= quorumOf(members.length)) return { isAnew: false, absent };
+  return (options.settings.level ?? 1) >= ANEW_LEVEL ? { isAnew: true, absent } : { isAnew: false, absent: [] };
+}
+
+/** An earlier run was broken off. Its configuration says which members it left out; without one, all must answer. */
+function howToFinish({ members, configuration }: FoundLane): Omit<MadeLane, 'how'> {
+  const isLeftOut = (id: string): boolean =>
+    configuration?.version.epoch === 0 && memberOf(configuration, id)?.memory === '';
+  return { isAnew: false, absent: members.map(({ id }) => id).filter(isLeftOut) };
+}
+
+/** A bootstrap speaks of a cluster that is made. Here it is a lane, and the same command goes on. */
+function aboutLane(name: string, error: unknown, command: string): unknown {
+  if (!(error instanceof SeqError) || error.code.startsWith('LANE_')) return error;
+  const { code, exit, message, why, changed, changedNodes, retryable } = error;
+  const again = code === 'BOOTSTRAP_BROKEN_OFF' || code === 'NODE_UNREACHABLE';
+  const next = again ? [shellLine(command)] : [seq('status', { lane: name })];
+  return new SeqError({
+    ...{ code, exit, changed, changedNodes, retryable, next, cause: error },
+    why: code === 'NODE_UNREACHABLE' ? 'a silent node may hold the last copy of a chain of this name' : why,
+    message: `lane ${name}: ${message}`,
+  });
+}
+
+export function laneRemoved(names: readonly string[]): SeqError {
+  return new SeqError({
+    code: 'LANE_REMOVED',
+    exit: EXIT.precondition,
+    message: `${namesText(names)}: there was a lane of this name, and it was removed`,
+    why: 'stores of sequencers may hold its chain, and would put those blocks into a new lane of the same name',
+    changed: 'nothing',
+    next: [advice('choose another name')],
+  });
+}
+
+function otherCluster(name: string, clusters: string[], own: string): SeqError {
+  const others = [...new Set(clusters.filter((cluster) => cluster !== ''))];
+  return new SeqError({
+    code: 'LANE_OTHER_CLUSTER',
+    exit: EXIT.precondition,
+    message: `lane ${name} of these nodes belongs to cluster ${others.join(', ')}, not to ${own}`,
+    why: 'seq cluster init --lane made it a cluster of its own; listed lanes share the cluster of the default lane',
+    changed: 'nothing',
+    next: [
+      seq('status', { lane: name }),
+      advice('run it as a lane of its own, with seq run --lane, or choose another name'),
+    ],
+  });
+}

@@ -1,0 +1,41 @@
+// May a lane move so far from the default lane? It is found through the default lane's servers. So every quorum of its
+// members must include one of them: otherwise it could be healthy, and nobody would find it (docs/decisions/0015).
+import { advice, seq } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { clusterIdOf } from '../../format/generation.js';
+import type { FoundLane } from './find-lane.js';
+import { isSameServer } from './lanes-held.js';
+
+/**
+ * `url`: where node `id` is afterwards; null when it is removed. Throws LANE_OUT_OF_REACH. A step back towards the
+ * default lane is always allowed. A lane that is a cluster of its own is found by its own list.
+ */
+export function requireWithinReach(
+  lane: FoundLane,
+  home: FoundLane,
+  { id, url }: { id: string; url: string | null },
+): void {
+  if (lane.lane === '' || home.cluster === '' || clusterIdOf(home.cluster) !== clusterIdOf(lane.cluster)) return;
+  const before = lane.members.map((one) => ({ ...one, isAway: !home.members.some((own) => isSameServer(own, one)) }));
+  const after = [
+    ...before.filter((one) => one.id !== id),
+    ...(url === null ? [] : [{ id, isAway: !home.members.some((own) => own.url === url) }]),
+  ];
+  const away = (members: typeof after): string[] => members.filter(({ isAway }) => isAway).map((one) => one.id);
+  const room = (members: typeof after): number => quorumOf(members.length) - away(members).length;
+  if (room(after) > 0 || room(after) >= room(before)) return;
+  throw new SeqError({
+    code: 'LANE_OUT_OF_REACH',
+    exit: EXIT.safety,
+    message:
+      `${away(after).sort().join(', ')} would be a quorum of the lane on servers ` +
+      `that the default lane does not have`,
+    why: 'a lane is found through the servers of the default lane',
+    changed: 'nothing',
+    next: [
+      advice("first make the lane's earlier change in all lanes, with --lanes '*'"),
+      seq('explain', 'LANE_OUT_OF_REACH'),
+    ],
+  });
+}

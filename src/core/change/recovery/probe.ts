@@ -1,0 +1,118 @@
+// Reads what one lane's recovery rests on, and decides (docs/PROTOCOL.md section 8). Nothing is written here. A lane
+// that cannot be recovered is an error that says what is missing.
+import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import type { LaneAccess, NodeAt } from '../members/find-lane.js';
+import { familyOf } from '../../format/generation.js';
+import { tellAll } from '../../nodes/ask-all.js';
+import type { NodePort } from '../../base/ports.js';
+import { commonCluster } from '../../inspect/view/cluster-name.js';
+import { deleteEpoch } from '../../inspect/view/epochs.js';
+import { reachCommand } from '../../inspect/view/reach-command.js';
+import { gather, type Gathered } from './gather.js';
+import { decideRecovery, type Evidence, type RecoveryDecision } from './plan.js';
+import type { WitnessOptions } from './witnesses.js';
+
+type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
+
+export interface ProbeOptions extends Omit<WitnessOptions, 'peers'> {
+  access: LaneAccess;
+  /** Nodes of which the operator says that no other server runs for them than the listed one. */
+  oldGone: readonly string[];
+  /** The command line that repeats the recovery, without a confirmation. */
+  command: string;
+  /** What to do instead when no recovery is possible. */
+  insteadOf(why: Impossible['code']): NextStep[];
+}
+
+/** One lane, and where to look for it. */
+export interface LaneToProbe extends Pick<Evidence, 'emptyChain' | 'announcedOn'> {
+  lane: string;
+  /** As the nodes or the operator name it; '' when nobody does. */
+  cluster: string;
+  members: readonly NodeAt[];
+  /** Members that the operator lists at another address. */
+  listed: readonly NodeAt[];
+  peers: readonly string[];
+  /** Something besides its chain shows that there was such a lane, so it must not be initialised. */
+  existed: boolean;
+}
+
+export interface LaneProbe {
+  /** The generation that the nodes are in; '' when no node shows it. */
+  now: string;
+  decision: Exclude<RecoveryDecision, Impossible>;
+  evidence: Gathered;
+  /** Opens the members under this cluster name; '' takes whatever their records name. */
+  open(cluster: string): Promise<NodePort[]>;
+}
+
+/** Calls `use` while the nodes are open. Throws SeqError when there is nothing to base a recovery on. */
+export async function withProbe<T>(
+  sought: LaneToProbe,
+  options: ProbeOptions,
+  use: (probe: LaneProbe) => T | Promise<T>,
+): Promise<T> {
+  const { access, oldGone, stores, http, signal } = options;
+  const { limitMs, clock } = access;
+  const { lane, peers, emptyChain, announcedOn } = sought;
+  const opened: NodePort[] = [];
+  const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
+    const port = await access.openLaneNode({ cluster, lane }, node);
+    opened.push(port);
+    return port;
+  };
+  /** A node whose agreed server is said to be gone, and is silent, is where the operator lists it. */
+  const whereIs = async (member: NodeAt): Promise<NodeAt> => {
+    const listed = sought.listed.find(({ id, url }) => id === member.id && url !== member.url && oldGone.includes(id));
+    if (listed === undefined) return member;
+    const reply = await (await openOne('', member)).call({ script: 'inspect', brief: true }, limitMs);
+    return reply.outcome === 'unknown' ? listed : member;
+  };
+  try {
+    const members = await Promise.all(sought.members.map(whereIs));
+    const open = (cluster: string): Promise<NodePort[]> => Promise.all(members.map((one) => openOne(cluster, one)));
+    const readers = await open('');
+    // The generation that the nodes are in, even when the context names another.
+    const shown = commonCluster(await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs)));
+    const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
+    const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
+    const nodes = await open(now);
+    const evidence = await gather({ nodes, readers, limitMs, clock, peers, lane, http, signal, stores: atHand });
+    const decision = decideRecovery({ ...evidence, oldGone, emptyChain, announcedOn }, now);
+    if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
+    return await use({ now, decision, evidence, open });
+  } finally {
+    await Promise.all(opened.map((node) => node.close()));
+  }
+}
+
+function impossible(
+  { code: found, why, nodes = [], strayAt }: Impossible,
+  { lane, listed, existed }: LaneToProbe,
+  { command, insteadOf, oldGone }: ProbeOptions,
+  evidence: Gathered,
+): SeqError {
+  const code = found === 'NOT_INITIALISED' && existed ? 'NOTHING_TO_RECOVER_FROM' : found;
+  const forks = code === 'OLD_SERVER_SILENT' || code === 'STILL_LED';
+  const sought = code === 'NO_QUORUM' ? listed.map(({ id }) => id) : nodes;
+  const unsure = sought.filter((id) => !oldGone.includes(id));
+  const word = [
+    // A silent node that comes back may make the operator's word needless.
+    ...evidence.nodes.flatMap((node) =>
+      node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
+    ),
+    advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
+    shellLine(`${command} --old-server-is-gone ${unsure.join(',')} --dry-run`),
+  ];
+  const usual = unsure.length > 0 ? word : code === 'STILL_LED' ? [seq('explain', code)] : insteadOf(code);
+  return new SeqError({
+    code,
+    exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
+    message: why,
+    why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
+    changed: 'nothing',
+    next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), shellLine(`${command} --dry-run`)],
+    retryable: code === 'NO_QUORUM' && strayAt === undefined,
+  });
+}

@@ -1,0 +1,309 @@
+// The recovery of a set of lanes, of which one is the small case (docs/PROTOCOL.md section 8). `planRecovery` only
+// reads. `applyRecovery` carries a plan out, and then gives the nodes the lane registry back. Between the two, the
+// caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { shellLine } from '../../base/steps.js';
+import { genesisHash } from '../../format/block.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { HELD_LANE, MANY_LANES } from '../../format/process-lane.js';
+import { whatLaneShows } from '../members/lane-nodes.js';
+import {
+  applyLanes,
+  laneNamesText,
+  planLanes,
+  requireFinished,
+  type EveryLaneDone,
+  type EveryLaneOptions,
+  type LaneOutcome,
+  type LanePlan,
+  type LaneScope,
+} from '../members/every-lane.js';
+import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../members/find-lane.js';
+import { isRemoved } from '../members/lanes-held.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
+import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import type { NodePort, Random } from '../../base/ports.js';
+import { parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
+import type { Evidence } from './plan.js';
+import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
+import { carryOut, handToLeader } from './recover.js';
+import { isRegistryForgotten, relistLanes } from './relist.js';
+import { findWitnesses, NO_WITNESSES, type Witnesses } from './witnesses.js';
+
+export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
+  /** `nodes`: the members of the home lane. Unless that is the default lane, no other lane is covered. */
+  access: LaneAccess & RegistryNodes;
+  /** Of the home lane, as the nodes or the operator name it; '' when nobody does. */
+  cluster: string;
+  /** Members of the home lane that the operator lists at another address than the agreed one. */
+  listed: readonly NodeAt[];
+  /** Sequencers to ask, besides those in presence records. */
+  peers: readonly string[];
+  random: Random;
+  operator: Operator;
+  reason: string;
+  step(doing: string): void;
+  /** Called before a write, and with the nodes that are known to be changed. */
+  changing(state: 'unknown' | 'some', nodes: string[]): void;
+}
+
+/** What was decided for one lane. A plan is kept without its links: those of a thousand lanes would fill the memory. */
+export type LaneDecision = LaneProbe['decision'];
+
+export interface Recovery extends EveryLaneDone<LaneDecision> {
+  /** What an operator confirms. */
+  digest: string;
+  /** The lanes that go on in a new generation. */
+  recovers: LaneOutcome<LaneDecision>[];
+  /** Why an acknowledged block may be lost, lane by lane. Empty: nothing is lost. */
+  doubts: string[];
+  /** The nodes have forgotten the lane registry, and get it back. */
+  relists: boolean;
+  witnesses: Witnesses;
+}
+
+/** Reads only. Throws a lane's error when a lane needs a recovery and none can have one. */
+export async function planRecovery(request: RecoveryRequest): Promise<Recovery> {
+  const { home, cluster, signal, step } = request;
+  // Every HTTP call listens to the signal, in many lanes at once.
+  setMaxListeners(0, signal);
+  step('gathering what every node and store holds');
+  const witnesses = home === '' ? await findWitnesses(await seeking(request), cluster, request) : NO_WITNESSES;
+  const options = await laneOptions(request, witnesses);
+  const lanes = await planLanes(options);
+  // Old servers that may still run concern every lane: no lane goes ahead before that is settled.
+  const forks = lanes.filter(({ state, error }) => state === 'refused' && error?.exit === EXIT.safety);
+  if (forks.length > 0) requireFinished(lanes, options.again, forks);
+  const last = lanes.at(-1)!;
+  const relists = home === '' && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
+  const planned = lanes.filter(({ state }) => state === 'planned');
+  if (planned.length === 0 && !relists) requireFinished(lanes, options.again);
+  const recovers = planned.filter(({ digest }) => digest !== undefined);
+  return {
+    lanes,
+    recovers,
+    relists,
+    witnesses,
+    digest: recovers.length === 1 ? recovers[0]!.digest! : digestOf(recovers),
+    doubts: recovers.flatMap(({ lane, doubts = [] }) =>
+      doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
+    ),
+    warnings: [...witnesses.warnings, ...cautions(recovers, witnesses, request)],
+  };
+}
+
+/** Throws PLAN_STALE for a lane whose evidence has changed, and PARTIAL when only some lanes are recovered. */
+export async function applyRecovery(plan: Recovery, request: RecoveryRequest): Promise<Recovery> {
+  const options = await laneOptions(request, plan.witnesses);
+  const { lanes, warnings } = await applyLanes(plan.lanes, options);
+  const home = lanes.at(-1)!;
+  if (request.home === '' && (home.state === 'changed' || home.state === 'not-needed'))
+    warnings.push(...(await relistLanes(options.access, lanes, { ...request, witnesses: plan.witnesses })));
+  requireFinished(lanes, options.again);
+  return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+}
+
+/** Lanes are sought where the operator lists a node whose agreed server is gone. */
+async function seeking({ access, listed, oldGone }: RecoveryRequest): Promise<LaneAccess & RegistryNodes> {
+  const members: readonly NodePort[] = access.nodes;
+  const nodes = members.map(async (node) => {
+    const moved = listed.find(({ id }) => id === node.id && oldGone.includes(id));
+    return moved === undefined ? node : access.openLaneNode({ cluster: '', lane: '' }, moved);
+  });
+  return { ...access, nodes: await Promise.all(nodes) };
+}
+
+async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Promise<EveryLaneOptions<LaneDecision>> {
+  const access = await seeking(request);
+  const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
+    const { lane, members, cluster } = found;
+    const existed = witnesses.names.includes(lane) || witnesses.registry(cluster).size > 0;
+    const running = [...witnesses.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
+    const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
+    if (lane === request.home) {
+      const { listed, cluster } = request;
+      return {
+        lane,
+        existed,
+        peers,
+        cluster,
+        listed,
+        members: request.access.nodes,
+        emptyChain,
+        announcedOn: witnesses.announcedOn,
+      };
+    }
+    const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
+    return { lane, existed, peers, cluster, listed, members };
+  };
+  return {
+    ...request,
+    access,
+    names: witnesses.names,
+    again: shellLine(`${request.command} --dry-run`),
+    change: {
+      plan: async (found, others) =>
+        found.lane !== request.home && wasRemoved(found, witnesses, request)
+          ? null
+          : withProbe(sought(found, emptyChainOf(found, others, request, witnesses)), request, planOf),
+      make: (found, planned) => {
+        const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.emptyChain : undefined;
+        return withProbe(sought(found, emptyChain), request, (probe) => recoverLane(probe, planned, request));
+      },
+      // The registry names a lane that could not be recovered, so the default lane need not wait for it.
+      holdsHome: ({ state }) => state === 'left',
+    },
+  };
+}
+
+/**
+ * A store keeps the chain of a removed lane, and its copy of the registry may say only that the removal has begun. A
+ * stray entry hides no lane that a quorum of nodes still has.
+ */
+function wasRemoved(found: FoundLane, witnesses: Witnesses, { cluster }: RecoveryRequest): boolean {
+  const state = witnesses.registry(cluster).get(found.lane)?.state ?? 'open';
+  return (
+    isRemoved(found) || ((state === 'closed' || state === 'removed') && whatLaneShows(found, found.cluster) !== 'made')
+  );
+}
+
+/**
+ * A fleet needs its default lane, and may never have put a block into it. It then begins empty, in the cluster that the
+ * other lanes belong to. It never does while a sequencer runs that serves the default lane: its store is needed.
+ */
+function emptyChainOf(
+  found: FoundLane,
+  others: readonly LaneOutcome<LaneDecision>[],
+  { stores, cluster: named }: RecoveryRequest,
+  witnesses: Witnesses,
+): Evidence['emptyChain'] {
+  const sequencers = memberViews(found).flatMap((view) => view.sequencers);
+  if (sequencers.some(({ height, extra }) => height > 0 && extra['lanes'] !== MANY_LANES.lanes)) return undefined;
+  // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
+  const isOfFleet = (lane: string): boolean =>
+    witnesses.registry(named).has(lane) ||
+    witnesses.announcedOn.length > 0 ||
+    stores.some((one) => one.lanes.includes(lane));
+  const clusters = others.flatMap(({ lane, result }) => (result && isOfFleet(lane) ? clusterAfter(result) : []));
+  const [id, ...more] = new Set(clusters.map(clusterIdOf));
+  if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
+  const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
+  return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings: commonSettings(others) };
+}
+
+/** Every lane began with the settings of the default lane, so those that most lanes have are the best guess of them. */
+function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSettings | undefined {
+  const counts = new Map<string, number>();
+  for (const { result } of lanes) {
+    if (result?.outcome !== 'plan') continue;
+    const text = settingsText({ ...result.plan.configuration.settings, producer: '' });
+    counts.set(text, (counts.get(text) ?? 0) + 1);
+  }
+  const [most] = [...counts].sort((a, b) => b[1] - a[1]);
+  return parseSettings(most?.[0] ?? '') ?? undefined;
+}
+
+function clusterAfter(decision: LaneDecision): string {
+  return decision.outcome === 'plan' ? decision.plan.cluster : decision.cluster;
+}
+
+function planOf({ decision }: LaneProbe): LanePlan<LaneDecision> {
+  if (decision.outcome === 'plan') {
+    const { cluster, nodes, digest, doubts, chain } = decision.plan;
+    const text = `as ${cluster}: ${nodes.map(({ id, action }) => `${id} ${action}`).join(', ')}`;
+    return {
+      text,
+      doubts,
+      digest,
+      result: { ...decision, plan: { ...decision.plan, chain: { ...chain, links: [] } } },
+    };
+  }
+  const behind = decision.rejoin.map(({ id }) => id).join(', ');
+  if (behind === '') return { state: 'not-needed', text: '', result: decision };
+  return { text: `the leader is to take back ${behind}`, result: decision };
+}
+
+/** The evidence was gathered again, and must give the plan that was confirmed. */
+async function recoverLane(
+  probe: LaneProbe,
+  confirmed: LaneOutcome<LaneDecision>,
+  request: RecoveryRequest,
+): Promise<{ warnings: string[] }> {
+  const { decision, now, evidence } = probe;
+  const { access, random, command, operator, reason, changing } = request;
+  const { digest, doubts = [] } = planOf(probe);
+  if (digest !== confirmed.digest || (doubts.length > 0 && !confirmed.doubts?.length)) throw planStale(command);
+  const options = {
+    ...{ nodes: await probe.open(clusterAfter(decision)), readers: await probe.open('') },
+    ...{ limitMs: access.limitMs, clock: access.clock, random, command },
+    step: (doing: string) => (confirmed.lane === request.home ? request.step(doing) : undefined),
+    changed: (nodes: string[]) => changing('some', nodes),
+  };
+  changing('unknown', []);
+  if (decision.outcome === 'not-needed') {
+    await handToLeader(decision, genesisHash(familyOf(decision.cluster), confirmed.lane), options);
+    return { warnings: [] };
+  }
+  const { plan } = decision;
+  await carryOut(plan, evidence, options);
+  const record = {
+    what: 'cluster recover',
+    reason,
+    before: `${now}: ${plan.nodes.map((node) => `${node.id} ${node.finding}`).join('; ')}`.slice(0, 2000),
+    after: `${plan.cluster}, head ${plan.top.height} ${plan.top.hash}`,
+    outcome: 'recovered',
+    plan: plan.digest,
+  };
+  const warning = await recordChange(options.nodes, record, operator, access.clock, access.limitMs);
+  return { warnings: warning === '' ? [] : [warning] };
+}
+
+/** What the evidence does not tell, although no block depends on it. */
+function cautions(
+  recovers: readonly LaneOutcome<LaneDecision>[],
+  witnesses: Witnesses,
+  { stores }: RecoveryRequest,
+): string[] {
+  const plans = recovers.flatMap(({ lane, result }) => (result?.outcome === 'plan' ? [{ lane, ...result.plan }] : []));
+  const unset = plans.filter(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain === undefined);
+  const unlisted = plans.filter(
+    ({ lane, cluster, nodes }) =>
+      witnesses.names.includes(lane) &&
+      stores.some(({ lanes }) => lanes.includes(lane)) &&
+      nodes.every(({ action }) => action === 'refill' || action === 'left-out') &&
+      !witnesses.registry(cluster).has(lane) &&
+      ![...witnesses.processes.values()].some((lanes) => lanes.has(lane)),
+  );
+  const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
+  return [
+    guessed !== undefined &&
+      `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
+        `${settingsText(guessed.configuration.settings)}; seq cluster set changes them`,
+    unset.length > 0 &&
+      `no node or store knows the agreed settings of ${laneNamesText(unset)}: ` +
+        'the first leader sets them by its flags, ' +
+        'else to the defaults; start it with the former --dedup-window, --dedup-items and --max-block-bytes',
+    unlisted.length > 0 &&
+      `only stores know ${laneNamesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
+        'repeat seq lane rm before the sequencers start',
+  ].filter((text) => text !== false);
+}
+
+function digestOf(lanes: readonly LaneOutcome[]): string {
+  const digests = JSON.stringify(lanes.map(({ lane, digest }) => [lane, digest]));
+  return createHash('sha256').update(digests).digest('hex').slice(0, 16);
+}
+
+function planStale(command: string): SeqError {
+  return new SeqError({
+    code: 'PLAN_STALE',
+    exit: EXIT.precondition,
+    message: 'the nodes or stores changed since the plan was made',
+    why: 'a plan is carried out only on what it was made from',
+    changed: 'nothing',
+    next: [shellLine(`${command} --dry-run`)],
+    retryable: true,
+  });
+}

@@ -1,0 +1,80 @@
+// Gives the nodes the lane registry back after a recovery. Recovered nodes have new memories, so none of them counts as
+// remembering it (docs/PROTOCOL.md section 2). Every lane that anybody knows of is listed, also one that could not be
+// recovered: a listed name is never given to a second chain by mistake.
+import { SeqError } from '../../base/errors.js';
+import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
+import { adoptRegistry } from '../../fleet/keep-registry.js';
+import type { LaneOutcome } from '../members/every-lane.js';
+import { findLane, openFound, type LaneAccess } from '../members/find-lane.js';
+import { changeLanes, isForgotten, surveyRegistry, type Registry, type RegistryNodes } from '../../fleet/registry.js';
+import { clusterIdOf } from '../../format/generation.js';
+import type { Operator } from '../../nodes/audit-record.js';
+import { LIST_WAS_LOST } from '../../format/process-lane.js';
+import type { Random } from '../../base/ports.js';
+import type { RecoveryDecision } from './plan.js';
+import type { Witnesses } from './witnesses.js';
+
+type Outcome = LaneOutcome<Exclude<RecoveryDecision, { outcome: 'impossible' }>>;
+
+interface RelistOptions {
+  witnesses: Witnesses;
+  operator: Operator;
+  random: Random;
+}
+
+export function isRegistryForgotten(access: LaneAccess): Promise<boolean> {
+  return withRegistry(access, async (_, registry) => isForgotten(registry));
+}
+
+/** `lanes`: the default lane is the last, and has a quorum again. Returns warnings. */
+export function relistLanes(access: LaneAccess, lanes: readonly Outcome[], options: RelistOptions): Promise<string[]> {
+  return withRegistry(access, async (at, registry, cluster) => {
+    const { operator, random, witnesses } = options;
+    const stamp = { writer: random.hex(8), by: operator.by, atMs: Math.floor(access.clock.wall()) };
+    const known = witnesses.registry(cluster);
+    // Version 0 loses against any real entry that a running process writes back.
+    const guessed = lanes
+      .filter((one) => one.lane !== '' && !known.has(one.lane) && belongsTo(cluster, one))
+      .map((one): LaneEntry => ({ name: one.lane, version: 0, state: wasRemoved(one) ? 'removed' : 'open', ...stamp }));
+    const entries = [...known.values(), ...guessed];
+    if (isForgotten(registry)) {
+      // Only nodes that are shown to have kept all their data still have every entry.
+      const home = lanes.at(-1)!;
+      const isWhole = home.digest !== undefined && home.doubts?.length === 0;
+      await adoptRegistry(at, isWhole ? entries : [...entries, lostListEntry(stamp)]);
+    } else if (registry.lanes.has(LIST_WAS_LOST)) {
+      // A store that was missing in an earlier recovery brings its lanes now.
+      const missing = entries.filter(({ name }) => !registry.highest.has(name));
+      if (missing.length > 0) await changeLanes(at, registry, missing, []);
+    }
+    return [];
+  }).catch((error: unknown) => {
+    // A cluster without lanes has no use for the registry.
+    if (!(error instanceof SeqError) || lanes.length > 1) throw error;
+    return [`the list of lanes was not restored: ${error.message}`];
+  });
+}
+
+async function withRegistry<T>(
+  access: LaneAccess,
+  use: (at: RegistryNodes, registry: Registry, cluster: string) => Promise<T>,
+): Promise<T> {
+  const home = await findLane(access, '');
+  const at = { ...access, nodes: await openFound(access, home) };
+  try {
+    return await use(at, await surveyRegistry(at), home.cluster);
+  } finally {
+    await Promise.all(at.nodes.map((node) => node.close()));
+  }
+}
+
+/** A lane that could not be read is taken for one of this cluster. */
+function belongsTo(cluster: string, { result }: Outcome): boolean {
+  const own = result?.outcome === 'plan' ? result.plan.cluster : (result?.cluster ?? cluster);
+  return clusterIdOf(own) === clusterIdOf(cluster);
+}
+
+/** Only a removed lane is passed over without a decision. */
+function wasRemoved({ state, result }: Outcome): boolean {
+  return state === 'not-needed' && result === undefined;
+}

@@ -1,0 +1,129 @@
+// Which lanes must a recovery cover? Every lane that anybody knows of: the nodes (their keys, and what is left of the
+// lane registry), the stores that are given (their chains, and their copy of the registry), and the running processes.
+// A lane that is overlooked here could be added again, as a second chain of the same name.
+import { SeqError } from '../../base/errors.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
+import { entriesOf, mergeLanes, type Lanes } from '../../fleet/entries.js';
+import type { LaneAccess } from '../members/find-lane.js';
+import { scanNodes } from '../members/lanes-held.js';
+import { liveProcesses } from '../../fleet/processes.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { parseObject } from '../../base/http-answer.js';
+import { httpCall } from '../../base/http-call.js';
+import { bounded } from '../../nodes/ask-all.js';
+import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import type { RegistryCopy } from '../../base/ports.js';
+import type { StoreAtHand } from './gather.js';
+
+/** A store's directory that is read without its sequencer. */
+export interface FolderAtHand {
+  /** The lanes that it has a chain of; '' is the default lane. */
+  lanes: readonly string[];
+  chainOf(lane: string): StoreAtHand | undefined;
+  registry: RegistryCopy | undefined;
+}
+
+export interface WitnessOptions {
+  stores: readonly FolderAtHand[];
+  /** Sequencers to ask, besides those in presence records. */
+  peers: readonly string[];
+  http: SequencerAccess;
+  signal: AbortSignal;
+}
+
+export interface Witnesses {
+  /** Without the default lane, sorted. */
+  names: string[];
+  /** The newest entry of each lane that a node or a store of this cluster has. */
+  registry(cluster: string): Lanes;
+  /** The lanes that each running process names, by its address. */
+  processes: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Ids of the nodes on which a process of the fleet announces itself. */
+  announcedOn: string[];
+  warnings: string[];
+}
+
+export const NO_WITNESSES: Witnesses = {
+  names: [],
+  registry: () => new Map(),
+  processes: new Map(),
+  announcedOn: [],
+  warnings: [],
+};
+
+const HTTP_MS = 2000;
+/** Enough for the rows of 10,000 lanes. */
+const MAX_LIST_BYTES = 8 * 1024 * 1024;
+const LANE_NAME = /^[a-z0-9-]{1,32}$/;
+
+/** Reads only. `cluster`: of the default lane; '' when nobody has named it yet. */
+export async function findWitnesses(
+  at: LaneAccess & RegistryNodes,
+  cluster: string,
+  options: WitnessOptions,
+): Promise<Witnesses> {
+  const [scanned, fleet] = await Promise.all([scanOrWarn(at), findProcesses(at, options)]);
+  const copies = options.stores.flatMap(({ registry }) => registry ?? []);
+  const merged = new Map<string, Lanes>();
+  const registry = (named: string): Lanes => {
+    const id = clusterIdOf(named);
+    const own = copies.filter((copy) => id === '' || clusterIdOf(copy.cluster) === id);
+    if (!merged.has(id))
+      merged.set(id, mergeLanes([...scanned.lists, ...own.map(({ entries }) => entriesOf(entries))]));
+    return merged.get(id)!;
+  };
+  const names = new Set([
+    ...scanned.names,
+    ...[...registry(cluster).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name)),
+    ...options.stores.flatMap(({ lanes }) => lanes),
+    ...[...fleet.processes.values()].flatMap((lanes) => [...lanes]),
+  ]);
+  return {
+    names: [...names].filter((name) => LANE_NAME.test(name)).sort(),
+    registry,
+    ...fleet,
+    warnings: scanned.warnings,
+  };
+}
+
+/** A user without the right to scan can still recover the lanes that stores and processes know. */
+async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: Lanes[]; warnings: string[] }> {
+  try {
+    return { ...(await scanNodes(at)), warnings: [] };
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    return { names: [], lists: [], warnings: [`lanes that only the nodes know are left out: ${error.message}`] };
+  }
+}
+
+async function findProcesses(
+  at: LaneAccess,
+  options: WitnessOptions,
+): Promise<Pick<Witnesses, 'processes' | 'announcedOn'>> {
+  const { nodes, limitMs, clock } = at;
+  const shown = await Promise.all(
+    nodes.map(async (node) => {
+      const port = await at.openLaneNode({ cluster: '', lane: PROCESS_LANE }, node);
+      const reply = await bounded(port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock);
+      await port.close();
+      return { id: node.id, live: reply.outcome === 'accepted' ? liveProcesses([reply.value]) : [] };
+    }),
+  );
+  const announced = shown.flatMap(({ live }) => live.map(({ record }) => record.url));
+  const urls = new Set([...options.peers, ...announced].map((url) => url.replace(/\/+$/, '')).filter(Boolean));
+  const asked = await Promise.all([...urls].map(async (url) => [url, await lanesOf(url, options)] as const));
+  return {
+    processes: new Map(asked.flatMap(([url, lanes]) => (lanes === null ? [] : [[url, lanes]]))),
+    announcedOn: shown.flatMap(({ id, live }) => (live.length > 0 ? id : [])),
+  };
+}
+
+/** Null: no process of many lanes answers at this address. */
+async function lanesOf(url: string, { http, signal }: WitnessOptions): Promise<Set<string> | null> {
+  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, maxReplyBytes: MAX_LIST_BYTES };
+  const answer = await httpCall({ url, path: '/v1/lanes', ...http, ...limits, signal });
+  if (answer.outcome !== 'answered' || answer.status !== 200) return null;
+  const { lanes } = (parseObject(answer.body) ?? {}) as { lanes?: ({ lane?: unknown } | null)[] };
+  return Array.isArray(lanes) ? new Set(lanes.flatMap((row) => (typeof row?.lane === 'string' ? row.lane : []))) : null;
+}

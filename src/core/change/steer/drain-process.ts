@@ -1,0 +1,223 @@
+// `seq lane drain` (docs/LANES.md): leaves an order for one process on the nodes, and reads from its presence record
+// what remains. The process hands its lanes over by itself, and ends. A second order takes the drain back.
+import { advice, inLane, seq, shellLine } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { recordChange } from '../../nodes/audit-record.js';
+import { pause } from '../../nodes/pause.js';
+import { namesText } from '../members/lane-nodes.js';
+import {
+  drainOrder,
+  liveProcesses,
+  memberOf,
+  newestRecords,
+  orderCall,
+  remainingText,
+  undoToken,
+  type FleetMember,
+  type Remaining,
+} from '../../fleet/processes.js';
+import { askProcessLane, processViews, requireProcess, requireProcessViews, type SteerOptions } from './fleet-state.js';
+import { claimDeparture, isOrdered, lanesOf, requireSuccessors, stuckLanes, type StuckLane } from './successors.js';
+
+export interface DrainOptions extends SteerOptions {
+  id: string;
+  /** Until it has ended. Otherwise until it has begun. */
+  wait: boolean;
+  confirm: (plan: Drained) => Promise<void>;
+  /** Called with a line when what remains has changed, or is stuck. */
+  progress: (line: string) => void;
+}
+
+export interface Drained {
+  id: string;
+  /** `running`: a dry run, or a drain that was taken back. */
+  state: 'running' | 'draining' | 'ended';
+  /** Lanes that it led when it was asked. */
+  led: number;
+  remaining: Remaining;
+  /** The processes that stay. */
+  successors: string[];
+  warnings: string[];
+}
+
+const POLL_MS = 200;
+/** When nothing has left the process for this long, the lanes that hold it up are named. */
+const STUCK_MS = 2000;
+
+/** Throws NO_SUCCESSOR when a lane would be left without a process. */
+export async function drainProcess(options: DrainOptions): Promise<Drained> {
+  const { id, operator } = options;
+  const { process, plan, staying, isAsked } = await readDrain(options);
+  const lanes = isAsked ? [] : await lanesOf(process, options);
+  if (!isAsked) await requireSuccessors(process, staying, lanes, options);
+  if (options.dryRun || plan.state === 'ended') return plan;
+  if (!isAsked) {
+    await options.confirm(plan);
+    plan.successors = await claimDeparture(process, lanes, options);
+    const change = { before: `${id} leads ${plan.led} lanes`, after: `${id} ends` };
+    plan.warnings = await order(orderCall(drainOrder(id), process.instance, operator.by), change, options);
+  }
+  return { ...plan, ...(await watch(process, options)) };
+}
+
+/** The process takes its lanes again, and is ready again. One that is not being drained is left as it is. */
+export async function undoDrain(options: Omit<DrainOptions, 'wait' | 'confirm' | 'progress'>): Promise<Drained> {
+  const { id, operator, clock, timeoutMs } = options;
+  const { process, plan, isAsked } = await readDrain(options);
+  if (plan.state === 'ended') throw hasEnded(id, 'nothing');
+  if (options.dryRun || !isAsked) return plan;
+  const change = { before: `${id} is being drained`, after: `${id} stays` };
+  const warnings = await order(orderCall(drainOrder(id), undoToken(process.instance), operator.by), change, options);
+  options.step(`waiting until ${id} takes lanes again`);
+  for (const endAt = clock.now() + timeoutMs; clock.now() < endAt;) {
+    const now = await recordOf(process, options);
+    if (now?.record.role === 'stopping') throw hasEnded(id, 'some');
+    if (now?.draining === false) return { ...plan, state: 'running', remaining: now.remaining, warnings };
+  }
+  throw unknown(
+    `${id} still drains after ${timeoutMs} ms`,
+    'a drain by a signal cannot be taken back, nor that of a process of release 0.1.0; or the process hangs',
+  );
+}
+
+async function readDrain(
+  options: SteerOptions & { id: string },
+): Promise<{ process: FleetMember; plan: Drained; staying: FleetMember[]; isAsked: boolean }> {
+  const { id } = options;
+  options.step('reading the lanes and the processes of the fleet');
+  const views = await requireProcessViews(options);
+  const processes = liveProcesses(views);
+  // The same command goes on waiting, also when the process has ended in between.
+  const last = newestRecords(views).find((one) => one.id === id && one.role === 'stopping');
+  const process = (last && memberOf(last)) ?? requireProcess(id, processes);
+  const leaves = (one: FleetMember): boolean => one.draining || isOrdered(one, views, quorumOf(options.nodes.length));
+  const staying = processes.filter((one) => one !== process && !leaves(one));
+  const { remaining } = process;
+  const state = last ? 'ended' : leaves(process) ? 'draining' : 'running';
+  const successors = staying.map((one) => one.id);
+  const plan: Drained = { id, state, led: remaining.lanes, remaining, successors, warnings: [] };
+  return { process, plan, staying, isAsked: leaves(process) };
+}
+
+/** Returns warnings. */
+async function order(
+  call: ReturnType<typeof orderCall>,
+  change: { before: string; after: string },
+  options: SteerOptions & { id: string },
+): Promise<string[]> {
+  const { id, nodes, operator, clock, limitMs, reason } = options;
+  options.step(`leaving the order for ${id} on the nodes`);
+  options.changing('unknown', []);
+  const stored = await askProcessLane(options, call);
+  if (stored.size < quorumOf(nodes.length))
+    throw unknown(
+      `${stored.size} of ${nodes.length} nodes took the order for ${id}`,
+      'it counts when a quorum has it, and silent nodes may have it',
+    );
+  options.changing('some', [...stored.keys()]);
+  const record = { what: 'lane drain', reason, ...change, outcome: 'asked' };
+  return [await recordChange(nodes, record, operator, clock, limitMs)].filter((warning) => warning !== '');
+}
+
+/** After a pause, what the process says of itself. Null: too few nodes show it. */
+async function recordOf({ id, instance }: FleetMember, options: SteerOptions): Promise<FleetMember | null> {
+  await pause(options.clock, POLL_MS, options.signal);
+  options.signal.throwIfAborted();
+  const record = newestRecords((await processViews(options)) ?? []).find((one) => one.id === id);
+  const now = record === undefined ? null : memberOf(record);
+  if (now === null || now.instance === instance) return now;
+  throw unknown(
+    `${id} was started again before its end was seen`,
+    'the new process is not drained, and gets its share of the lanes',
+  );
+}
+
+async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<Drained, 'state' | 'remaining'>> {
+  const { id, clock, timeoutMs, wait, progress } = options;
+  const endAt = clock.now() + timeoutMs;
+  let now: FleetMember | null;
+  let told = '';
+  let stuckAt = Infinity;
+  options.step(`waiting until ${id} has ${wait ? 'ended' : 'begun to drain'}`);
+  do {
+    now = await recordOf(process, options);
+    if (now?.draining === false && told !== '') throw takenBack(id);
+    if (!now?.draining) continue;
+    const { remaining } = now;
+    if (wait && remainingText(remaining) !== told) {
+      progress(`remaining: ${remainingText(remaining)}`);
+      stuckAt = clock.now() + STUCK_MS;
+    }
+    told = remainingText(remaining);
+    if (now.record.role === 'stopping') return { state: 'ended', remaining };
+    if (!wait) return { state: 'draining', remaining };
+    if (clock.now() < stuckAt) continue;
+    stuckAt = Infinity;
+    const stuck = await stuckLanes(process, await lanesOf(process, options), options);
+    if (stuck.length > 0) progress(`it waits for ${stuckText(stuck)}`);
+  } while (clock.now() < endAt);
+  if (!now?.draining)
+    throw unknown(
+      `${id} did not show the ${told === '' ? 'start' : 'end'} of its drain within ${timeoutMs} ms`,
+      'it hangs, was killed, or is cut off from the nodes',
+    );
+  const stuck = await stuckLanes(process, await lanesOf(process, options), options);
+  const held = stuck.length > 0 ? `; it waits for ${stuckText(stuck)}` : '';
+  throw new SeqError({
+    code: 'LANES_NOT_MOVED',
+    exit: EXIT.partial,
+    message: `${id} still has ${told} after ${timeoutMs} ms${held}`,
+    why: 'it goes on draining until another process leads each lane, also one that nobody leads',
+    changed: 'some',
+    next: [
+      ...stuck.slice(0, 1).flatMap(({ lane }) => inLane(lane, [seq('status')])),
+      seq('lane ls', { sort: 'trouble' }),
+      shellLine(options.command),
+      advice(`to keep the process: seq lane drain ${id} --undo`),
+    ],
+    retryable: true,
+  });
+}
+
+/** Lanes with the same reason are named together. */
+function stuckText(stuck: readonly StuckLane[]): string {
+  const reasons = [...new Set(stuck.map(({ why }) => why))].slice(0, 3);
+  const lanesWith = (reason: string): string[] => stuck.flatMap(({ lane, why }) => (why === reason ? lane : []));
+  return reasons.map((reason) => `${namesText(lanesWith(reason))} (${reason})`).join('; ');
+}
+
+function takenBack(id: string): SeqError {
+  return new SeqError({
+    code: 'EXPECTATION',
+    exit: EXIT.precondition,
+    message: `the drain of ${id} was taken back`,
+    why: 'somebody ran seq lane drain --undo',
+    changed: 'some',
+    next: [seq('history')],
+  });
+}
+
+function hasEnded(id: string, changed: 'nothing' | 'some'): SeqError {
+  return new SeqError({
+    code: 'CANDIDATE_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: `${id} has ended: its drain is over`,
+    why: 'a drain can be taken back only while the process runs',
+    changed,
+    next: [advice(`start ${id} again: it gets its share of the lanes back`), seq('lane ls')],
+  });
+}
+
+function unknown(message: string, why: string): SeqError {
+  const next = [seq('lane ls')];
+  return new SeqError({
+    code: 'OUTCOME_UNKNOWN',
+    exit: EXIT.outcomeUnknown,
+    message,
+    why,
+    changed: 'unknown',
+    next,
+    retryable: true,
+  });
+}

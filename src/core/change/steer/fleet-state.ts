@@ -1,0 +1,113 @@
+// What the commands that steer a fleet read and write: its processes, orders to them, and who leads each lane.
+import { seq } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
+import { askAll } from '../../nodes/ask-all.js';
+import type { Operator } from '../../nodes/audit-record.js';
+import { admittedViews } from '../../nodes/probe.js';
+import type { Random } from '../../base/ports.js';
+import { sequencerOf, type CallResult, type NodeCall, type NodeView } from '../../protocol/types.js';
+import { mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
+import { inTurns } from '../members/lane-nodes.js';
+import { findLane, type FoundLane, type LaneAccess } from '../members/find-lane.js';
+import type { FleetMember } from '../../fleet/processes.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+
+export interface SteerOptions extends RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
+  random: Random;
+  operator: Operator;
+  reason: string;
+  dryRun: boolean;
+  /** How long the effect is waited for. */
+  timeoutMs: number;
+  signal: AbortSignal;
+  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
+  step: (doing: string) => void;
+  /** The command as it was given, and the flags that name its cluster. */
+  command: string;
+}
+
+export interface LaneLead {
+  lane: string;
+  /** Who holds a quorum of locks. Null: nobody does, or too few nodes answered. */
+  leader: string | null;
+  /** That term has a block on a quorum. */
+  committed: boolean;
+  held: boolean;
+  sequencers: SequencerRow[];
+}
+
+const AT_ONCE = 64;
+
+/** Makes one call in PROCESS_LANE on every node. Returns the answers of those that accepted, by node. */
+export async function askProcessLane<C extends NodeCall>(
+  options: SteerOptions,
+  call: C,
+): Promise<Map<string, CallResult[C['script']]>> {
+  const { nodes, limitMs } = options;
+  const replies = await askAll(
+    nodes,
+    async (node) => {
+      const port = await options.openLaneNode({ cluster: '', lane: PROCESS_LANE }, node);
+      return port.call(call, limitMs).finally(() => port.close());
+    },
+    options,
+  );
+  return new Map(replies.flatMap((reply, i) => (reply.outcome === 'accepted' ? [[nodes[i]!.id, reply.value]] : [])));
+}
+
+/** Null: fewer than a quorum answered. */
+export async function processViews(options: SteerOptions): Promise<NodeView[] | null> {
+  const views = await askProcessLane(options, { script: 'inspect', brief: true });
+  return views.size >= quorumOf(options.nodes.length) ? [...views.values()] : null;
+}
+
+/** As `processViews`, before anything is changed. Throws NO_QUORUM. */
+export async function requireProcessViews(options: SteerOptions): Promise<NodeView[]> {
+  const views = await processViews(options);
+  if (views !== null) return views;
+  throw new SeqError({
+    code: 'NO_QUORUM',
+    exit: EXIT.noQuorum,
+    message: 'fewer than a quorum of nodes showed the processes of the fleet',
+    why: 'a process may be known to the other nodes alone',
+    changed: 'nothing',
+    next: [seq('status')],
+    retryable: true,
+  });
+}
+
+/** Throws CANDIDATE_NOT_FOUND. */
+export function requireProcess(id: string, processes: readonly FleetMember[]): FleetMember {
+  const found = processes.find((one) => one.id === id);
+  if (found !== undefined) return found;
+  const others = processes.map((one) => one.id).join(', ');
+  throw new SeqError({
+    code: 'CANDIDATE_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: `the fleet has no process ${id.slice(0, 80)}: ${others === '' ? 'none shows itself' : `it has ${others}`}`,
+    why: 'a process of the fleet is a running seq run --lanes',
+    changed: 'nothing',
+    next: [seq('lane ls')],
+  });
+}
+
+/** Each lane is counted by its own members. */
+export function readLeads(options: SteerOptions, lanes: readonly string[]): Promise<LaneLead[]> {
+  return inTurns(lanes, AT_ONCE, async (lane) => leadOf(await findLane(options, lane)));
+}
+
+function leadOf({ lane, members }: FoundLane): LaneLead {
+  const quorum = quorumOf(members.length);
+  const views = admittedViews({ replies: members.map(({ reply }) => reply) });
+  const heldBy = (owner: string | undefined): NodeView[] => views.filter(({ lock }) => lock && lock.owner === owner);
+  const owner = views.map(({ lock }) => lock?.owner).find((one) => heldBy(one).length >= quorum);
+  return {
+    lane,
+    leader: owner === undefined ? null : sequencerOf(owner),
+    committed: heldBy(owner).filter(({ epoch, headEpoch }) => epoch === headEpoch).length >= quorum,
+    held: views.some(({ hold }) => hold),
+    sequencers: mergePresence(views, null),
+  };
+}

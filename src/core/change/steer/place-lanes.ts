@@ -1,0 +1,212 @@
+// `seq lane move`, `pin`, `unpin` and `balance` (docs/LANES.md). They move nothing themselves: they write into the
+// registry where a lane belongs, and watch its leader hand it over. So a command that is broken off leaves nothing half
+// done, and two of them cannot pull a lane to and fro.
+import { seq, shellLine, type NextStep } from '../../base/steps.js';
+import type { ErrorCode } from '../../base/error-codes.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { recordChange } from '../../nodes/audit-record.js';
+import { pause } from '../../nodes/pause.js';
+import { namesText } from '../members/lane-nodes.js';
+import { nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
+import { placementOrder } from '../../fleet/placement.js';
+import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
+import { changeLanes, readRegistry, type Registry } from '../../fleet/registry.js';
+import { laneNotFound } from '../members/remove-lanes.js';
+import {
+  processViews,
+  readLeads,
+  requireProcess,
+  requireProcessViews,
+  type LaneLead,
+  type SteerOptions,
+} from './fleet-state.js';
+
+export type PlaceWish =
+  | { verb: 'move' | 'pin'; names: readonly string[]; to: string }
+  | { verb: 'unpin'; names: readonly string[] }
+  | { verb: 'balance' };
+
+export interface PlacedLane {
+  name: string;
+  /** Its leader before. Null: none was seen. */
+  from: string | null;
+  /** Where it belongs now. Null: the fleet cannot move it. */
+  to: string | null;
+  pinned: boolean;
+}
+
+export interface Placed {
+  lanes: PlacedLane[];
+  /** How many entries of the registry were changed, or would be. */
+  changed: number;
+  processes: FleetMember[];
+  dryRun: boolean;
+  warnings: string[];
+}
+
+const POLL_MS = 200;
+
+/** Resolves when every lane's new leader has committed. Throws LANES_NOT_MOVED when that takes too long. */
+export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promise<Placed> {
+  const { dryRun } = options;
+  options.step('reading the lanes and the processes of the fleet');
+  const registry = await readRegistry(options);
+  const entries = entriesMeant(wish, registry.lanes, options);
+  const processes = liveProcesses(await requireProcessViews(options));
+  const leads = await readLeads(
+    options,
+    entries.map(({ name }) => name),
+  );
+  if ('to' in wish) refuseUnmovable(requireProcess(wish.to, processes), leads, processes);
+  const wanted = entries.map((entry) => withPlace(entry, wish));
+  const lanes = wanted.map(({ name, place }, i): PlacedLane => {
+    const [first] = whyFixed(leads[i]!, processes) === '' ? placementOrder(name, processes, place?.on) : [];
+    return {
+      name,
+      from: leads[i]!.leader,
+      to: 'to' in wish ? wish.to : (first?.id ?? null),
+      pinned: place?.pinned ?? false,
+    };
+  });
+  const changed = wanted.filter(({ place }, i) => JSON.stringify(place) !== JSON.stringify(entries[i]!.place));
+  const left = lanes.flatMap(({ name, to }) => (to === null ? name : []));
+  const warnings =
+    left.length === 0
+      ? []
+      : [`${namesText(left)}: not moved: on hold, led from outside the fleet, or run by no process of it`];
+  if (!dryRun) {
+    if (changed.length > 0) warnings.push(...(await write(wish, changed, registry, options)));
+    await untilMoved(
+      lanes.filter(({ from, to }) => to !== null && to !== from),
+      changed.length > 0,
+      options,
+    );
+  }
+  return { lanes, changed: changed.length, processes, dryRun, warnings };
+}
+
+function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): LaneEntry[] {
+  if (wish.verb === 'balance') return [...lanes.values()].filter(({ state }) => state === 'open');
+  const named = (is: (entry: LaneEntry | undefined) => unknown): string[] =>
+    wish.names.filter((name) => is(lanes.get(name)));
+  const unknown = named((entry) => entry === undefined);
+  if (unknown.length > 0) throw laneNotFound(unknown);
+  refuseNewerEntries({ lanes, possible: lanes }, wish.names);
+  const gone = named((entry) => entry?.state !== 'open');
+  if (gone.length > 0)
+    throw refused(
+      'LANE_REMOVED',
+      `${namesText(gone)}: closed or removed by seq lane rm`,
+      'nobody is to lead it',
+      seq('lane ls'),
+    );
+  const pinned = named((entry) => wish.verb === 'move' && entry?.place?.pinned && entry.place.on !== wish.to);
+  if (pinned.length > 0)
+    throw refused(
+      'LANE_PINNED',
+      `${namesText(pinned)}: pinned to another process`,
+      'a pin holds until it is changed or removed',
+      shellLine(options.command.replace('lane move', 'lane pin')),
+    );
+  return wish.names.map((name) => lanes.get(name)!);
+}
+
+function withPlace(entry: LaneEntry, wish: PlaceWish): LaneEntry {
+  const { place, ...free } = entry;
+  if ('to' in wish) return { ...free, place: { on: wish.to, pinned: wish.verb === 'pin' || place?.pinned === true } };
+  return wish.verb === 'balance' && place?.pinned ? entry : free;
+}
+
+/** Why no process of the fleet would hand this lane over; '' when one would. */
+function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly FleetMember[]): string {
+  if (held) return 'the lane is on hold';
+  const outside =
+    sequencers.some(({ id, alive }) => id === leader && alive) && !processes.some(({ id }) => id === leader);
+  return outside ? `${leader} leads it, and is no process of the fleet (seq stepdown moves such a lane)` : '';
+}
+
+function whyNotReady({ sequencers }: LaneLead, id: string): string {
+  const own = sequencers.find((one) => one.id === id);
+  return own === undefined ? 'it does not show itself in the lane' : own.ready ? '' : own.why;
+}
+
+/** A process that is only behind, or has not started the lane yet, is waited for. */
+function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes: readonly FleetMember[]): void {
+  for (const lead of leads) {
+    const unfit = to.draining
+      ? 'it is being drained'
+      : to.runs(lead.lane)
+        ? ''
+        : `it runs --lanes ${to.pattern.slice(0, 80)}`;
+    const why = unfit || (lead.leader === to.id ? '' : whyFixed(lead, processes));
+    if (why !== '')
+      throw refused(
+        'CANDIDATE_NOT_READY',
+        `${to.id} cannot take ${lead.lane} over: ${why}`,
+        'a lane goes to a process that runs it and may lead it',
+        seq('status', { lane: lead.lane }),
+      );
+  }
+}
+
+/** Returns warnings. */
+async function write(
+  wish: PlaceWish,
+  changed: LaneEntry[],
+  registry: Registry,
+  options: SteerOptions,
+): Promise<string[]> {
+  const { nodes, random, operator, clock, limitMs, reason, command } = options;
+  // The least writer loses a tie. So a lane that is closed at the same moment stays closed.
+  const stamp = { writer: `00000000${random.hex(4)}`, by: operator.by, atMs: Math.floor(clock.wall()) };
+  const entries = changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
+  options.step('writing where the lanes belong');
+  options.changing('unknown', []);
+  options.changing('some', (await changeLanes(options, registry, entries, [shellLine(command)])).stored);
+  const before = namesText(changed.map(({ name }) => name));
+  const change = {
+    what: `lane ${wish.verb}`,
+    reason,
+    before,
+    after: 'to' in wish ? `on ${wish.to}` : 'by rank',
+    outcome: 'placed',
+  };
+  return [await recordChange(nodes, change, operator, clock, limitMs)].filter((warning) => warning !== '');
+}
+
+async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options: SteerOptions): Promise<void> {
+  const { clock, timeoutMs, signal } = options;
+  const endAt = clock.now() + timeoutMs;
+  const open = new Map(moves.map(({ name, to }) => [name, to!]));
+  while (open.size > 0) {
+    options.step(`waiting until ${namesText([...open.keys()])} have moved`);
+    // A reading costs the nodes time for each lane.
+    await pause(clock, POLL_MS + open.size, signal);
+    signal.throwIfAborted();
+    const leads = await readLeads(options, [...open.keys()]);
+    for (const { lane, leader, committed } of leads) if (committed && leader === open.get(lane)) open.delete(lane);
+    const first = leads.find(({ lane }) => open.has(lane));
+    if (first === undefined || clock.now() < endAt) continue;
+    const to = open.get(first.lane)!;
+    const starting = liveProcesses((await processViews(options)) ?? []).some((one) => one.id === to && one.starting);
+    const unready = whyNotReady(first, to) || (starting ? 'it has just started, and still catches up' : '');
+    throw new SeqError({
+      code: 'LANES_NOT_MOVED',
+      exit: wrote ? EXIT.partial : EXIT.tryAgain,
+      message:
+        `${open.size} of ${moves.length} lanes were not seen to move within ${timeoutMs} ms: ` +
+        `${namesText([...open.keys()])}`,
+      why:
+        (unready === ''
+          ? `${to} has not committed in ${first.lane} yet`
+          : `${to} cannot lead ${first.lane}: ${unready}`) + '; the fleet goes on trying',
+      changed: wrote ? 'some' : 'nothing',
+      next: [seq('status', { lane: first.lane }), shellLine(options.command)],
+      retryable: true,
+    });
+  }
+}
+
+function refused(code: ErrorCode, message: string, why: string, next: NextStep): SeqError {
+  return new SeqError({ code, exit: EXIT.precondition, message, why, changed: 'nothing', next: [next] });
+}

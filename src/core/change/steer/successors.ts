@@ -1,0 +1,128 @@
+// May a process leave the fleet? Only while its lanes have another process that stays. Invariant: of drains that are
+// asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and then reads one.
+import { advice, shellLine } from '../../base/steps.js';
+import { quorumOf } from '../../base/config.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { pause } from '../../nodes/pause.js';
+import type { NodeView } from '../../protocol/types.js';
+import { namesText } from '../members/lane-nodes.js';
+import { drainOrder, liveProcesses, orderCall, orderIn, type FleetMember } from '../../fleet/processes.js';
+import { readRegistry } from '../../fleet/registry.js';
+import { askProcessLane, readLeads, requireProcessViews, type LaneLead, type SteerOptions } from './fleet-state.js';
+
+/** A lane that has no other leader than the process that is to leave. */
+export interface StuckLane {
+  lane: string;
+  why: string;
+}
+
+/** Only commands read this record. It expires by itself if its command is killed. */
+const intentOf = (id: string): string => `!leaving:${id}`;
+const INTENT_TTL_MS = 10_000;
+/** Commands that have met try again at a random moment within this time. */
+const RETRY_WITHIN_MS = 400;
+
+/** The order may be on the nodes before the process shows that it drains. */
+export function isOrdered({ id, instance }: FleetMember, views: readonly NodeView[], quorum: number): boolean {
+  return orderIn(views, drainOrder(id), quorum)?.token === instance;
+}
+
+/** The open lanes that fit the pattern of the process. */
+export async function lanesOf(process: FleetMember, options: SteerOptions): Promise<string[]> {
+  const { lanes } = await readRegistry(options);
+  return [...lanes.values()].flatMap(({ name, state }) => (state === 'open' && process.runs(name) ? name : []));
+}
+
+/** Throws NO_SUCCESSOR when a lane has no process that stays, or when the process is the last one that is ready. */
+export async function requireSuccessors(
+  process: FleetMember,
+  staying: readonly FleetMember[],
+  lanes: readonly string[],
+  options: SteerOptions,
+): Promise<void> {
+  const alone = lanesWithout(staying, lanes);
+  if (alone.length > 0) throw noSuccessor(`${process.id} is the only process that runs ${namesText(alone)}`, options);
+  // A process that is starting will be ready, and the drain waits for it.
+  if (staying.some(({ starting }) => starting)) return;
+  const leads = await readLeads(options, lanes);
+  const isReady = (id: string): boolean =>
+    leads.some(({ sequencers }) => sequencers.some((one) => one.id === id && one.alive && one.ready));
+  if (isReady(process.id) && !staying.some(({ id }) => isReady(id)))
+    throw noSuccessor(`${process.id} is the last process that is ready for ${namesText(lanes)}`, options);
+}
+
+/** Resolves with the ids of the processes that stay, once no other drain can have counted on this one. */
+export async function claimDeparture(
+  process: FleetMember,
+  lanes: readonly string[],
+  options: SteerOptions,
+): Promise<string[]> {
+  const { nodes, operator, clock, random, signal } = options;
+  const quorum = quorumOf(nodes.length);
+  const note = async (token: string): Promise<boolean> => {
+    const call = { ...orderCall(intentOf(process.id), token, operator.by), ttlMs: INTENT_TTL_MS };
+    return (await askProcessLane(options, call)).size >= quorum;
+  };
+  for (const endAt = clock.now() + options.timeoutMs; clock.now() < endAt;) {
+    const isNoted = await note(process.instance);
+    const views = await requireProcessViews(options);
+    // Two quorums may share one node only, so here one node's word counts.
+    const others = liveProcesses(views).filter(
+      (one) => one.id !== process.id && !one.draining && !isOrdered(one, views, 1),
+    );
+    const staying = others.filter(
+      ({ id, instance }) =>
+        !views.some(({ sequencers }) =>
+          sequencers.some((one) => one.id === intentOf(id) && one.extra['token'] === instance),
+        ),
+    );
+    const refusal = await requireSuccessors(process, staying, lanes, options).catch((error: unknown) => error);
+    if (isNoted && refusal === undefined) return staying.map(({ id }) => id);
+    await note('');
+    // An intent may still be withdrawn. Without any in the way, the refusal is final.
+    if (refusal !== undefined && staying.length === others.length) throw refusal;
+    await pause(clock, random.unit() * RETRY_WITHIN_MS, signal);
+    signal.throwIfAborted();
+  }
+  throw noSuccessor(`the processes that would take the lanes of ${process.id} are being drained, too`, options);
+}
+
+/** Reads why each lane that holds up the drain has no other leader. */
+export async function stuckLanes(
+  { id }: FleetMember,
+  lanes: readonly string[],
+  options: SteerOptions,
+): Promise<StuckLane[]> {
+  const leads = await readLeads(options, lanes);
+  return leads.flatMap((lead) =>
+    [null, id].includes(lead.leader) ? { lane: lead.lane, why: whyStuck(id, lead) } : [],
+  );
+}
+
+function whyStuck(id: string, { leader, held, sequencers }: LaneLead): string {
+  const others = sequencers.filter((one) => one.id !== id && one.alive && one.role !== 'stopping');
+  const [other] = others;
+  const why = held
+    ? 'promotion is held'
+    : other === undefined
+      ? 'no other process runs it'
+      : others.some(({ ready }) => ready)
+        ? 'no other process has taken it'
+        : `${other.id} is not ready: ${other.why}`;
+  return leader === null ? `nobody leads it, and ${why}` : why;
+}
+
+function lanesWithout(processes: readonly FleetMember[], lanes: readonly string[]): string[] {
+  return lanes.filter((lane) => !processes.some((one) => one.runs(lane)));
+}
+
+function noSuccessor(message: string, { command }: SteerOptions): SeqError {
+  return new SeqError({
+    code: 'NO_SUCCESSOR',
+    exit: EXIT.precondition,
+    message,
+    why: 'a drain hands lanes to other processes; SIGTERM ends a process without them',
+    changed: 'nothing',
+    next: [advice('start another process for these lanes with seq run --lanes'), shellLine(command)],
+  });
+}

@@ -1,0 +1,270 @@
+// One process of a fleet (docs/decisions/0015): what its lanes share, and what it does for all of them. Once a poll it
+// reads who else lives, renews its own presence record, and hands over the lanes that belong elsewhere.
+import { FORMAT_LEVEL } from '../../format/level.js';
+import type { Timing } from '../../base/config.js';
+import { BY_PROCESS } from '../../format/process-lane.js';
+import { RECORD_TTL_MS } from '../../nodes/announced.js';
+import { pause } from '../../nodes/pause.js';
+import type { NodeView, Presence } from '../../protocol/types.js';
+import type { Schedule } from '../../base/schedule.js';
+import { HOST_TIMES, sharedLaneTimes } from '../../base/times.js';
+import type { Lanes } from '../../fleet/entries.js';
+import { Twin } from '../../nodes/twin.js';
+import {
+  drainOrder,
+  liveProcesses,
+  memberOf,
+  orderIn,
+  REREAD,
+  undoToken,
+  type Remaining,
+} from '../../fleet/processes.js';
+import { Beats, watchTickMs } from './beats.js';
+import { Mover, type MoverOptions } from './mover.js';
+import { Pace } from './pace.js';
+import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
+import { Roster } from './roster.js';
+import { Start, type StartOptions } from './start.js';
+
+export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, StartOptions {
+  timing: Timing;
+  /** The sequencers of its lanes are given the same one. */
+  instance: string;
+  /** Of `--lanes`. */
+  pattern: string;
+  capacity: number;
+  priority: number;
+  pid: number;
+  host: string;
+  /** How many changes of leader in a second are a rush (pace.ts). A simulation has too few lanes for the default. */
+  rushLanes?: number;
+  /** Where others reach it; '' when they cannot. */
+  url(): string;
+  /** Who waits for this process over HTTP. */
+  callers(): Omit<Remaining, 'lanes'>;
+  /** An operator has changed the registry: it is worth reading now. */
+  reread(): void;
+  /** An operator asks for a drain. Called until it has begun. */
+  drainAsked(by: string): void;
+  /** An operator takes the drain back. Called for as long as it goes on. */
+  drainUndone(by: string): void;
+  /** Another process has this id, and this one must end. */
+  duplicate(other: Presence): void;
+}
+
+const TURNS_A_LEASE = 12;
+/** The wait for a turn grows by so many lags, up to a lease: the first in rank is as busy as this process. */
+const LAGS_A_TURN = 8;
+
+export class FleetProcess {
+  private readonly roster: Roster;
+  private readonly mover: Mover;
+  private readonly nodes: ProcessNodes;
+  private readonly beats: Beats;
+  private readonly restBeats: Beats;
+  private readonly pace: Pace;
+  private readonly shared: Omit<Schedule, 'beat' | 'restBeat' | 'turnMs' | 'isStandby'>;
+  private leaving = new AbortController();
+  private readonly ended = new AbortController();
+  private readonly startedAtMs: number;
+  private turnedAt: number;
+  private readonly start: Start;
+  private joined = false;
+  private heardQuorum = false;
+  private rereadToken = '';
+  private readonly twin: Twin;
+
+  constructor(private readonly options: FleetProcessOptions) {
+    const { id, clock, timing } = options;
+    this.startedAtMs = clock.wall();
+    this.turnedAt = clock.now();
+    this.twin = new Twin({ id, instance: options.instance, startedAtMs: this.startedAtMs });
+    this.roster = new Roster(id);
+    this.start = new Start(options);
+    const handed: MoverOptions['handed'] = (lane, result) => {
+      if (result.outcome === 'moved') this.pace.laneChanges();
+      options.handed(lane, result);
+    };
+    this.mover = new Mover({ ...options, handed }, this.roster);
+    this.nodes = new ProcessNodes(options);
+    this.beats = new Beats(clock, timing.blockTimeMs, watchTickMs(timing));
+    const times = sharedLaneTimes(timing);
+    this.restBeats = new Beats(clock, times.restMs, HOST_TIMES.restTickMs);
+    this.pace = new Pace(clock, options.rushLanes);
+    this.shared = {
+      ...this.pace.gates,
+      isGone: (other) => this.heardQuorum && this.roster.isGone(other),
+      tick: this.beats.tick,
+      times,
+      tracedBlocks: 128,
+      routineHandOvers: true,
+      recordId: (own, nodes) => {
+        this.nodes.use(nodes);
+        return own + BY_PROCESS;
+      },
+      loopAgeMs: () => clock.now() - this.turnedAt,
+    };
+  }
+
+  /** Aborted when a drain begins. After a drain that was taken back, this is a new signal. */
+  get draining(): AbortSignal {
+    return this.leaving.signal;
+  }
+
+  /** For the sequencer of this lane. */
+  share(lane: string): Schedule {
+    return {
+      ...this.shared,
+      beat: this.beats.next(),
+      restBeat: this.restBeats.next(),
+      isStandby: (views) => this.roster.isStandby(lane, views),
+      turnMs: (views) => this.waitMs(this.roster.turns(lane, views)),
+    };
+  }
+
+  /** What the registry says now. */
+  takeLanes(lanes: Lanes): void {
+    this.roster.takeLanes(lanes);
+  }
+
+  /**
+   * Resolves when lanes may be started: no other process has this id. The record of one that was killed a moment ago
+   * is waited out. False: it was stopped before.
+   */
+  async join(over?: AbortSignal): Promise<boolean> {
+    const { clock, timing } = this.options;
+    const stopped = (): boolean => this.ended.signal.aborted || over?.aborted === true;
+    while (!stopped() && !(await this.read())) await pause(clock, timing.pollMs / 2, over);
+    if (stopped()) return false;
+    this.joined = true;
+    await this.announce();
+    void this.keepTurning();
+    return true;
+  }
+
+  remaining(): Remaining {
+    return {
+      lanes: this.draining.aborted ? this.unplaced().length : this.mover.held().length,
+      ...this.options.callers(),
+    };
+  }
+
+  /**
+   * Hands every lane over and waits for its callers, until nothing remains or `over` is aborted. Lanes that no other
+   * process runs, and lanes without a leader, keep it only while `waits()` holds.
+   */
+  async drain(over: AbortSignal, waits: () => boolean): Promise<void> {
+    const { clock, timing } = this.options;
+    this.leaving.abort();
+    if (!this.joined) return;
+    await this.announce();
+    await this.read();
+    let busyAt = clock.now();
+    let handed = false;
+    while (!over.aborted) {
+      const movable = await this.mover.drain(over);
+      const { lanes, submissions, readers } = this.remaining();
+      handed ||= movable;
+      if (lanes + submissions + readers === 0) return;
+      if (movable || (lanes > 0 && waits())) busyAt = clock.now();
+      // What is left gets a lease to find its new leader. The ordinary stop answers callers that still wait then.
+      else if ((lanes > 0 && !handed) || this.mover.held().length > 0 || clock.now() - busyAt > timing.ttlMs) return;
+      await pause(clock, HOST_TIMES.drainPollMs, over);
+    }
+  }
+
+  /** The lanes that have no other leader. */
+  unplaced(): string[] {
+    return this.mover.unplaced();
+  }
+
+  /** After a drain that was taken back: the next record says so, and the others hand it its share. */
+  stay(): void {
+    if (!this.ended.signal.aborted) this.leaving = new AbortController();
+  }
+
+  /** Writes its last record. The lanes are stopped before. */
+  async stop(): Promise<void> {
+    this.leaving.abort();
+    this.ended.abort();
+    await this.announce();
+    await this.nodes.close();
+  }
+
+  private async keepTurning(): Promise<void> {
+    const { clock, timing } = this.options;
+    const { signal } = this.ended;
+    for (;;) {
+      await pause(clock, timing.pollMs, signal);
+      if (signal.aborted) return;
+      this.turnedAt = clock.now();
+      this.start.poll();
+      // It reads first, because its own record replaces that of another process with this id.
+      const current = await this.read();
+      if (signal.aborted) return;
+      void this.announce();
+      if (current) void this.mover.balance(this.draining);
+    }
+  }
+
+  /** True when a quorum has answered, and shows no other process with this id. */
+  private async read(): Promise<boolean> {
+    const { id, instance, clock } = this.options;
+    const views = await this.pace.timed(this.nodes.ask({ script: 'inspect', brief: true }));
+    this.heardQuorum = views.length >= this.nodes.quorum;
+    const live = liveProcesses(views);
+    const own = memberOf({ ...this.record(), pttlMs: 0 })!;
+    this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
+    this.heedOrders(views);
+    const twin = live.find((one) => one.id === id && one.instance !== instance);
+    if (twin !== undefined) this.heedTwin(twin.record);
+    return twin === undefined && this.heardQuorum;
+  }
+
+  private heedOrders(views: readonly NodeView[]): void {
+    const { id, instance, reread, drainAsked } = this.options;
+    const { token = this.rereadToken } = orderIn(views, REREAD, this.nodes.quorum) ?? {};
+    if (token !== this.rereadToken) reread();
+    this.rereadToken = token;
+    const drain = orderIn(views, drainOrder(id), this.nodes.quorum);
+    if (drain?.token === instance && !this.draining.aborted) drainAsked(drain.by);
+    if (drain?.token === undoToken(instance) && this.draining.aborted) this.options.drainUndone(drain.by);
+  }
+
+  /** Of two that have both joined, the one that began first stays. */
+  private heedTwin(other: Presence): void {
+    if (!this.twin.lives(other) || (this.joined && !this.twin.stays(other))) return;
+    this.joined = false;
+    this.ended.abort();
+    this.options.duplicate(other);
+  }
+
+  private async announce(): Promise<void> {
+    if (this.joined) await this.nodes.ask({ script: 'announce', presence: this.record(), ttlMs: this.recordTtlMs });
+  }
+
+  private get recordTtlMs(): number {
+    return this.ended.signal.aborted ? HOST_TIMES.lastRecordMs : RECORD_TTL_MS;
+  }
+
+  private record(): Omit<Presence, 'pttlMs'> {
+    const { id, instance, pattern, capacity, priority, pid, host, clock } = this.options;
+    const { lanes: led, ...callers } = this.remaining();
+    const facts = {
+      ...{ instance, pattern, capacity, priority, host, led, ...callers },
+      ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
+      format: FORMAT_LEVEL,
+      draining: this.draining.aborted ? 'yes' : 'no',
+      starting: this.start.isOver ? 'no' : 'yes',
+      ranksBy: this.roster.ranksBy,
+    };
+    const extra = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, String(value)]));
+    const role = this.ended.signal.aborted ? 'stopping' : 'follower';
+    return { id, role, pid, extra, height: 0, version: '', url: this.options.url(), configDigest: '' };
+  }
+
+  private waitMs(turns: number): number {
+    const { ttlMs } = this.options.timing;
+    return turns === 0 ? 0 : (turns * ttlMs) / TURNS_A_LEASE + Math.min(ttlMs, LAGS_A_TURN * this.pace.lagMs);
+  }
+}

@@ -1,0 +1,158 @@
+// Hands lanes of this process to others: those that placement wants elsewhere, or all of them in a drain. Only a lane's
+// leader moves it. A few go at a time, and the next one goes when the successor of one has committed.
+import type { HandOver } from '../../base/schedule.js';
+import { pause } from '../../nodes/pause.js';
+import type { Clock } from '../../base/ports.js';
+import { HOST_TIMES } from '../../base/times.js';
+import { inTurns } from '../../change/members/lane-nodes.js';
+import { isDue } from '../../fleet/placement.js';
+import type { Roster } from './roster.js';
+
+/** The sequencer of one lane. */
+export interface MovableLane {
+  /** It leads, or is being promoted. */
+  readonly holds: boolean;
+  /** When its last promotion began, on the monotonic clock. A lane may go and come back between two polls. */
+  readonly heldSince: number;
+  /** Another process is seen to lead. */
+  readonly ledElsewhere: boolean;
+  /** To the first of these that could lead. `patient`: not while a node is being admitted or the members change. */
+  handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver>;
+}
+
+export interface MoverOptions {
+  id: string;
+  clock: Clock;
+  timing: { ttlMs: number };
+  /** The lanes that run here. */
+  lanes(): Iterable<{ name: string; sequencer: MovableLane }>;
+  /** Told of every attempt. */
+  handed(lane: string, result: HandOver): void;
+}
+
+interface Seat {
+  /** The version of the lane's entry that needs no hand-over any more. */
+  served: number;
+  notBefore: number;
+  /** The instance that it was last handed to, how often in a row, and when. */
+  last: { instance: string; count: number; at: number } | null;
+}
+
+const BALANCE_AT_ONCE = 2;
+const DRAIN_FIRST = 3;
+const DRAIN_AT_ONCE = 9;
+/** A lane that stayed away for so many leases has not come back for a fault of its successor. */
+const STAYED_LEASES = 20;
+
+export class Mover {
+  private readonly seats = new WeakMap<MovableLane, Seat>();
+  private balancing = false;
+
+  constructor(
+    private readonly options: MoverOptions,
+    private readonly roster: Roster,
+  ) {}
+
+  /** The default lane is held, not served. It is neither counted nor moved. */
+  held(): { name: string; sequencer: MovableLane }[] {
+    return [...this.options.lanes()].filter(({ name, sequencer }) => name !== '' && sequencer.holds);
+  }
+
+  /** The lanes that have no other leader. A lane that this process has lost is not handed over yet. */
+  unplaced(): string[] {
+    return [...this.options.lanes()].flatMap(({ name, sequencer }) =>
+      name === '' || sequencer.ledElsewhere ? [] : name,
+    );
+  }
+
+  /** Called once a poll. Hands over what is due, unless the last call is still doing so. */
+  async balance(over: AbortSignal): Promise<void> {
+    const due = [...this.options.lanes()].filter(({ name, sequencer }) => this.dueTo(name, sequencer) !== null);
+    if (this.balancing) return;
+    this.balancing = true;
+    await inTurns(due, BALANCE_AT_ONCE, async ({ name, sequencer }) => {
+      if (!over.aborted) await this.move(name, sequencer);
+    });
+    this.balancing = false;
+  }
+
+  /** Tries every lane once. False: no other process runs any of them. */
+  async drain(over: AbortSignal): Promise<boolean> {
+    const { roster } = this;
+    const { clock } = this.options;
+    const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
+    const starting = (id: string): number => Number(roster.member(id)?.starting);
+    const hand = async ({ name, sequencer }: (typeof lanes)[number]): Promise<void> => {
+      const seat = this.seatOf(name, sequencer);
+      if (over.aborted || clock.now() < seat.notBefore) return;
+      await pause(clock, HOST_TIMES.handOverStepMs - (clock.now() % HOST_TIMES.handOverStepMs));
+      if (over.aborted) return;
+      const candidates = [...roster.order(name)].sort((a, b) => starting(a) - starting(b));
+      this.note(name, seat, await sequencer.handOver(candidates, 'this process is drained', false));
+    };
+    // The first hand-overs run code that has long rested, here and in the successors. Only few lanes wait for that.
+    await inTurns(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
+    await inTurns(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
+    return lanes.length > 0;
+  }
+
+  private async move(name: string, sequencer: MovableLane): Promise<void> {
+    const { clock } = this.options;
+    // It has waited for its turn, and the fleet may have changed.
+    const to = this.dueTo(name, sequencer);
+    if (to === null) return;
+    const seat = this.seatOf(name, sequencer);
+    const version = this.roster.versionOf(name);
+    const result = await sequencer.handOver([to.id], `${to.id} comes first for this lane`, true);
+    this.note(name, seat, result);
+    if (result.outcome !== 'kept') {
+      seat.last = { instance: to.instance, count: returnsOf(seat, to) + 1, at: clock.now() };
+      seat.served = version;
+    }
+    await pause(clock, HOST_TIMES.handOverStepMs);
+  }
+
+  /** A hand-over that nobody took has cost the lane time. It is not repeated as soon as one that was not begun. */
+  private note(name: string, seat: Seat, result: HandOver): void {
+    const { clock, timing, handed } = this.options;
+    seat.notBefore = clock.now() + { moved: 0, kept: timing.ttlMs / 6, unconfirmed: timing.ttlMs }[result.outcome];
+    handed(name, result);
+  }
+
+  /** Brings the lane's seat up to date, and returns the process that is to get the lane now. */
+  private dueTo(name: string, sequencer: MovableLane): { id: string; instance: string } | null {
+    const { id, clock, timing } = this.options;
+    const { roster } = this;
+    const seat = this.seatOf(name, sequencer);
+    const now = clock.now();
+    const holds = name !== '' && sequencer.holds;
+    if (!holds && seat.last && now - seat.last.at > STAYED_LEASES * timing.ttlMs) seat.last = null;
+    const first = holds ? roster.member(roster.order(name)[0] ?? id) : undefined;
+    if (first === undefined || first.id === id) {
+      seat.served = roster.versionOf(name);
+      return null;
+    }
+    const misplaced = {
+      agreed: first.ranksBy === roster.ranksBy,
+      ordered: seat.served !== roster.versionOf(name),
+      starting: first.starting,
+      steadyMs: now - roster.changedAt,
+      ledMs: now - sequencer.heldSince,
+      returns: returnsOf(seat, first),
+    };
+    return now >= seat.notBefore && isDue(misplaced, timing.ttlMs) ? first : null;
+  }
+
+  private seatOf(name: string, sequencer: MovableLane): Seat {
+    let seat = this.seats.get(sequencer);
+    if (seat === undefined) {
+      seat = { served: this.roster.versionOf(name), notBefore: -Infinity, last: null };
+      this.seats.set(sequencer, seat);
+    }
+    return seat;
+  }
+}
+
+function returnsOf({ last }: Seat, { instance }: { instance: string }): number {
+  return last?.instance === instance ? last.count : 0;
+}

@@ -1,0 +1,123 @@
+// What one process knows of the fleet: who lives, where operators have placed lanes, and the order that follows for
+// each lane. Pure: the caller gives the time.
+import { createHash } from 'node:crypto';
+import { sequencerOf, type NodeView } from '../../protocol/types.js';
+import type { Lanes } from '../../fleet/entries.js';
+import { placementOrder } from '../../fleet/placement.js';
+import type { FleetMember } from '../../fleet/processes.js';
+
+/** A lane that nobody has led yet waits so many turns for a process that has not read of it. */
+const NEW_LANE_TURNS = 8;
+/** Each start may bring a new id. Only those that have just gone still hold leases. */
+const MOST_GONE = 64;
+
+export class Roster {
+  private members: readonly FleetMember[] = [];
+  /** Ids that were members, and are none now. */
+  private readonly gone = new Set<string>();
+  private lanes: Lanes = new Map();
+  private readonly digests = { members: '', places: '' };
+  private readonly orders = new Map<string, string[]>();
+  /** By the views of a lane's last probe. A resting lane asks at every beat. */
+  private standby = new WeakMap<readonly NodeView[], boolean>();
+  /** When a process last came, went, or began to drain. */
+  changedAt = 0;
+
+  constructor(private readonly id: string) {}
+
+  /** Two processes with the same text give every lane the same order. */
+  get ranksBy(): string {
+    return `${this.digests.members}.${this.digests.places}`;
+  }
+
+  member(id: string): FleetMember | undefined {
+    return this.members.find((one) => one.id === id);
+  }
+
+  isGone(id: string): boolean {
+    return this.gone.has(id);
+  }
+
+  /** Grows when an operator changes the lane's entry. */
+  versionOf(lane: string): number {
+    return this.lanes.get(lane)?.version ?? 0;
+  }
+
+  /** `members` includes this process. Capacity, priority and pattern of an instance never change. */
+  takeMembers(members: readonly FleetMember[], now: number): void {
+    if (members.length !== this.members.length || members.some(({ id }) => !this.member(id)))
+      this.standby = new WeakMap();
+    for (const { id } of this.members) this.gone.add(id);
+    for (const { id } of members) this.gone.delete(id);
+    for (const id of this.gone) if (this.gone.size > MOST_GONE) this.gone.delete(id);
+    const [before, staying] = [stayingOf(this.members), stayingOf(members)];
+    this.members = members;
+    if (!this.note('members', staying)) return;
+    this.changedAt = now;
+    if (staying.some((one) => !before.includes(one))) return this.orders.clear();
+    // The others keep their order. To rank a thousand lanes anew would hold up the takeovers that come now.
+    const stays = (id: string): boolean => this.member(id)?.draining === false;
+    for (const [lane, order] of this.orders) this.orders.set(lane, order.filter(stays));
+  }
+
+  takeLanes(lanes: Lanes): void {
+    if (lanes === this.lanes) return;
+    this.lanes = lanes;
+    const places = [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : []));
+    if (this.note('places', places)) this.orders.clear();
+  }
+
+  /** Ids, the first one first. */
+  order(lane: string): readonly string[] {
+    let order = this.orders.get(lane);
+    if (order === undefined) {
+      order = placementOrder(lane, this.members, this.lanes.get(lane)?.place?.on).map(({ id }) => id);
+      this.orders.set(lane, order);
+    }
+    return order;
+  }
+
+  /**
+   * How many turns this process waits when the lane is free. `views`: what the lane's own nodes show.
+   * The holder of the lock is passed over, and so is one that still says it leads a lane without a lock.
+   */
+  turns(lane: string, views: readonly NodeView[]): number {
+    const records = views.flatMap((view) => view.sequencers);
+    const locked = views.some(({ lock }) => lock !== null);
+    let turns = 0;
+    for (const id of this.order(lane)) {
+      if (id === this.id) break;
+      if (views.some(({ lock }) => lock !== null && sequencerOf(lock.owner) === id)) continue;
+      const own = records.filter((one) => one.id === id);
+      if (own.length === 0) turns += views.every((view) => view.epoch === 0) ? NEW_LANE_TURNS : 1;
+      else if (
+        own.some(({ role, extra }) => (locked || role !== 'leader') && role !== 'stopping' && extra['ready'] === 'yes')
+      )
+        turns += 1;
+    }
+    return turns;
+  }
+
+  /** See Schedule. */
+  isStandby(lane: string, views: readonly NodeView[]): boolean {
+    const known = this.standby.get(views);
+    if (known !== undefined) return known;
+    const ledInFleet = views.every(({ lock }) => lock === null || this.member(sequencerOf(lock.owner)) !== undefined);
+    const stands = ledInFleet && this.turns(lane, views) > 0;
+    this.standby.set(views, stands);
+    return stands;
+  }
+
+  /** True when it has changed. */
+  private note(part: keyof Roster['digests'], lines: string[]): boolean {
+    const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);
+    if (digest === this.digests[part]) return false;
+    this.digests[part] = digest;
+    this.standby = new WeakMap();
+    return true;
+  }
+}
+
+function stayingOf(members: readonly FleetMember[]): string[] {
+  return members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
+}

@@ -1,0 +1,184 @@
+// Reads many lanes for every command that looks at a fleet. Each lane is counted by its own configuration and judged as
+// `seq status --lane` judges it.
+import { inLane, isSeq, type NextStep } from '../../base/steps.js';
+import { SeqError } from '../../base/errors.js';
+import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
+import { bounded } from '../../nodes/ask-all.js';
+import { pause } from '../../nodes/pause.js';
+import type { NodePort } from '../../base/ports.js';
+import type { NodeReply, NodeView } from '../../protocol/types.js';
+import type { ClusterView, NodeProbe, StartCommands } from '../view/cluster-view.js';
+import { inspectWithProbes } from '../view/inspect.js';
+import { configurationAmong } from '../view/membership.js';
+import type { LaneEntry } from '../../fleet/entries.js';
+import { inTurns } from '../../change/members/lane-nodes.js';
+import { findLane, openFound, type LaneAccess, type NodeAt } from '../../change/members/find-lane.js';
+import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
+import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/registry.js';
+import { HangingServers } from './hanging.js';
+
+export interface LaneReaderOptions extends RegistryNodes, StartCommands {
+  /** Of the default lane. '' when it is not known. */
+  cluster: string;
+  /** The ports share their connections, so they need no closing. */
+  openLane(lane: string, cluster: string): NodePort[];
+  openLaneNode: LaneAccess['openLaneNode'];
+  wanted(lane: string): boolean;
+  /** Of `--lanes`. */
+  pattern: string;
+  signal: AbortSignal;
+}
+
+export interface LaneList {
+  /** The lanes that fit, by name. Removed lanes are left out. */
+  entries: LaneEntry[];
+  /** Nodes that did not show their lanes. */
+  silent: readonly { node: string; why: string }[];
+  /** Why lanes may be missing: fewer than a quorum showed the list. */
+  doubt: SeqError | null;
+}
+
+export interface ReadLane {
+  entry: LaneEntry;
+  /** The members of this lane. */
+  nodes: NodePort[];
+  view: ClusterView;
+  probes: NodeProbe[];
+}
+
+/** Two batches: the servers answer one while the other is judged. */
+const AT_ONCE = 128;
+const HAND_OVER_MS = 200;
+
+export class LaneReader {
+  private readonly hanging: HangingServers;
+  private readonly access: LaneAccess;
+  /** By the address of the server, for one reading of the lanes. */
+  private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
+  private cluster: string;
+
+  constructor(readonly options: LaneReaderOptions) {
+    this.hanging = new HangingServers(options.clock);
+    this.access = { ...options, openLaneNode: (...args) => options.openLaneNode(...args).then(this.hanging.guard) };
+    this.cluster = options.cluster;
+  }
+
+  /** Where too few nodes show the list, the cluster may have come up, or been recovered, since it was opened. */
+  async list(): Promise<LaneList> {
+    const list = await this.readList();
+    if (list.doubt === null) return list;
+    const { cluster } = await findLane(this.access, '');
+    if (cluster === this.cluster || (this.cluster !== '' && familyOf(cluster) !== familyOf(this.cluster))) return list;
+    this.cluster = cluster;
+    return this.readList();
+  }
+
+  /** A lane that only a silent node could confirm is listed too: to leave it out would hide its trouble. */
+  private async readList(): Promise<LaneList> {
+    const { openLane, wanted } = this.options;
+    const { cluster } = this;
+    const registry = await surveyRegistry({
+      ...this.options,
+      nodes: openLane('', cluster).map(this.hanging.guard),
+      openMember: (member) => this.access.openLaneNode({ cluster, lane: '' }, member),
+    });
+    const entries = [...registry.possible.values()]
+      .map((entry) => registry.lanes.get(entry.name) ?? entry)
+      .filter(({ name, state }) => state !== 'removed' && wanted(name));
+    const forgot = [...registry.answers].flatMap(([node, { remembers }]) =>
+      remembers ? [] : [{ node, why: 'it lost its memory, and was not given the list yet' }],
+    );
+    const listed = { entries, silent: [...registry.silent, ...forgot] };
+    try {
+      requireQuorum(registry);
+      return { ...listed, doubt: null };
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+      return { ...listed, doubt: error };
+    }
+  }
+
+  /** The processes of the fleet, as far as the nodes that answer show them. */
+  async processes(): Promise<FleetMember[]> {
+    const { openLane, limitMs, clock } = this.options;
+    const replies = await Promise.all(
+      openLane(PROCESS_LANE, '')
+        .map(this.hanging.guard)
+        .map((node) => bounded(node.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock)),
+    );
+    return liveProcesses(replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : [])));
+  }
+
+  /** The steps of one lane, for an answer about all. Whoever looks at many lanes does not start a process for each. */
+  stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
+    const { pattern: lanes } = this.options;
+    return inLane(lane, steps).map((step) =>
+      isSeq(step, 'run') ? { ...step, flags: { ...step.flags, lanes } } : step,
+    );
+  }
+
+  /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
+  each<R>(entries: readonly LaneEntry[], take: (lane: ReadLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
+    this.infos.clear();
+    return inTurns(entries, atOnce, async (entry) => {
+      this.options.signal.throwIfAborted();
+      const lane = await this.read(entry);
+      if (!isChangingHands(lane)) return take(lane);
+      await pause(this.options.clock, HAND_OVER_MS);
+      return take(await this.read(entry));
+    });
+  }
+
+  private async read(entry: LaneEntry): Promise<ReadLane> {
+    const { access, cluster, hanging } = this;
+    // A lane says itself to which generation of the cluster it belongs.
+    const lane = await this.inspect(entry, this.options.openLane(entry.name, '').map(hanging.guard));
+    const own = clusterNamed(lane.view.cluster);
+    if (cluster !== '' && own !== '' && clusterIdOf(own) !== clusterIdOf(cluster))
+      return this.inspect(entry, lane.nodes, cluster);
+    if (hasTheseMembers(lane)) return lane;
+    // Members that cannot be opened are rows without an answer in the first reading.
+    const members = await openFound(access, await findLane(access, entry.name), '').catch(() => null);
+    return members === null ? lane : this.inspect(entry, members);
+  }
+
+  private async inspect(entry: LaneEntry, nodes: NodePort[], expectedCluster = ''): Promise<ReadLane> {
+    const { options, infoOf } = this;
+    const { view, probes } = await inspectWithProbes({
+      expectedCluster,
+      brief: true,
+      infoOf,
+      ...options,
+      nodes,
+    });
+    for (const judged of [view, ...view.findings]) judged.next = this.stepsOf(entry.name, judged.next);
+    return { entry, nodes, view, probes };
+  }
+
+  /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */
+  private readonly infoOf = (node: NodePort): Promise<NodeReply<NodeView>> => {
+    if (!this.infos.has(node.url)) this.infos.set(node.url, this.askInfo(node));
+    return this.infos.get(node.url)!;
+  };
+
+  private async askInfo(node: NodePort): Promise<NodeReply<NodeView>> {
+    const { limitMs, clock } = this.options;
+    const reply = await bounded(node.call({ script: 'inspect' }, limitMs), limitMs, clock);
+    if (reply.outcome !== 'accepted') this.infos.delete(node.url);
+    return reply;
+  }
+}
+
+/** While a fleet is balanced or drained, some lane is between two leaders at every moment. That is no alarm. */
+function isChangingHands({ view, probes }: ReadLane): boolean {
+  return view.verdict !== 'OK' && probes.some(({ reply }) => reply.outcome === 'accepted' && reply.value.handover);
+}
+
+/** As a rule a lane stands on the servers of the default lane, and one reading is enough. */
+function hasTheseMembers({ probes, view }: ReadLane): boolean {
+  if (view.answered === 0 || view.nodes.every(({ admitted }) => admitted)) return true;
+  const members = configurationAmong(probes)?.members ?? [];
+  const isAsked = ({ id, url }: NodeAt): boolean => probes.some((probe) => probe.id === id && probe.url === url);
+  return members.length === probes.length && members.every(isAsked);
+}

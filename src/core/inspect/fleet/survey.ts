@@ -1,0 +1,204 @@
+// The state of a fleet: a row for each lane, each sequencer and each node (`seq status --lanes`, `lane ls`, `watch`).
+import { seq } from '../../base/steps.js';
+import { whyNewerEntry } from '../../fleet/entries.js';
+import { pause } from '../../nodes/pause.js';
+import type { NodePort } from '../../base/ports.js';
+import type { ClusterView, NodeState } from '../view/cluster-view.js';
+import { restartSafety } from '../view/restart-safety.js';
+import type { LaneEntry } from '../../fleet/entries.js';
+import { inTurns } from '../../change/members/lane-nodes.js';
+import type { LaneList, LaneReader, ReadLane } from './reader.js';
+import {
+  judgeDrains,
+  judgeWhole,
+  withDrains,
+  worstFirst,
+  type Judgement,
+  type LaneVerdict,
+  type Whole,
+} from './whole.js';
+
+export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
+  leader: string | null;
+  epoch: number | null;
+  height: number | null;
+  /** Blocks a second. Null when it was not measured. */
+  rate: number | null;
+  /** Committed blocks that the slowest node or living sequencer lacks. Null when the height is unknown. */
+  lag: number | null;
+  /** Sequencers that announce themselves in the lane. */
+  sequencers: number;
+}
+
+/** In how many lanes a sequencer has each role. */
+interface Share {
+  id: string;
+  led: number;
+  /** It could take these over. */
+  standby: number;
+  /** False: it announces itself in no lane any more. */
+  alive: boolean;
+}
+
+/** In how many lanes a node has each state. */
+export interface NodeShare {
+  id: string;
+  states: Partial<Record<NodeState, number>>;
+}
+
+export interface FleetSurvey {
+  whole: Whole;
+  /** By name. */
+  lanes: LaneRow[];
+  sequencers: Share[];
+  nodes: NodeShare[];
+  /** How many more nodes the weakest open lane may lose. Null without an open lane. */
+  margin: number | null;
+  /** Why no node may be restarted now. '' when the list of lanes and every open lane allow it. */
+  restartUnsafe: string;
+  silent: LaneList['silent'];
+}
+
+/** The head of one node of a lane, and when it was read. */
+interface Head {
+  row: LaneRow;
+  node: NodePort;
+  height: number;
+  at: number;
+}
+
+const HEADS_AT_ONCE = 128;
+
+/** `rateMs`: measures each lane's rate over about this time, or over the time of the reading if that is longer. */
+export async function surveyFleet(reader: LaneReader, list: LaneList, rateMs = 0): Promise<FleetSurvey> {
+  const tally = new Tally(list.silent[0] ? `not now: ${list.silent[0].node} does not show the list of lanes` : '');
+  const heads: Head[] = [];
+  const lanes = await reader.each(list.entries, (lane) => {
+    const row = rowOf(lane);
+    if (row.state === 'open') tally.add(row.name, lane.view);
+    if (rateMs > 0) heads.push(...headOf(row, lane, reader.options.clock.now()));
+    return row;
+  });
+  await measureRates(reader, heads, rateMs);
+  const whole = withDrains(judgeWhole(lanes, list.doubt), judgeDrains(await reader.processes()));
+  return { whole, lanes, ...tally.result(), silent: list.silent };
+}
+
+function rowOf({ entry: { name, state, by, atMs, place }, view }: ReadLane): LaneRow {
+  const lags = [...view.nodes, ...view.sequencers.filter(({ alive }) => alive)].map(({ lag }) => lag ?? 0);
+  const { verdict, reasonCode, reason, next } =
+    state === 'open' ? view : state === 'newer' ? judgeNewer(name) : judgeClosed(view);
+  return {
+    name,
+    state,
+    by,
+    atMs,
+    place,
+    verdict,
+    reasonCode,
+    reason,
+    next,
+    leader: view.leader?.id ?? null,
+    epoch: view.leader?.epoch ?? null,
+    height: view.committed?.height ?? null,
+    rate: null,
+    lag: view.committed === null ? null : Math.max(0, ...lags),
+    sequencers: view.sequencers.length,
+  };
+}
+
+function judgeNewer(lane: string): Judgement {
+  return {
+    verdict: 'WARN',
+    reasonCode: 'FORMAT_NEWER',
+    reason: whyNewerEntry(lane),
+    next: [seq('explain', 'FORMAT_NEWER')],
+  };
+}
+
+function judgeClosed({ leader }: ClusterView): Judgement {
+  if (leader === null) return { verdict: 'OK', reasonCode: 'OK', reason: 'closed: nobody is to lead it', next: [] };
+  const reason = `it is closed, and ${leader.id} still leads it`;
+  return { verdict: 'WARN', reasonCode: 'LANE_IN_USE', reason, next: [seq('explain', 'LANE_IN_USE')] };
+}
+
+function headOf(row: LaneRow, { nodes, view }: ReadLane, at: number): Head[] {
+  const current = view.nodes.find(({ admitted, lag }) => admitted && lag === 0);
+  const node = nodes.find(({ id }) => id === current?.id);
+  return node === undefined ? [] : [{ row, node, height: current!.head ?? 0, at }];
+}
+
+/** Asks one node of each lane for its head again. */
+async function measureRates({ options }: LaneReader, heads: readonly Head[], rateMs: number): Promise<void> {
+  const { clock, limitMs, signal } = options;
+  const last = heads.at(-1);
+  if (last === undefined) return;
+  await pause(clock, Math.max(0, (heads[0]!.at + last.at) / 2 + rateMs - clock.now()), signal);
+  await inTurns(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
+    if (signal.aborted) return;
+    const reply = await node.call({ script: 'read_lease' }, limitMs);
+    if (reply.outcome === 'accepted') row.rate = rateOf(reply.value.head - height, clock.now() - at);
+  });
+}
+
+/** Blocks a second, to one decimal. Null for a head that went back. */
+export function rateOf(blocks: number, ms: number): number | null {
+  return blocks < 0 || ms <= 0 ? null : Math.round((10_000 * blocks) / ms) / 10;
+}
+
+const byName = (a: LaneRow, b: LaneRow): number => (a.name < b.name ? -1 : 1);
+export const LANE_ORDERS = {
+  trouble: worstFirst,
+  name: byName,
+  rate: (a: LaneRow, b: LaneRow): number => (b.rate ?? -1) - (a.rate ?? -1) || byName(a, b),
+};
+export type LaneOrder = keyof typeof LANE_ORDERS;
+
+class Tally {
+  private readonly sequencers = new Map<string, Share>();
+  private readonly nodes = new Map<string, NodeShare>();
+  private margin: number | null = null;
+
+  constructor(private restartUnsafe: string) {}
+
+  add(name: string, view: ClusterView): void {
+    this.margin = Math.min(this.margin ?? Infinity, view.margin);
+    const { safe, why } = restartSafety(view);
+    if (!safe) this.restartUnsafe ||= `${name}: ${why}`;
+    if (view.leader !== null) this.share(view.leader.id).led += 1;
+    for (const { id } of view.absent) this.share(id);
+    for (const { id, alive, ready, role } of view.sequencers) {
+      const share = this.share(id);
+      share.alive ||= alive;
+      if (alive && ready && role !== 'stopping' && id !== view.leader?.id) share.standby += 1;
+    }
+    for (const { id, state } of view.nodes) {
+      const node = this.nodes.get(id) ?? { id, states: {} };
+      node.states[state] = (node.states[state] ?? 0) + 1;
+      this.nodes.set(id, node);
+    }
+  }
+
+  result(): Pick<FleetSurvey, 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+    const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
+    return {
+      sequencers: [...this.sequencers.values()].sort(byId),
+      nodes: [...this.nodes.values()].sort(byId),
+      margin: this.margin,
+      restartUnsafe: this.restartUnsafe,
+    };
+  }
+
+  private share(id: string): Share {
+    const share = this.sequencers.get(id) ?? { id, led: 0, standby: 0, alive: false };
+    this.sequencers.set(id, share);
+    return share;
+  }
+}
+
+/** `OK`, or what is not: `DOWN`, `OUT in 12`. */
+export function statesText({ states }: NodeShare): string {
+  const all = Object.entries(states);
+  if (all.length === 1) return all[0]![0];
+  return all.flatMap(([state, lanes]) => (state === 'OK' ? [] : [`${state} in ${lanes}`])).join(', ');
+}

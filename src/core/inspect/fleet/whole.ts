@@ -1,0 +1,102 @@
+// What do the verdicts of many lanes add up to? The worst one decides, and lanes with one trouble are told once. Pure.
+import { inLane, seq, type NextStep } from '../../base/steps.js';
+import type { SeqError } from '../../base/errors.js';
+import type { FleetMember } from '../../fleet/processes.js';
+import type { Verdict } from '../view/cluster-view.js';
+import { VERDICT_RANK } from '../view/standstill.js';
+
+export interface Judgement {
+  verdict: Verdict;
+  reasonCode: string;
+  reason: string;
+  next: readonly NextStep[];
+}
+
+export interface LaneVerdict extends Judgement {
+  name: string;
+}
+
+/** The lanes with one verdict and code. Name, reason and next steps are those of the first of them. */
+export interface Trouble extends LaneVerdict {
+  lanes: number;
+}
+
+export interface Whole extends Judgement {
+  counts: Record<Verdict, number>;
+  /** Worst first. */
+  troubles: Trouble[];
+}
+
+/** Copies the four fields, so that nothing else of a lane is kept in memory. */
+export function laneVerdict(name: string, { verdict, reasonCode, reason, next }: Judgement): LaneVerdict {
+  return { name, verdict, reasonCode, reason, next: inLane(name, next) };
+}
+
+export function worstFirst(a: LaneVerdict, b: LaneVerdict): number {
+  return VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || (a.name < b.name ? -1 : 1);
+}
+
+/** `doubt`: why lanes may be missing from the list. Then the whole is UNKNOWN at best. */
+export function judgeWhole(lanes: readonly LaneVerdict[], doubt: SeqError | null): Whole {
+  const counts = { CRIT: 0, UNKNOWN: 0, WARN: 0, OK: 0 };
+  for (const { verdict } of lanes) counts[verdict] += 1;
+  const troubles = troublesOf(lanes);
+  const [worst] = troubles;
+  const told = { counts, troubles };
+  if (doubt !== null && worst?.verdict !== 'CRIT') {
+    const reason = `the list of lanes is not certain: ${doubt.message}`;
+    return { verdict: 'UNKNOWN', reasonCode: doubt.code, reason, next: doubt.steps, ...told };
+  }
+  if (worst === undefined) return { verdict: 'OK', reasonCode: 'OK', reason: countsText(counts), next: [], ...told };
+  const { verdict, reasonCode, next } = worst;
+  return { verdict, reasonCode, reason: `${countsText(counts)}; ${worst.name}: ${worst.reason}`, next, ...told };
+}
+
+/** A draining process takes no lane and tells callers to go elsewhere. Null when none drains. */
+export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draining'>[]): Judgement | null {
+  const ids = processes.flatMap(({ id, draining }) => (draining ? [id] : []));
+  if (ids.length === 0) return null;
+  const told = `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} draining`;
+  const undo = seq('lane drain', ids[0]!, { undo: true });
+  const reasonCode = 'DRAINING';
+  if (ids.length < processes.length)
+    return { verdict: 'WARN', reasonCode, reason: told, next: [seq('lane drain', ids[0]!, { wait: true }), undo] };
+  return { verdict: 'CRIT', reasonCode, reason: `${told}, and no process is left to take the lanes`, next: [undo] };
+}
+
+/** The worse of the two decides. Of equally bad ones the drain does: it explains why lanes lack a standby. */
+export function withDrains<T extends Judgement>(judged: T, drains: Judgement | null): T {
+  if (drains === null) return judged;
+  const reason = `${judged.reason}; ${drains.reason}`;
+  const isWorse = VERDICT_RANK[judged.verdict] > VERDICT_RANK[drains.verdict];
+  return { ...judged, ...(isWorse ? {} : drains), reason };
+}
+
+/** `kindOf`: what else tells two troubles of one code apart. */
+export function troublesOf<T extends LaneVerdict>(
+  lanes: readonly T[],
+  kindOf: (lane: T) => string = () => '',
+): Trouble[] {
+  const troubles = new Map<string, Trouble>();
+  for (const lane of lanes.filter(({ verdict }) => verdict !== 'OK').sort(worstFirst)) {
+    const key = `${lane.verdict} ${lane.reasonCode} ${kindOf(lane)}`;
+    const trouble = troubles.get(key) ?? { ...laneVerdict(lane.name, lane), lanes: 0 };
+    troubles.set(key, { ...trouble, lanes: trouble.lanes + 1 });
+  }
+  return [...troubles.values()];
+}
+
+/** `1000 lanes: 2 CRIT, 998 OK`, or `1000 lanes: all OK`. */
+export function countsText(counts: Whole['counts']): string {
+  const some = Object.entries(counts).filter(([, count]) => count > 0);
+  const total = some.reduce((sum, [, count]) => sum + count, 0);
+  if (total === 0) return 'no lanes besides the default one';
+  if (total === 1) return `1 lane: ${some[0]![0]}`;
+  const parts = some.map(([verdict, count]) => `${count === total ? 'all' : count} ${verdict}`);
+  return `${total} lanes: ${parts.join(', ')}`;
+}
+
+/** `tile-7`, or `tile-7 and 40 more`. */
+export function whichLanes({ name, lanes }: Pick<Trouble, 'name' | 'lanes'>): string {
+  return lanes === 1 ? name : `${name} and ${lanes - 1} more`;
+}

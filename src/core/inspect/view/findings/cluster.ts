@@ -1,0 +1,259 @@
+// Is this one cluster with one chain, and can a quorum of its nodes vote? Pure.
+import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { USE_NEWER_RELEASE } from '../../../format/newer.js';
+import { isNearEnd, serverOf } from '../../../protocol/types.js';
+import { NO_TERM_MADE_IT } from '../../../protocol/configuration.js';
+import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
+import { deniedNext, locksUsOut } from '../no-answer.js';
+import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
+import { isLockedOut, whyUnable } from '../why-unable.js';
+import { canVote, letWrite } from '../write-refusal.js';
+import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+import { leaderFindings } from './leader.js';
+
+/** What is wrong with the cluster as a whole. A cluster that cannot be judged further has one finding that says so. */
+export function clusterFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  const broken = [...sharedServers(facts), ...conflictFindings(facts), ...secondLeader(facts)];
+  const unfit =
+    newerFormat(facts) ??
+    removedLane(facts) ??
+    otherCluster(facts) ??
+    notInitialised(facts) ??
+    noQuorum(facts, options);
+  if (unfit !== null) return [...broken, unfit];
+  return [...broken, ...setBackFindings(facts, options), ...leaderFindings(facts, options)];
+}
+
+function sharedServers({ nodes }: Facts): Finding[] {
+  return sameServer(nodes).map((ids) =>
+    crit('SAME_SERVER', `${list(ids)} are one server (the same run id): its vote would count twice`, ids, [
+      advice('give every --node a server of its own'),
+    ]),
+  );
+}
+
+function conflictFindings({ conflicts }: Facts): Finding[] {
+  return conflicts.map(({ height, why, nodes }) =>
+    crit('CONFLICT', `height ${height}: ${why}`, nodes, [seq('stream inspect', { from: height, to: height })]),
+  );
+}
+
+/** A sequencer announces only what q nodes held. Asked after that, q nodes must show it. */
+function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  const { earlier } = options;
+  const admitted = members(facts).filter((n) => n.admitted);
+  const head = Math.max(0, ...admitted.map((n) => n.head ?? 0));
+  const { id, height } = earlier?.announced ?? { id: '', height: 0 };
+  if (height <= head) return [];
+  const own = facts.sequencers.find((one) => one.id === id);
+  const able = own?.alive === true && own.ready;
+  const start = known(options.startSequencers?.(id), runStep(facts, id));
+  return [
+    crit(
+      'NODES_SET_BACK',
+      `${id} has announced block ${height}, and no node has a block above ${head}: the nodes were set back in time; ` +
+        (own?.alive === true && !own.ready
+          ? `${id} has to lead, and cannot: ${own.why || 'it does not say why'}`
+          : `${able ? '' : `start ${id} again with its store: `}it leads, and writes back what its store has`),
+      idsOf(admitted),
+      [
+        ...(own?.alive === true ? [] : start),
+        seq('wait', { for: `height=${height}`, timeout: '1m' }),
+        advice(`if the store of ${id} is lost: stop ${id}; the others go on then, without the blocks above ${head}`),
+      ],
+    ),
+  ];
+}
+
+/** Another holder leads listed nodes that are no members, by a configuration of their own. */
+function secondLeader({ otherLeader }: Facts): Finding[] {
+  if (otherLeader === null) return [];
+  const { id, nodes, members: theirs } = otherLeader;
+  return [
+    crit(
+      'TWO_LEADERS',
+      `${id} leads ${list(nodes)} of the same cluster as one of the nodes ${list(theirs)}: two chains are written`,
+      nodes,
+      [advice(`stop sequencer ${id}: its list of nodes is not the one of this cluster`), seq('node list')],
+    ),
+  ];
+}
+
+/** This release cannot read enough of the nodes to judge the lane. */
+function newerFormat({ newer, configured, quorum }: Facts): Finding | null {
+  if (newer.length === 0 || configured - newer.length >= quorum) return null;
+  const reason = `a later release of seq has written ${list(newer)}: this one cannot read them`;
+  return { verdict: 'UNKNOWN', code: 'NODE_FOREIGN', reason, nodes: newer, next: [USE_NEWER_RELEASE] };
+}
+
+/** Too few nodes are left that could ever lead the lane again. */
+function removedLane(facts: Facts): Finding | null {
+  const { retired, configured, quorum } = facts;
+  if (configured - retired.length >= quorum) return null;
+  return crit('LANE_REMOVED', `the lane was removed: ${list(retired)} have given it up for good`, retired, [
+    advice('name another lane (--lane)'),
+    seq('lane ls'),
+  ]);
+}
+
+/** The nodes belong to another cluster, or to several. */
+function otherCluster(facts: Facts): Finding | null {
+  const foreign = members(facts).filter((n) => n.state === 'FOREIGN');
+  if (facts.answered > 0 && foreign.length === facts.answered)
+    return crit(
+      'WRONG_CLUSTER',
+      `every node that answered belongs to another cluster: ${list(foreign.map((n) => `${n.id}: ${n.note}`))}`,
+      idsOf(foreign),
+      [seq('status', { node: foreign.map((n) => `${n.id}=${n.url}`) })],
+    );
+  const names = new Map<string, string[]>();
+  for (const { id, cluster } of facts.clusters)
+    if (cluster !== '') names.set(cluster, [...(names.get(cluster) ?? []), id]);
+  if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
+  return crit(
+    'CLUSTER_MIXED',
+    'the nodes belong to different clusters: ' +
+      `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
+    [...names.values()].flat(),
+    [advice('name the nodes of one cluster only'), seq('config show')],
+  );
+}
+
+const ONE_OF_MANY: NextStep = advice(
+  'an emptied member of a larger cluster looks the same: then do not initialise it, name another node',
+);
+
+/** Nodes that have all lost their memory look exactly like new ones. */
+const HAD_A_CHAIN: NextStep = advice(
+  "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
+);
+
+function notInitialised(facts: Facts): Finding | null {
+  const { answered, configured, quorum, lane } = facts;
+  const nodes = members(facts);
+  const empty = nodes.filter((n) => n.state === 'EMPTY');
+  const bootstrap = nodes.filter((n) => n.admission === 'bootstrap');
+  if (answered < quorum || empty.length + bootstrap.length !== answered) return null;
+  // A silent node may hold a chain that the others have lost.
+  if (answered < configured && bootstrap.length === 0 && lane === '') return null;
+  if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
+  return crit(
+    'NOT_INITIALISED',
+    bootstrap.length > 0
+      ? `the bootstrap of this cluster was broken off: ${list(idsOf(bootstrap))} show its nonce`
+      : `${answered === configured ? 'all' : answered} of ${configured} nodes ` +
+          (lane === '' ? 'are empty: this cluster was never initialised' : laneUnknown(lane)),
+    idsOf([...empty, ...bootstrap]),
+    lane === '' || bootstrap.length > 0
+      ? [
+          seq('cluster init'),
+          ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
+          ...(configured === 1 ? [ONE_OF_MANY] : []),
+        ]
+      : [seq('lane ls'), seq('lane add', lane)],
+  );
+}
+
+/** A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it. */
+function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Finding {
+  const ids = list(sequencers.map(({ id }) => id));
+  const reason = `${empty.length} of ${configured} nodes have lost their memory; ${ids} can give the chain back`;
+  return crit('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
+}
+
+/** Other lanes of the cluster may stand on the same servers. */
+function laneUnknown(lane: string): string {
+  return `hold nothing of lane ${lane}: it was never added, or its name is wrong`;
+}
+
+function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
+  const { configured, quorum } = facts;
+  const nodes = members(facts);
+  const admitted = nodes.filter((n) => n.admitted);
+  if (admitted.length >= quorum) return tooFewWrite(facts, options);
+  const silent = nodes.filter(isSilent);
+  const denied = silent.filter(locksUsOut);
+  // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
+  if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts);
+  const out = nodes.filter((n) => !n.admitted && !isSilent(n));
+  const parts = [
+    ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
+      const some = silent.filter((n) => n.state === state);
+      const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
+      const did = state === 'DOWN' ? 'did not answer' : `refused to answer (${words})`;
+      return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
+    }),
+    ...(out.length > 0 ? [`${list(idsOf(out))} ${out.length === 1 ? 'is' : 'are'} not admitted`] : []),
+  ];
+  const enoughWithSilent = admitted.length + silent.length >= quorum;
+  // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
+  const undone = out.flatMap((n) => undoByHand(facts, n));
+  if (!enoughWithSilent && admitted.length + undone.length >= quorum)
+    return crit(
+      'NO_QUORUM',
+      `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}; somebody wrote ` +
+        'into their records by hand, and the commands undo it',
+      idsOf(out),
+      undone,
+    );
+  return crit(
+    'NO_QUORUM',
+    `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}`,
+    idsOf([...silent, ...out]),
+    enoughWithSilent ? silent.map((n) => letIn(n, options)) : [seq('cluster recover', { 'dry-run': true })],
+  );
+}
+
+/** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
+function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
+  const { configured, quorum } = facts;
+  const nodes = members(facts);
+  const voters = nodes.filter(canVote).length;
+  if (voters >= quorum) return null;
+  const denied = nodes.filter(locksUsOut);
+  if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
+  const others = nodes.filter((n) => !canVote(n));
+  const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
+  return crit('NO_QUORUM', `${voters} of ${configured} nodes can vote, ${quorum} are needed: ${notes}`, idsOf(others), [
+    ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
+    ...others.filter(isSilent).map((n) => letIn(n, options)),
+  ]);
+}
+
+/** The command that undoes what somebody wrote into the record of this node. None when nothing is seen of that. */
+function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
+  if (isMisnamed(facts, n)) return [restoreCluster(n.url, facts.lane, facts.cluster)];
+  return n.state === 'OUT' && n.note.includes(NO_TERM_MADE_IT) ? [deleteConfiguration(n.url, facts.lane)] : [];
+}
+
+function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Finding {
+  const alive = sequencers.filter((one) => one.alive);
+  // A node that lets us in shows what the sequencers say, and that settles it.
+  if (alive.length > 0 && alive.every(isLockedOut))
+    return crit(
+      'NO_QUORUM',
+      `neither this command nor a sequencer is let into ${list(idsOf(denied))}: ${alive.map(whyUnable).join('; ')}`,
+      idsOf(denied),
+      deniedNext(denied),
+    );
+  return {
+    verdict: 'UNKNOWN',
+    code: 'NODE_DENIED',
+    reason:
+      (denied.some((n) => n.state === 'DOWN')
+        ? `we cannot get into ${list(idsOf(denied))} `
+        : `${list(idsOf(denied))} ${denied.length === 1 ? 'refuses' : 'refuse'} us `) +
+      `(${[...new Set(denied.map((n) => n.note))].join('; ')}): whether a quorum can vote is not known`,
+    nodes: idsOf(denied),
+    next: deniedNext(denied),
+  };
+}
+
+function sameServer(nodes: readonly NodeRow[]): string[][] {
+  const byRun = new Map<string, string[]>();
+  for (const n of nodes) {
+    const run = serverOf(n.runId);
+    if (run !== '') byRun.set(run, [...(byRun.get(run) ?? []), n.id]);
+  }
+  return [...byRun.values()].filter((ids) => ids.length > 1);
+}

@@ -1,0 +1,79 @@
+// What every finding is made from, and the words and steps that all of them share. Pure.
+import { blank, seq, type NextStep } from '../../../base/steps.js';
+import { isHanging, reachCommand } from '../reach-command.js';
+import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
+import { deniedNext, locksUsOut } from '../no-answer.js';
+import type { CopiedNode } from '../copied-node.js';
+import type { OffClock } from '../off-clocks.js';
+import type { OtherLeader } from '../other-leader.js';
+import type { ClusterView, Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+
+export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
+  /** '' is the default lane. */
+  lane: string;
+  /** What the lane has agreed on (protocol/producers.ts). '' when nobody has said yet. */
+  producer: string;
+  /** Members that a later release has written. Nothing on them may be deleted or recovered by this one. */
+  newer: string[];
+  clusters: { id: string; cluster: string }[];
+  clocks: readonly OffClock[];
+  otherLeader: OtherLeader | null;
+  copied: readonly CopiedNode[];
+  /** Members whose memory was retired because the lane was removed. */
+  retired: string[];
+};
+
+export function crit(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Finding {
+  return { verdict: 'CRIT', code, reason, nodes, next };
+}
+
+export function warning(code: ReasonCode, reason: string, nodes: string[], ...next: NextStep[]): Finding {
+  return { verdict: 'WARN', code, reason, nodes, next };
+}
+
+export function members({ nodes }: Facts): NodeRow[] {
+  return nodes.filter((n) => n.state !== 'STRANGER');
+}
+
+export const isSilent = ({ state }: NodeRow): boolean => state === 'DOWN' || state === 'REFUSED';
+
+export const idsOf = (nodes: readonly NodeRow[]): string[] => nodes.map((n) => n.id);
+
+/** What helps with a node that says nothing of itself. If it refuses, that depends on its word. */
+export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
+  const code = node.error?.code;
+  if (locksUsOut(node)) return deniedNext([node])[0] as NextStep;
+  return node.state === 'DOWN' ? reach(node, options) : seq('explain', code ?? 'NO_ANSWER');
+}
+
+/** A server that takes connections and does not answer lets `redis-cli` wait for ever. */
+export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
+  return (
+    options.startCommand?.(node.id) ??
+    (isHanging(node.note) ? seq('node list', { on: node.id, 'node-timeout': '5s' }) : reachCommand(node.url, node.note))
+  );
+}
+
+/** How a sequencer of the lane is started. Only the operator knows the command of an exec producer. */
+export function runStep({ producer }: Facts, id: string): NextStep {
+  if (!producer.startsWith('exec:')) return seq('run', { id });
+  return { ...seq('run', { id, producer: 'exec' }), child: [blank('CMD')] };
+}
+
+export function known(commands: readonly NextStep[] | undefined, ...otherwise: NextStep[]): NextStep[] {
+  return commands === undefined || commands.length === 0 ? otherwise : [...commands];
+}
+
+/** `a`, `a and b`, `a, b and c`. */
+export function list(words: string[]): string {
+  return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
+}
+
+/** Its record names this cluster in a generation that no recovery can have written. */
+export function isMisnamed({ cluster }: Facts, n: NodeRow): boolean {
+  return isOfFamily(cluster, n) && generationOf(cluster) > 0 && generationOf(n.cluster) === 0;
+}
+
+export function isOfFamily(cluster: string, n: NodeRow): boolean {
+  return n.state === 'FOREIGN' && n.cluster === clusterNamed(n.cluster) && familyOf(n.cluster) === familyOf(cluster);
+}

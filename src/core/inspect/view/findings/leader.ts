@@ -1,0 +1,189 @@
+// Who leads, does it do its work, and who would take over? Pure.
+import { seq, type NextStep } from '../../../base/steps.js';
+import { inWords, isLate, leaseTiming } from '../lease.js';
+import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import { beforeStart, canLead, helpUnready, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
+import { isHeld } from '../standstill.js';
+import { crit, idsOf, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+
+export function leaderFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  const { leader } = facts;
+  if (leader !== null) return [...stalledLeader(facts, leader, options), ...leaseFindings(facts, leader, options)];
+  if (!facts.leaderKnown) return [leaderUnknown(facts, options)];
+  return [stuckLocks(facts) ?? nobodyLeads(facts, options)];
+}
+
+function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Finding[] {
+  const { sequencers } = facts;
+  const own = sequencers.find((s) => s.id === leader.id);
+  if (own === undefined || own.ready) return [];
+  return [
+    crit(
+      'LEADER_STALLED',
+      `${own.id} leads and cannot produce: ${own.why || 'it says it is not ready'}`,
+      [],
+      // Without a successor a stepdown is refused.
+      sequencers.some(canLead) ? [seq('stepdown')] : [...makeAble(facts, own.id, options), helpUnready([own])],
+    ),
+  ];
+}
+
+function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
+  const silent = members(facts).filter(isSilent);
+  return {
+    verdict: 'UNKNOWN',
+    code: 'LEADER_UNKNOWN',
+    nodes: idsOf(silent),
+    next: silent.map((n) => letIn(n, options)),
+    reason: `too few nodes answered to say whether there is a leader: ${list(idsOf(silent))} may hold a lock`,
+  };
+}
+
+/** Locks that never expire, on so many nodes that no quorum is left to take. */
+function stuckLocks(facts: Facts): Finding | null {
+  const admitted = members(facts).filter((n) => n.admitted);
+  const stuck = admitted.filter((n) => n.lockStuck !== '');
+  if (admitted.length - stuck.length >= facts.quorum) return null;
+  return crit(
+    'LOCK_STUCK',
+    `nobody can lead: ${list([...new Set(stuck.map((n) => n.lockStuck))])} (on ${list(idsOf(stuck))}), ` +
+      'so nobody renews it and nobody may take it',
+    idsOf(stuck),
+    [seq('stepdown', { revoke: true }), ...(facts.heldOn.length > 0 ? [seq('resume')] : [])],
+  );
+}
+
+function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
+  const { hold, quorum, sequencers } = facts;
+  const noLeader = (why: string, next: readonly NextStep[]): Finding =>
+    crit('NO_LEADER', `nobody leads: ${why}`, [], next);
+  if (hold !== null) return noLeader(`${hold.by} holds promotion (${hold.reason})`, [seq('resume')]);
+  if (isHeld(facts))
+    return noLeader(`a hold is left on ${list(facts.heldOn)}, and the other nodes are too few`, [seq('resume')]);
+  const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
+  if (holders.length > 0)
+    return noLeader(
+      `${list(holders)} ${holders.length === 1 ? 'holds' : 'hold'} fewer than ${quorum} ` +
+        `locks (${holders.some((id) => isAlive(facts, id)) ? 'a promotion under way, or ' : ''}a lease running out)`,
+      othersAlive(facts, '')
+        ? [seq('status', { watch: true })]
+        : known(options.startSequencers?.(), runStep(facts, holders[0] ?? 'seq-a')),
+    );
+  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
+  const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
+  const able = sequencers.filter(canLead).map(({ id }) => id);
+  if (able.length > 0)
+    return noLeader(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
+      seq('status', { watch: true }),
+    ]);
+  const steps = makeAble(facts, '', options);
+  if (othersAlive(facts, ''))
+    return noLeader(`no sequencer can: ${unable.join('; ')}`, [
+      ...steps,
+      seq('wait', { for: 'leader', timeout: '1m' }),
+    ]);
+  // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
+  const lanes = facts.committed?.height === 0 && facts.lane === '' ? [seq('lane ls')] : [];
+  return noLeader(
+    `no sequencer announces itself${told}`,
+    steps.length > 0 ? steps : known(options.startSequencers?.(), runStep(facts, options.newId ?? 'seq-a'), ...lanes),
+  );
+}
+
+/** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
+function makeAble(facts: Facts, except: string, options: SummarizeOptions): NextStep[] {
+  const others = facts.sequencers.filter(({ id }) => id !== except);
+  const absent = facts.absent.filter(({ id }) => id !== except);
+  // The record of one that was stopped, or that died, is there for a while.
+  const unready = others.filter((one) => one.alive && one.role !== 'stopping');
+  const gone = [...others.filter((one) => !unready.includes(one)), ...absent];
+  const own = gone.flatMap(({ id }) => options.startSequencers?.(id) ?? []);
+  const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
+  return [
+    ...beforeStart(absent),
+    ...known(own, ...gone.map(({ id }) => runStep(facts, id)), ...(unexplained ? [IF_IT_RUNS] : [])),
+    ...(unready.length > 0 ? [helpUnready(unready)] : []),
+  ];
+}
+
+/** Does the leader do what a leader does: renew its lease with every block, and announce itself? */
+function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Finding[] {
+  const { sequencers, absent } = facts;
+  const own = sequencers.find((one) => one.id === leader.id);
+  const timing = leaseTiming(leader.id, sequencers);
+  const late = leader.renewedMs !== null && isLate(leader.renewedMs, timing);
+  const left = `${inWords(leader.ttlMs)} are left`;
+  const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
+  const next = canFollow
+    ? [seq('status', { watch: true })]
+    : known(options.startSequencers?.(), runStep(facts, leader.id));
+  if (own?.alive !== true) {
+    const gone = absent.find((one) => one.id === leader.id);
+    const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;
+    const silent = `${leader.id} holds the lease and announces nothing${since}`;
+    if (leader.renewedMs !== null && !late)
+      return [
+        {
+          verdict: 'WARN',
+          code: 'LEADER_SILENT',
+          reason: `${silent}, but the lease was renewed ${inWords(leader.renewedMs)} ago`,
+          nodes: [],
+          next: [seq('doctor')],
+        },
+      ];
+    return [
+      {
+        verdict: 'CRIT',
+        code: 'LEADER_SILENT',
+        reason:
+          `${silent}` +
+          (leader.renewedMs === null
+            ? ', and no sequencer says how long a lease is'
+            : `, and has not renewed the lease for ${inWords(leader.renewedMs)}`) +
+          `: nothing is committed until the lease ends (${left})`,
+        nodes: [],
+        next,
+      },
+    ];
+  }
+  if (!late) return [];
+  return [
+    {
+      verdict: 'WARN',
+      code: 'LEASE_CLOSING',
+      reason:
+        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}, and a renewal is due every ` +
+        `${inWords(timing.renewMs)}: ${left}`,
+      nodes: [],
+      next,
+    },
+  ];
+}
+
+function isAlive({ sequencers }: Facts, id: string): boolean {
+  return sequencers.some((one) => one.id === id && one.alive);
+}
+
+function othersAlive({ sequencers }: Facts, id: string): boolean {
+  return sequencers.some((one) => one.id !== id && one.alive && one.role !== 'stopping');
+}
+
+/** Who would take over? Only asked where the cluster has, or had within a day, more than one sequencer. */
+export function standbyFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  const { leader, sequencers, absent } = facts;
+  if (leader === null || sequencers.length === 0) return [];
+  const others = sequencers.filter((one) => one.id !== leader.id);
+  const gone = absent.filter((one) => one.id !== leader.id);
+  if (others.length + gone.length === 0) return [];
+  if (others.some(canLead)) return [];
+  const reasons = [...others.map(whyUnable), ...gone.map(lastSeen)];
+  return [
+    {
+      verdict: 'WARN',
+      code: 'NO_STANDBY',
+      reason: `nobody would take over if ${leader.id} fails: ${reasons.join('; ')}`,
+      nodes: [],
+      next: makeAble(facts, leader.id, options),
+    },
+  ];
+}

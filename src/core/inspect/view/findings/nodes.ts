@@ -1,0 +1,98 @@
+// What is wrong with each node, and which command helps? Pure.
+import { redis, seq, type NextStep } from '../../../base/steps.js';
+import { USE_NEWER_RELEASE } from '../../../format/newer.js';
+import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
+import { NO_TERM_MADE_IT } from '../../../protocol/configuration.js';
+import { deleteConfiguration, deleteEpoch, forgetRecord } from '../epochs.js';
+import type { Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import { letWrite, whyNoWrites } from '../write-refusal.js';
+import { isMisnamed, isOfFamily, letIn, members, reach, warning, type Facts } from './facts.js';
+
+export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  return facts.nodes.flatMap((n): Finding[] => {
+    const warn = (code: ReasonCode, reason: string, next: NextStep): Finding[] => [
+      { verdict: 'WARN', code, reason, nodes: [n.id], next: [next] },
+    ];
+    // No admission and no repair reaches it before that.
+    if (whyNoWrites(n) !== '' && n.state !== 'FOREIGN' && n.state !== 'STRANGER')
+      return [warning('NODE_REFUSED', `${n.id}: ${whyNoWrites(n)}`, [n.id], ...letWrite(n))];
+    switch (n.state) {
+      case 'OK':
+        return [];
+      case 'DOWN':
+        return warn('NODE_DOWN', `${n.id}: ${n.note}`, reach(n, options));
+      case 'REFUSED':
+        return warn('NODE_REFUSED', `${n.id} refuses: ${n.note}`, letIn(n, options));
+      case 'FOREIGN':
+        return [foreignFinding(facts, n)];
+      case 'STRANGER':
+        return warn('NOT_MEMBER', `${n.id}: ${n.note}`, seq('config show'));
+      case 'EMPTY':
+        return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, seq('node admit', { on: n.id }));
+      case 'OUT':
+        if (n.note.includes(NO_TERM_MADE_IT))
+          return warn(
+            'NODE_NOT_ADMITTED',
+            `${n.id} is not admitted: ${n.note}`,
+            deleteConfiguration(n.url, facts.lane),
+          );
+        return warn(
+          'NODE_NOT_ADMITTED',
+          `${n.id} is not admitted: ${n.note}`,
+          n.admission === 'admitting' ? seq('status', { watch: true }) : seq('node admit', { on: n.id }),
+        );
+      case 'WARN':
+        if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
+          return warn('NODE_FENCED', `${n.id}: ${n.note}`, deleteEpoch(n.url, facts.lane));
+        if (n.diverged !== null) return [divergedFinding(facts, n)];
+        if (n.lockStuck !== '')
+          return facts.leader === null
+            ? []
+            : warn('LOCK_STUCK', `${n.id}: ${n.note}`, seq('stepdown', { revoke: true }));
+        if ((n.lag ?? 0) > 0) return warn('NODE_LAGGING', `${n.id} is ${n.note}`, seq('stream diff', { on: n.id }));
+        if (facts.leader !== null && n.epoch !== null && n.epoch > facts.leader.epoch)
+          return warn('NODE_FENCED', `${n.id}: ${n.note}`, seq('epoch show'));
+        if (facts.conflicts.some((one) => one.height === n.head && one.nodes.includes(n.id))) return [];
+        if (n.head === facts.committed?.height && n.headHash !== facts.committed?.hash && facts.committed?.hash) {
+          return warn('NODE_ORPHAN', `${n.id} ${n.note}`, seq('stream diff', { on: n.id }));
+        }
+        if (facts.leader !== null && n.owner === facts.leader.owner && (n.epoch ?? 0) < facts.leader.epoch)
+          return warn('EPOCH_BEHIND', `${n.id}: ${n.note}`, seq('epoch heal'));
+        return warn('NODE_UNLEASED', `${n.id}: ${n.note}`, seq('status', { watch: true }));
+    }
+  });
+}
+
+/** A copy of another node is emptied by hand. Any other data is not ours to touch: the address may be wrong. */
+function foreignFinding(facts: Facts, n: NodeRow): Finding {
+  const { id, url, note } = n;
+  if (facts.newer.includes(id)) return warning('NODE_FOREIGN', `${id}: ${note}`, [id], USE_NEWER_RELEASE);
+  const copy = facts.copied.find((one) => one.id === id);
+  const others = members(facts).filter((one) => one.admitted).length;
+  // Another generation of this cluster. What counts stands on the others: it has nothing that is missing there.
+  if (copy === undefined && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
+    const byHand = isMisnamed(facts, n) ? ', which no recovery can have written' : '';
+    const reason =
+      `${id}: ${note}${byHand}; the others are ${facts.cluster}; ` +
+      'once it has forgotten that, the leader fills it anew';
+    return warning('NODE_FOREIGN', reason, [id], forgetRecord(url, facts.lane));
+  }
+  if (copy === undefined) return warning('NODE_FOREIGN', `${id}: ${note}`, [id], seq('config show'));
+  const reason =
+    `${id} holds a copy of ${copy.of}: ${note}; once it has forgotten that` +
+    `${copy.isReplica ? ', and is a master again,' : ''} the leader fills it anew`;
+  const next = [...(copy.isReplica ? [redis(url, 'replicaof', 'no', 'one')] : []), forgetRecord(url, facts.lane)];
+  return warning('NODE_FOREIGN', reason, [id], ...next);
+}
+
+/** A leader replaces an uncommitted block of an earlier epoch by itself. It never replaces one of the same epoch. */
+function divergedFinding(facts: Facts, n: NodeRow): Finding {
+  const replaced = n.diverged !== null && (n.headEpoch ?? 0) < n.diverged.epoch && facts.leader !== null;
+  return {
+    verdict: 'WARN',
+    code: 'DIVERGED',
+    reason: `${n.id}: ${n.note}${replaced ? '; the leader replaces it' : ''}`,
+    nodes: [n.id],
+    next: [replaced ? seq('status', { watch: true }) : seq('repair plan')],
+  };
+}

@@ -1,0 +1,137 @@
+// What does not stop the cluster and still needs an operator? Pure.
+import { advice, redisAdmin, seq } from '../../../base/steps.js';
+import { producerText } from '../../../protocol/producers.js';
+import { wrongClockText } from '../../../nodes/node-clocks.js';
+import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import type { SequencerRow } from '../presence.js';
+import { list, members, warning, type Facts } from './facts.js';
+import { standbyFindings } from './leader.js';
+
+export function softFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  return [
+    ...standbyFindings(facts, options),
+    ...pendingFindings(facts),
+    ...holdFindings(facts),
+    ...facts.sequencers.flatMap((one) => sequencerFindings(one, facts.leader)),
+    ...evictionFindings(facts),
+    ...clockFindings(facts),
+    ...driftFindings(facts),
+    ...addressFindings(facts),
+    ...reachFindings(facts),
+  ];
+}
+
+function pendingFindings({ pending, configured, quorum }: Facts): Finding[] {
+  if (pending === null) return [];
+  const { height, nodes, epoch, mayBeCommitted } = pending;
+  const reason =
+    `height ${height} ${mayBeCommitted && nodes.length < quorum ? 'may be' : 'is'} pending: ` +
+    `${nodes.length} of ${configured} hold it under epoch ${epoch}` +
+    (nodes.length >= quorum
+      ? ', from before the last recovery, re-admission or resize: the next leader writes it again under its own epoch'
+      : `, ${quorum} are needed${mayBeCommitted ? '; a node that did not answer may hold it too' : ''}`);
+  return [warning('PENDING_BLOCK', reason, nodes, seq('stream inspect', { from: height, to: height }))];
+}
+
+function holdFindings({ hold, heldOn, leader }: Facts): Finding[] {
+  if (heldOn.length === 0 || leader === null) return [];
+  if (hold === null) {
+    const left = `a hold is left on ${list(heldOn)}: a node with a hold votes for no successor if ${leader.id} fails`;
+    return [warning('HELD', left, [], seq('resume'))];
+  }
+  const reason =
+    `${hold.by} holds promotion for ${Math.ceil(hold.ttlMs / 1000)} s more (${hold.reason}): nobody ` +
+    `takes over if ${leader.id} fails`;
+  return [warning('HELD', reason, [], seq('resume'))];
+}
+
+/** What a sequencer says of its retained range and of its store. */
+function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[] {
+  const found: Finding[] = [];
+  const behind = `${s.id} is ${s.lag ?? '?'} blocks behind`;
+  const doctor = seq('doctor');
+  const watch = seq('status', { watch: true });
+  if (s.retentionWhy !== '' && s.id === leader?.id)
+    found.push(warning('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], doctor));
+  if (s.storeDamaged !== '') {
+    const damaged = `its store is damaged at height ${s.storeDamaged}; no node and no peer had the block yet`;
+    found.push(warning('STORE_DAMAGED', `${s.id}: ${damaged}`, [], doctor));
+  }
+  if (s.backupBehind !== undefined)
+    found.push(
+      warning('BACKUP_BEHIND', `${s.id} has written no backup ${s.backupBehind}`, [], seq('explain', 'BACKUP_BEHIND')),
+    );
+  if (s.margin === 'falling') {
+    found.push(warning('RETENTION_CLOSING', `${behind} and about to fall below what the nodes retain`, [], watch));
+  } else if (s.margin === 'outside') {
+    const lost = 'below what the nodes retain: it needs the feed of another sequencer';
+    found.push(warning('RETENTION_LOST', `${behind}, ${lost}`, [], watch));
+  }
+  return found;
+}
+
+/** `cluster init` refuses such a server, but its policy can be changed while it runs. */
+function evictionFindings(facts: Facts): Finding[] {
+  return members(facts).flatMap(({ id, url, info: { maxmemory_policy: policy = 'noeviction' } }) =>
+    policy === 'noeviction'
+      ? []
+      : warning(
+          'EVICTION',
+          `${id} has maxmemory-policy ${policy}: when it is full it may forget a promise`,
+          [id],
+          redisAdmin(url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
+          advice('where CONFIG is not available, set maxmemory-policy in the parameters of the managed service'),
+        ),
+  );
+}
+
+function clockFindings({ clocks }: Facts): Finding[] {
+  return clocks.map(({ node, sequencer, aheadMs }) =>
+    warning(
+      'CLOCK_OFF',
+      wrongClockText(`the clock of ${node ?? `sequencer ${sequencer}`}`, aheadMs),
+      node === undefined ? [] : [node],
+      seq('doctor'),
+    ),
+  );
+}
+
+function driftFindings({ sequencers }: Facts): Finding[] {
+  const drift = (what: string, of: (one: SequencerRow) => string, text: (value: string) => string): Finding[] => {
+    const groups = new Map<string, string[]>();
+    for (const s of sequencers) if (of(s) !== '') groups.set(of(s), [...(groups.get(of(s)) ?? []), s.id]);
+    if (groups.size < 2) return [];
+    const running = list([...groups].map(([value, ids]) => `${ids.join(', ')} with ${text(value)}`));
+    return [warning('CONFIG_DRIFT', `the sequencers run with ${what}: ${running}`, [], seq('doctor'))];
+  };
+  return [
+    ...drift(
+      'different lists of nodes',
+      (one) => one.configDigest,
+      (digest) => digest.slice(0, 8),
+    ),
+    ...drift('different producers', (one) => one.producer, producerText),
+  ];
+}
+
+/** An address stands for one sequencer. One that has ended may have left its address to another. */
+function addressFindings({ sequencers }: Facts): Finding[] {
+  const at = new Map<string, string[]>();
+  for (const { id, url, alive, role } of sequencers)
+    if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
+  const fix = advice('start each with --advertise http://HOST:PORT, an address that every sequencer reaches');
+  return [...at]
+    .filter(([, ids]) => ids.length > 1)
+    .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} announce one address, ${url}`, [], fix));
+}
+
+function reachFindings({ sequencers, leader }: Facts): Finding[] {
+  const leads = sequencers.find(({ id, url }) => id === leader?.id && url !== '');
+  if (leads === undefined) return [];
+  const ids = sequencers.filter(({ alive, unreached }) => alive && unreached?.includes(leads.id)).map(({ id }) => id);
+  if (ids.length === 0) return [];
+  const reason = `${list(ids)} cannot forward to the leader ${leads.id} at ${leads.url}`;
+  return [
+    warning('LEADER_UNREACHED', reason, [], advice(`check --advertise of ${leads.id}; the log of ${ids[0]} says why`)),
+  ];
+}

@@ -1,0 +1,57 @@
+// The state of a cluster: one word, one sentence, one stable code, and the next command. Pure. CRIT: the cluster does
+// not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
+// Findings are in the order in which they must be repaired. docs/PROTOCOL.md sections 8 and 9.
+import { distinct, isSeq, orExplain } from '../../base/steps.js';
+import type { ClusterView, Finding, SummarizeOptions } from './cluster-view.js';
+import { type Facts } from './findings/facts.js';
+import { clusterFindings } from './findings/cluster.js';
+import { nodeFindings } from './findings/nodes.js';
+import { softFindings } from './findings/warnings.js';
+
+export function judge(
+  facts: Facts,
+  options: SummarizeOptions,
+): Pick<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> {
+  const whole = clusterFindings(facts, options);
+  // When the cluster itself is missing, a line for each node would only repeat that.
+  const explained = whole.some(
+    ({ code, nodes }) =>
+      (code === 'NO_QUORUM' && nodes.length === facts.configured && facts.nodes.every((n) => n.state === 'EMPTY')) ||
+      code === 'NOT_INITIALISED' ||
+      code === 'WRONG_CLUSTER' ||
+      code === 'CLUSTER_MIXED' ||
+      code === 'LANE_REMOVED',
+  );
+  const findings = explained
+    ? whole
+    : [...whole, ...leaderFirst(facts, whole, nodeFindings(facts, options)), ...softFindings(facts, options)];
+  const order = { CRIT: 0, UNKNOWN: 1, WARN: 2 };
+  for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
+  findings.sort((a, b) => order[a.verdict] - order[b.verdict]);
+  const worst = findings[0];
+  if (worst !== undefined)
+    return { verdict: worst.verdict, reason: worst.reason, reasonCode: worst.code, next: worst.next, findings };
+  const { leader, committed, margin } = facts;
+  const reason = [
+    `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, height ` +
+      `${committed?.height ?? 0} is committed, ` +
+      `${facts.configured} of ${facts.configured} nodes agree`,
+    ...(margin < 1 ? ['no node may be lost'] : []),
+    ...(facts.sequencers.length === 1 ? ['no other sequencer is known'] : []),
+  ];
+  return {
+    verdict: 'OK',
+    reason: reason.join('; '),
+    reasonCode: 'OK',
+    next: [],
+    findings,
+  };
+}
+
+/** Only a leader admits. While nobody leads, what stands in the way of a leader comes first. */
+function leaderFirst({ leader }: Facts, [first]: readonly Finding[], found: Finding[]): Finding[] {
+  if (leader !== null || first === undefined) return found;
+  return found.map((one) =>
+    one.code === 'NODE_NOT_ADMITTED' && isSeq(one.next[0]) ? { ...one, next: [...first.next] } : one,
+  );
+}

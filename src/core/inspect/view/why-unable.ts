@@ -1,0 +1,48 @@
+// Why can a sequencer not lead, in words, and what helps? It knows only what sequencers announce on the nodes. Pure.
+import { advice, seq, type NextStep } from '../../base/steps.js';
+import { isTlsFailure } from '../../base/tls-causes.js';
+import { inWords } from './lease.js';
+import type { AbsentSequencer, SequencerRow } from './presence.js';
+
+export function canLead({ alive, ready, role }: SequencerRow): boolean {
+  return alive && ready && role !== 'stopping';
+}
+
+export function whyUnable({ id, role, alive, seenMs, why }: SequencerRow): string {
+  if (role === 'stopping') return `${id} is stopping`;
+  if (!alive) return `${id} announces nothing${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
+  return `${id} is not ready (${why || 'it does not say why'})`;
+}
+
+export function lastSeen({ id, seenMs, lastWord }: AbsentSequencer): string {
+  const ago = `${inWords(seenMs)} ago`;
+  return lastWord === undefined ? `${id} was last seen ${ago}` : `${id} ended ${ago} with ${lastWord}`;
+}
+
+/** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
+export const IF_IT_RUNS: NextStep = advice(
+  'a sequencer that runs already is paused, cut off or locked out (password, certificates): its log says which',
+);
+
+/** It says that it cannot lead because nodes do not let it in. */
+export function isLockedOut({ ready, why }: SequencerRow): boolean {
+  return !ready && (/\bNO(AUTH|PERM)\b/.test(why) || isTlsFailure(why));
+}
+
+/** What helps sequencers that run and say that they are not ready. */
+export function helpUnready(unready: readonly SequencerRow[]): NextStep {
+  const lockedOut = unready.filter(isLockedOut);
+  const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
+  return lockedOut.length > 0
+    ? advice(`give ${ids} the user, password and certificates that this command uses: SIGHUP reads their files again`)
+    : advice(
+        `remove what ${ids} ${unready.length === 1 ? 'names' : 'name'} as the obstacle: the log of ` +
+          `a sequencer says more`,
+      );
+}
+
+/** A sequencer that ended on a failure would end on it again. */
+export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
+  const codes = absent.flatMap(({ lastWord = '' }) => /^[A-Z_]+(?=:)/.exec(lastWord) ?? []);
+  return [...new Set(codes)].map((code) => seq('explain', code));
+}

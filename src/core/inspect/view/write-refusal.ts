@@ -1,0 +1,33 @@
+// Does a server that answers every question take writes, too? One whose disk is full, or whose replicas are missing,
+// shows all that it holds and votes for nothing. `inspect` finds that out (docs/PROTOCOL.md section 9). Pure.
+import { advice, redis, redisAdmin, type NextStep } from '../../base/steps.js';
+import { isNearEnd } from '../../protocol/types.js';
+import type { NodeRow } from './cluster-view.js';
+
+type Shown = Pick<NodeRow, 'info'>;
+
+const CAUSES: Record<string, string> = {
+  NOREPLICAS: 'it has fewer replicas than min-replicas-to-write asks for',
+  MISCONF: 'it cannot save to its disk',
+};
+
+/** '' for a server that takes writes, and where that was not asked. */
+export function whyNoWrites({ info: { write_refusal: word } }: Shown): string {
+  return word === undefined ? '' : `it refuses every write (${word}): ${CAUSES[word] ?? 'see its log'}`;
+}
+
+export function canVote(row: NodeRow): boolean {
+  return row.admitted && whyNoWrites(row) === '' && !isNearEnd(row);
+}
+
+/** The steps after which it takes writes again. */
+export function letWrite({ id, url, info }: NodeRow): NextStep[] {
+  if (info['write_refusal'] === 'NOREPLICAS')
+    return [
+      redisAdmin(url, 'config', 'set', 'min-replicas-to-write', '0'),
+      advice(`or bring the replicas of ${id} back, if one of them is to take its place when it fails`),
+    ];
+  // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
+  const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';
+  return [advice(`make room on the disk of ${id}, or repair it: its log names the error`), redis(url, command)];
+}

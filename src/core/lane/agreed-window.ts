@@ -1,0 +1,45 @@
+// How long does the store remember keys? As the cluster's configuration says now (docs/PROTOCOL.md section 10). With
+// the window of its start, a sequencer would sequence a key again that the others still know.
+import type { ChainStore } from '../base/ports.js';
+import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
+import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';
+
+export class AgreedWindow {
+  private known: Configuration | null = null;
+  private kept = { dedupMs: 0, dedupItems: 0 };
+
+  constructor(
+    private readonly store: ChainStore,
+    private readonly chosen: ChosenSettings = {},
+  ) {}
+
+  /** The configuration that this sequencer counts by, as text; '' while it knows none. */
+  get text(): string {
+    return this.known === null ? '' : configurationText(this.known);
+  }
+
+  /** The configuration that this sequencer counts by. */
+  agreed(configuration: Configuration | null): void {
+    if (configuration === null || configuration === this.known) return;
+    if (this.known !== null && configurationText(configuration) === configurationText(this.known)) return;
+    this.known = configuration;
+    this.store.keepSettings?.(configuration);
+    this.keep(workingSettings(configuration.settings, this.chosen));
+  }
+
+  /** What one node shows. Blocks of a new term may come before the next probe, so it may lengthen the window. */
+  shown(configuration: Configuration | null): void {
+    if (configuration === null || this.known === null) return;
+    if (compareVersions(configuration.version, this.known.version) <= 0) return;
+    const [now, next] = [this.kept, workingSettings(configuration.settings, this.chosen)];
+    this.keep({
+      dedupMs: Math.max(now.dedupMs, next.dedupMs),
+      dedupItems: Math.max(now.dedupItems, next.dedupItems),
+    });
+  }
+
+  private keep(window: AgreedWindow['kept']): void {
+    this.kept = window;
+    this.store.keepKeys?.(window);
+  }
+}

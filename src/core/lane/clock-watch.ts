@@ -1,0 +1,44 @@
+// Which clocks are wrong, as this sequencer sees it: said in the log once, and again only after the clock was right in
+// between. Its own difference also stands in its presence record, for `seq status` and `seq doctor`. A wrong clock
+// decides nothing (docs/PROTOCOL.md section 6); a node's frees its locks too early or too late when it jumps.
+import type { EmitEvent } from '../base/events.js';
+import { wrongClockText } from '../nodes/node-clocks.js';
+import type { Clock } from '../base/ports.js';
+import type { ChainTime, HeardTime, WrongClock } from './lead/chain-time.js';
+
+export class ClockWatch {
+  private named = new Set<string>();
+  private ownMs: number | null = null;
+
+  constructor(
+    private readonly options: { clock: Clock; emit: EmitEvent },
+    private readonly chainTime: ChainTime,
+  ) {}
+
+  /** Takes in what the clocks of nodes showed. */
+  hear(heard: readonly HeardTime[]): void {
+    const { clock } = this.options;
+    for (const one of heard) this.chainTime.hear(one);
+    if (heard.length > 0) this.learn(this.chainTime.wrong(clock.wall(), clock.now()));
+  }
+
+  private learn(wrong: readonly WrongClock[]): void {
+    for (const { node, aheadMs } of wrong) {
+      if (this.named.has(node)) continue;
+      const text = wrongClockText(node === '' ? "this sequencer's clock" : `the clock of ${node}`, aheadMs);
+      this.options.emit({
+        type: 'alarm',
+        code: 'CLOCK_OFF',
+        reason: `${text}; block time follows that median`,
+        ...(node === '' ? {} : { node }),
+      });
+    }
+    this.named = new Set(wrong.map(({ node }) => node));
+    this.ownMs = wrong.find(({ node }) => node === '')?.aheadMs ?? null;
+  }
+
+  /** For the presence record: nothing while its own clock is right. */
+  facts(): Record<string, string> {
+    return this.ownMs === null ? {} : { clockOffMs: String(Math.round(this.ownMs)) };
+  }
+}

@@ -1,0 +1,81 @@
+// The way of a committed block through this sequencer, whoever committed it: into the store, and once it is synced, to
+// receipts, readers and the producer (I10).
+import { itemCountOf } from '../format/items.js';
+import { pause } from '../nodes/pause.js';
+import type { CommittedBlock } from '../base/ports.js';
+import type { Block, Epoch } from '../protocol/types.js';
+import { BlockFeed } from './block-feed.js';
+import { RecentBlockTimes } from './block-times.js';
+import { CommitPipeline } from './commit-pipeline.js';
+import type { DiskWatch } from './disk-watch.js';
+import type { Failure } from './fatal-error.js';
+import type { ClusterState } from './follow/cluster-state.js';
+import type { SequencerOptions } from './options.js';
+import type { Presences } from './presence.js';
+import type { Role } from './role.js';
+
+export interface CommitsParts {
+  clusterState: ClusterState;
+  disk: DiskWatch;
+  failure: Failure;
+  presences: Presences;
+  role: Role;
+}
+
+export class Commits {
+  readonly pipeline: CommitPipeline;
+  readonly feed: BlockFeed;
+  readonly times: RecentBlockTimes;
+
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly parts: CommitsParts,
+  ) {
+    const { store, clock, schedule } = options;
+    this.times = new RecentBlockTimes(() => clock.wall(), schedule.tracedBlocks);
+    this.feed = new BlockFeed({ store, reached: () => this.pipeline.height, over: () => parts.role.stopping.aborted });
+    this.pipeline = new CommitPipeline({
+      store,
+      deliver: (block) => this.deliver(block),
+      syncing: (height, synced) => parts.disk.follow(height, synced),
+      onFailure: (error) =>
+        parts.failure.fail('STORE_FAILED', 'the local store could not take a committed block', error),
+    });
+  }
+
+  take(block: Block, epoch: Epoch, by: 'leader' | 'follower', commitMs: number): void {
+    const { height, hash, parent, timestamp, data } = block;
+    this.times.committed(block);
+    this.pipeline.take({ height, hash, parent, timestamp, data, epoch });
+    this.parts.clusterState.reached(height);
+    const items = itemCountOf(data);
+    this.options.emit({ type: 'committed', height, hash, epoch, by, items, bytes: data.byteLength, commitMs });
+  }
+
+  /** Takes a block that another sequencer has committed. Resolves when more may come. */
+  follow(block: Block, epoch: Epoch): Promise<void> | undefined {
+    this.take(block, epoch, 'follower', 0);
+    return this.pipeline.room();
+  }
+
+  /** Resolves when everything committed is on disk, or when the disk hangs: the nodes have the blocks anyway. */
+  async drained(): Promise<void> {
+    const { clock, timing } = this.options;
+    const over = new AbortController();
+    const all = this.pipeline.drained().then(() => over.abort());
+    while (!over.signal.aborted && !this.parts.disk.stalled)
+      await Promise.race([all, pause(clock, timing.pollMs, over.signal)]);
+    over.abort();
+  }
+
+  private async deliver(block: CommittedBlock): Promise<void> {
+    const { inbox, emit, producer } = this.options;
+    this.times.synced(block.height);
+    inbox.settle(block);
+    this.pipeline.reached(block);
+    this.parts.presences.checkSoon();
+    emit({ type: 'stored', height: block.height });
+    this.feed.wake();
+    await producer.committed(block);
+  }
+}

@@ -1,0 +1,47 @@
+// What happens when the nodes contradict each other or this store (docs/PROTOCOL.md section 7)? One read may see a
+// repair half done, and so find an anomaly that is none. Only many reads in a row with an anomaly are believed.
+import type { LedgerAnomaly } from '../protocol/ledger.js';
+import { whereTheyPart } from '../read/divergence.js';
+import type { Failure } from './fatal-error.js';
+import type { SequencerOptions } from './options.js';
+
+const READS_TO_BELIEVE = 20;
+
+export class Contradictions {
+  private inARow = 0;
+
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly failure: Failure,
+  ) {}
+
+  /** True when an anomaly was seen and no block has been applied since. */
+  get suspected(): boolean {
+    return this.inARow > 0;
+  }
+
+  /** A block was applied. */
+  clear(): void {
+    this.inARow = 0;
+  }
+
+  found(anomaly: LedgerAnomaly): void {
+    if (anomaly.kind === 'not-retained' || ++this.inARow < READS_TO_BELIEVE) return;
+    this.inARow = 0;
+    const { kind, why, height } = anomaly;
+    this.options.emit({
+      type: 'alarm',
+      code: kind === 'conflict' ? 'CONFLICT' : 'CHAIN_MISMATCH',
+      reason: why,
+      height,
+    });
+    if (kind === 'chain-mismatch') void this.fail(`at height ${height}: ${why} (${anomaly.nodes.join(', ')})`);
+  }
+
+  /** Ends the sequencer, and names the first height at which this store and the nodes differ, as far as they say. */
+  async fail(reason: string): Promise<void> {
+    const { nodes, store, timing, clock } = this.options;
+    const where = await whereTheyPart(nodes, store, timing.nodeTimeoutMs, clock);
+    this.failure.fail('CHAIN_MISMATCH', where === '' ? reason : `${reason}; ${where}`);
+  }
+}

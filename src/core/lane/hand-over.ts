@@ -1,0 +1,86 @@
+// One hand-over that a process makes by itself (docs/LANES.md): checks that the successor could lead, steps down in its
+// favour, and watches until a quorum shows its lock and its first block.
+import { pause } from '../nodes/pause.js';
+import { admittedViews, askMembers, type Members } from '../nodes/probe.js';
+import type { TermState } from '../protocol/term-state.js';
+import { sequencerOf, type Epoch, type NodeView } from '../protocol/types.js';
+import type { HandOver } from '../base/schedule.js';
+import { TIMES } from '../base/times.js';
+import type { ClusterState } from './follow/cluster-state.js';
+import type { Leadership } from './lead/leadership.js';
+import type { SequencerOptions } from './options.js';
+import type { Role } from './role.js';
+
+export interface HandOverParts {
+  clusterState: ClusterState;
+  leadership: Leadership;
+  membership: Members['membership'];
+  role: Role;
+}
+
+export interface HandOverOrder {
+  /** The first of these that could lead gets the lane. */
+  candidates: readonly string[];
+  reason: string;
+  /** True: not while a node is being admitted or the members change. */
+  patient: boolean;
+}
+
+export async function handOver(
+  { nodes, clock, timing, schedule: { times } }: SequencerOptions,
+  { leadership, membership, clusterState, role }: HandOverParts,
+  { candidates, reason, patient }: HandOverOrder,
+): Promise<HandOver> {
+  const members = { nodes, clock, membership, nodeTimeoutMs: timing.nodeTimeoutMs };
+  const views = admittedViews(await askMembers({ script: 'inspect', brief: true }, members, times.graceMs));
+  const { driver } = leadership;
+  if (driver?.state.phase !== 'leading' || driver.state.stopping) return kept('it is not led here at this moment');
+  if (patient && (driver.state.change || driver.state.nodes.some(({ admission }) => admission)))
+    return kept('its nodes are being changed');
+  if (views.some(({ hold }) => hold)) return kept('it is on hold, so nobody could take over');
+  const to = candidates.find((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} could not lead it now`);
+  leadership.handOver(driver, to, `handed to ${to}: ${reason}`, times.handOverMs);
+  const next = await nextWriter(members, driver.state, role.stopping);
+  if (next?.id !== to) return { outcome: 'unconfirmed', to };
+  const { url } = views.flatMap((view) => view.sequencers).find(({ id }) => id === to)!;
+  if (role.current === 'follower' && clusterState.succeededBy({ ...next, url })) role.tellWaiters();
+  return { outcome: 'moved', to };
+}
+
+function kept(why: string): HandOver {
+  return { outcome: 'kept', why };
+}
+
+function showsReady({ sequencers }: NodeView, id: string): boolean {
+  return sequencers.some(
+    (one) =>
+      one.id === id && one.role === 'follower' && one.extra['ready'] === 'yes' && one.extra['draining'] !== 'yes',
+  );
+}
+
+/** Who is seen to commit above the old term's head within a lease. Every term begins with a block. */
+async function nextWriter(
+  members: Members,
+  old: TermState,
+  stopping: AbortSignal,
+): Promise<{ id: string; epoch: Epoch } | null> {
+  const { clock, membership } = members;
+  const { ttlMs } = old.settings;
+  const startedAt = clock.now();
+  // Reads before the successor's first block would only be in its way.
+  for (let pauseMs: number = TIMES.takeoverMs; clock.now() - startedAt < ttlMs; pauseMs = TIMES.turnMs) {
+    await pause(clock, Math.max(pauseMs, (clock.now() - startedAt) / 4));
+    if (stopping.aborted) break;
+    const { replies } = await askMembers({ script: 'read_lease' }, members);
+    const writers = replies.flatMap((reply) =>
+      reply?.outcome === 'accepted' && reply.value.lock && reply.value.head > old.committed.height
+        ? [{ owner: reply.value.lock.owner, epoch: parseInt(reply.value.state, 10) }]
+        : [],
+    );
+    const next = writers.find(({ owner }) => writers.filter((one) => one.owner === owner).length >= membership.quorum);
+    if (next !== undefined && next.owner !== old.settings.owner)
+      return { id: sequencerOf(next.owner), epoch: next.epoch };
+  }
+  return null;
+}

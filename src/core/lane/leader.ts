@@ -1,0 +1,132 @@
+// What a sequencer does beside its terms while it leads (docs/PROTOCOL.md section 6): it opens the inbox, keeps the
+// lane's agreed settings, watches the nodes' memory, confirms the head, and steps down when its disk hangs.
+import type { SequencerApi } from '../base/ports.js';
+import type { Block, Epoch, Height } from '../protocol/types.js';
+import type { Commits } from './commits.js';
+import type { DiskWatch } from './disk-watch.js';
+import type { ElectionDriver } from './election-driver.js';
+import type { Failure } from './fatal-error.js';
+import type { ClusterState } from './follow/cluster-state.js';
+import type { Eligibility } from './follow/eligibility.js';
+import type { Follower } from './follow/follower.js';
+import type { BlockBuilder } from './lead/block-builder.js';
+import type { ChainTime } from './lead/chain-time.js';
+import type { LaneSettings } from './lead/lane-settings.js';
+import type { Leadership } from './lead/leadership.js';
+import type { Membership } from './lead/membership.js';
+import type { MemoryFact, Retention } from './lead/retention.js';
+import type { SequencerOptions } from './options.js';
+import type { OwnPresence } from './own-presence.js';
+import type { Presences } from './presence.js';
+import type { Role } from './role.js';
+
+export interface LeaderParts {
+  blockBuilder: BlockBuilder;
+  chainTime: ChainTime;
+  clusterState: ClusterState;
+  commits: Commits;
+  disk: DiskWatch;
+  election: ElectionDriver;
+  eligibility: Eligibility;
+  failure: Failure;
+  follower: Follower;
+  laneSettings: LaneSettings;
+  leadership: Leadership;
+  membership: Membership;
+  own: OwnPresence;
+  presences: Presences;
+  retention: Retention;
+  role: Role;
+}
+
+export class Leader {
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly parts: LeaderParts,
+  ) {}
+
+  /** A term has come to lead. `first`: it is not the renewal of a term that led. */
+  leads(first: boolean): void {
+    const { inbox, schedule } = this.options;
+    const { election, leadership, clusterState, role, blockBuilder } = this.parts;
+    election.releaseSlot();
+    if (this.endsOnOtherSettings(true)) return;
+    if (first) this.begin();
+    clusterState.leadsItself();
+    inbox.open(leadership.driver?.state.epoch ?? 0);
+    role.tellWaiters();
+    // Nobody waits for an empty first block, unless the last leader watches for it.
+    if (first && !election.state.named && schedule.isBusy()) blockBuilder.postpone(leadership.driver?.leaseMs() ?? 0);
+  }
+
+  /** Its own term has committed or adopted this block. */
+  committed(block: Block, epoch: Epoch, commitMs: number): void {
+    const { commits, own, laneSettings, leadership } = this.parts;
+    own.committed(commitMs);
+    commits.take(block, epoch, 'leader', commitMs);
+    if (leadership.driver) laneSettings.note(leadership.driver);
+  }
+
+  /** True when the lane has agreed on other settings than this sequencer's. Then the sequencer ends. */
+  endsOnOtherSettings(atHead: boolean): boolean {
+    const { laneSettings, leadership, failure } = this.parts;
+    const why = laneSettings.conflict(atHead);
+    if (why === '') return false;
+    leadership.driver?.stepdown('STOPPED', why);
+    failure.fail('SETTINGS_DIFFER', why);
+    return true;
+  }
+
+  producerFailed(why: string): void {
+    this.options.emit({ type: 'producer', state: 'failed', why });
+    this.parts.leadership.driver?.stepdown('PRODUCER_FAILED', why);
+  }
+
+  /** Receipts wait for this disk. While it hangs, another leader can give them. */
+  diskChanged(): void {
+    const { disk, role, eligibility, leadership, follower, presences } = this.parts;
+    const { why, stalled } = disk;
+    if (role.stopping.aborted) return;
+    if (stalled) {
+      if (!disk.heard) this.options.emit({ type: 'alarm', code: 'STORE_STALLED', reason: why });
+      eligibility.prevented(why);
+      leadership.driver?.stepdown('STORE_STALLED', why);
+    } else follower.probeNow();
+    presences.announceSoon();
+  }
+
+  /** Only claimed nodes count for this term. Another node may be full of data that was set aside there. */
+  learnMemory(facts: MemoryFact[], askedAt: Height): void {
+    const { leadership, role, retention } = this.parts;
+    const { driver } = leadership;
+    if (role.current !== 'leader' || driver?.state.phase !== 'leading') return;
+    const claimed = this.options.nodes.filter((_, i) => driver.state.nodes[i]?.standing === 'claimed');
+    const counts = ({ node }: MemoryFact): boolean =>
+      claimed.some(({ id }) => id === node) || retention.refusedBy(node);
+    retention.learn(facts.filter(counts), askedAt);
+  }
+
+  async confirmHead(): ReturnType<SequencerApi['confirmHead']> {
+    const { leadership, role, clusterState, membership } = this.parts;
+    const { driver } = leadership;
+    if (role.current !== 'leader' || !driver || driver.leaseMs() === 0) {
+      const { leader } = clusterState;
+      const why = leader ? `${leader.id} leads, not this sequencer` : 'this sequencer does not lead';
+      return { confirmed: false, why };
+    }
+    const head = await driver.confirm();
+    const { epoch } = driver.state;
+    if (!head)
+      return { confirmed: false, why: `fewer than ${membership.quorum} nodes confirmed epoch ${epoch} in time` };
+    return { confirmed: true, height: head.height, hash: head.hash, epoch };
+  }
+
+  private begin(): void {
+    const { chainTime, own, retention, eligibility, role } = this.parts;
+    chainTime.began();
+    own.led();
+    retention.reset();
+    eligibility.led();
+    role.become('leader', 'claimed a quorum');
+  }
+}

@@ -1,0 +1,150 @@
+// Presence records say which sequencers exist, not which one leads (docs/PROTOCOL.md section 2). A record is written
+// when there is news, and again when the schedule says so.
+import { tellAll } from '../nodes/ask-all.js';
+import { backoffMs } from '../base/backoff.js';
+import type { Timing } from '../base/config.js';
+import { FORMAT_LEVEL } from '../format/level.js';
+import type { Clock, NodePort } from '../base/ports.js';
+import type { Height, Presence } from '../protocol/types.js';
+import type { Schedule } from '../base/schedule.js';
+import { TIMES } from '../base/times.js';
+import type { HeardTime } from './lead/chain-time.js';
+import type { MemoryFact } from './lead/retention.js';
+import { LAST_WORD_LENGTH, LAST_WORD_TTL_MS } from '../format/last-word.js';
+import { recordChange } from '../nodes/audit-record.js';
+
+export interface PresencesOptions {
+  nodes(): readonly NodePort[];
+  clock: Clock;
+  timing: Timing;
+  presence(): Omit<Presence, 'pttlMs'>;
+  schedule: Schedule;
+  /** A random number below 1, so that the lanes of a host do not all write at once. */
+  spread: number;
+  /** Values that change when the record must be written again. */
+  news(): readonly unknown[];
+  /** Gets the memory figures of the nodes that took a record. */
+  onMemory(facts: MemoryFact[], askedAt: Height): void;
+  /** What their clocks showed. */
+  onTime(heard: HeardTime[]): void;
+}
+
+/** What a sequencer ends with. `epoch`: of its term, 0 when it did not lead. */
+export interface OwnFailure {
+  code: string;
+  reason: string;
+  epoch: number;
+}
+
+export class Presences {
+  private cancel: () => void = () => {};
+  private stopped = false;
+  private written = { news: [] as readonly unknown[], at: -Infinity };
+  /** Announcements in a row that some node did not take. */
+  private misses = 0;
+  /** Until then an older record may arrive and replace a newer one: after a miss, and from a former process. */
+  private doubtUntil = 0;
+  private queued = false;
+  private idle = false;
+
+  constructor(private readonly options: PresencesOptions) {}
+
+  start(): void {
+    const { clock, schedule } = this.options;
+    this.doubtUntil = clock.now() + TIMES.newsCheckMs;
+    if (schedule.times.firstRecordMs === 0) this.announceInTurn();
+    else this.checkAfter(schedule.times.firstRecordMs);
+  }
+
+  /** There may be news. */
+  checkSoon(): void {
+    if (this.idle) this.checkAfter(this.options.timing.pollMs);
+  }
+
+  /** Announces a moment later, after the work that is under way. */
+  announceSoon(): void {
+    const { clock, schedule } = this.options;
+    this.idle = false;
+    this.cancel();
+    if (!this.stopped) this.cancel = clock.after(schedule.times.announceMs, () => this.announceInTurn());
+  }
+
+  /** Nothing waits for the answers: no rule depends on a presence record. */
+  private announceInTurn(): void {
+    const { clock, schedule, timing, news } = this.options;
+    if (this.queued) return;
+    this.queued = true;
+    schedule.announce(async () => {
+      this.queued = false;
+      if (this.stopped) return;
+      this.written = { news: news(), at: clock.now() };
+      this.checkAfter(timing.pollMs);
+      await new Promise<void>((resolve) => void this.announce(schedule.times.recordKeptMs, {}, resolve).then(resolve));
+    }, this.written.at === -Infinity);
+  }
+
+  private checkAfter(ms: number): void {
+    this.idle = false;
+    this.cancel();
+    if (!this.stopped) this.cancel = this.options.schedule.beat(() => this.check(), ms);
+  }
+
+  private check(): void {
+    const { clock, timing, schedule, spread } = this.options;
+    const { rewriteMs } = schedule.times;
+    const { news, at } = this.written;
+    const retry = { firstMs: 2 * timing.pollMs, mostMs: rewriteMs };
+    const dueMs = this.misses === 0 ? rewriteMs * (1 + spread) : backoffMs(retry, this.misses);
+    const dueAt = Math.min(at + dueMs, at < this.doubtUntil ? this.doubtUntil : Infinity);
+    if (clock.now() > dueAt || this.options.news().some((one, i) => one !== news[i])) return this.announceInTurn();
+    this.checkAfter(this.misses === 0 ? TIMES.newsCheckMs : timing.pollMs);
+    this.idle = this.misses === 0;
+  }
+
+  /** Writes a last record, which expires soon. A failure stays in it, and goes into the audit stream. */
+  async stop(failure: OwnFailure | null): Promise<void> {
+    this.stopped = true;
+    this.cancel();
+    if (failure === null) return this.announce(this.options.schedule.times.recordTtlMs);
+    const { nodes, presence, clock, timing } = this.options;
+    const { code: kind, reason, epoch } = failure;
+    const change = { what: 'failure', kind, reason, epoch: String(epoch), before: '', after: '', outcome: 'ended' };
+    const { id, extra } = presence();
+    await Promise.all([
+      this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
+      recordChange(nodes(), change, { by: id, host: extra['host'] ?? '', command: '' }, clock, timing.nodeTimeoutMs),
+    ]);
+  }
+
+  /** `onQuorum`: called when most nodes have taken the record. */
+  private async announce(ttlMs: number, more: Record<string, string> = {}, onQuorum?: () => void): Promise<void> {
+    const { timing, clock, schedule } = this.options;
+    const nodes = this.options.nodes();
+    const said = this.options.presence();
+    // A reader learns from it how old the record is: what is left of this time says when it was written.
+    const extra = {
+      ...said.extra,
+      ...more,
+      format: String(FORMAT_LEVEL),
+      recordTtlMs: String(schedule.times.recordTtlMs),
+    };
+    const presence = { ...said, id: schedule.recordId(said.id, nodes), extra };
+    const sentAt = clock.now();
+    const times: HeardTime[] = [];
+    const replies = await tellAll(nodes, async (node) => {
+      const reply = await node.call({ script: 'announce', presence, ttlMs }, timing.nodeTimeoutMs);
+      if (reply.outcome === 'accepted')
+        times.push({ node: node.id, timeMs: reply.value.timeMs, sentAt, heardAt: clock.now() });
+      if (times.length > nodes.length / 2) onQuorum?.();
+      return reply;
+    });
+    const missed = this.misses > 0;
+    this.misses = times.length === nodes.length ? 0 : this.misses + 1;
+    if (this.misses === 0 && missed) this.doubtUntil = clock.now() + TIMES.newsCheckMs;
+    this.options.onTime(times);
+    this.options.onMemory(
+      replies.flatMap((reply, i) => (reply.outcome === 'accepted' ? [{ node: nodes[i]!.id, ...reply.value }] : [])),
+      presence.height,
+    );
+  }
+}

@@ -1,0 +1,103 @@
+// One sequencer: it follows, promotes, leads, steps down and follows again (docs/PROTOCOL.md sections 5–7). This
+// class is what its host sees. The rules are in the parts (parts.ts).
+import type { SeqError } from '../base/errors.js';
+import type { StopCode } from '../base/events.js';
+import type { BatchOrder, CommittedBlock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
+import type { HandOver } from '../base/schedule.js';
+import type { DiskWatch } from './disk-watch.js';
+import { handOver } from './hand-over.js';
+import type { SequencerOptions } from './options.js';
+import { joinParts, type Parts } from './parts.js';
+import { stop } from './stop.js';
+
+export type { SequencerOptions } from './options.js';
+
+export class Sequencer implements SequencerApi {
+  private readonly parts: Parts;
+  private stopped: Promise<void> | null = null;
+
+  constructor(private readonly options: SequencerOptions) {
+    this.parts = joinParts(options);
+  }
+
+  /** Resolves with the reason when this sequencer cannot go on by itself. */
+  get failure(): Promise<SeqError> {
+    return this.parts.failure.error;
+  }
+
+  get disk(): DiskWatch {
+    return this.parts.disk;
+  }
+
+  /** It leads, or is being promoted. */
+  get holds(): boolean {
+    return this.parts.role.current === 'leader' || this.parts.role.current === 'promoting';
+  }
+
+  get heldSince(): number {
+    return this.parts.election.state.promotedAt;
+  }
+
+  get ledElsewhere(): boolean {
+    const { leader } = this.parts.clusterState;
+    return !this.holds && leader !== null && leader.id !== this.options.id;
+  }
+
+  start(): void {
+    const { id, identity, store, emit, nodes, seeksNodes = true } = this.options;
+    const { requests, presences, follower, addresses, storeRepairs } = this.parts;
+    emit({ type: 'started', id, cluster: identity.cluster, lane: identity.lane, height: store.head().height });
+    for (const node of nodes) requests.listenTo(node);
+    presences.start();
+    follower.start();
+    if (seeksNodes) addresses.start();
+    void storeRepairs.scrub();
+  }
+
+  /** Steps down, answers what waits, and closes nothing that it was given. */
+  stop(code: StopCode, reason: string): Promise<void> {
+    return (this.stopped ??= stop(this.options, this.parts, code, reason));
+  }
+
+  /** Hands the lane to the first candidate that could lead. `patient`: not while the nodes are being changed. */
+  handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver> {
+    return handOver(this.options, this.parts, { candidates, reason, patient });
+  }
+
+  status(): SequencerStatus {
+    return this.parts.status();
+  }
+
+  submit(items: Item[]): Promise<SubmitOutcome[]> {
+    return this.options.inbox.offer(items);
+  }
+
+  submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]> {
+    return this.options.inbox.offer(items, order);
+  }
+
+  onLeadership(listener: (status: SequencerStatus) => void): () => void {
+    return this.parts.role.onLeadership(listener);
+  }
+
+  confirmHead(): ReturnType<SequencerApi['confirmHead']> {
+    return this.parts.leader.confirmHead();
+  }
+
+  block(height: Height): CommittedBlock | undefined {
+    return this.parts.commits.feed.proven(height);
+  }
+
+  receipt(key: string): ReturnType<SequencerApi['receipt']> {
+    return this.options.store.receipt(key);
+  }
+
+  blockTimes(height: Height): ReturnType<SequencerApi['blockTimes']> {
+    return this.parts.commits.times.at(height);
+  }
+
+  follow(from: Height, signal: AbortSignal): AsyncIterable<CommittedBlock> {
+    return this.parts.commits.feed.follow(from, signal);
+  }
+}

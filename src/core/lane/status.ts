@@ -1,0 +1,115 @@
+// What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
+import type { Twin } from '../nodes/twin.js';
+import type { SequencerStatus } from '../base/ports.js';
+import type { Presence } from '../protocol/types.js';
+import type { AgreedWindow } from './agreed-window.js';
+import type { ClockWatch } from './clock-watch.js';
+import type { Commits } from './commits.js';
+import type { DiskWatch } from './disk-watch.js';
+import type { ClusterState } from './follow/cluster-state.js';
+import type { Eligibility } from './follow/eligibility.js';
+import type { BlockBuilder } from './lead/block-builder.js';
+import type { Leadership } from './lead/leadership.js';
+import type { Membership } from './lead/membership.js';
+import type { Retention } from './lead/retention.js';
+import type { SequencerOptions } from './options.js';
+import { nodeListDigest, type OwnPresence } from './own-presence.js';
+import type { ProbeReview } from './probe-review.js';
+import type { Role } from './role.js';
+import type { StoreRepairs } from './store-repairs.js';
+
+export interface StatusParts {
+  blockBuilder: BlockBuilder;
+  clocks: ClockWatch;
+  clusterState: ClusterState;
+  commits: Commits;
+  disk: DiskWatch;
+  eligibility: Eligibility;
+  leadership: Leadership;
+  membership: Membership;
+  own: OwnPresence;
+  retention: Retention;
+  review: ProbeReview;
+  role: Role;
+  startedAtMs: number;
+  storeRepairs: StoreRepairs;
+  twin: Twin;
+  window: AgreedWindow;
+}
+
+export function statusOf(options: SequencerOptions, parts: StatusParts): SequencerStatus {
+  const { id, url, identity, store, inbox, schedule } = options;
+  const { role, clusterState, eligibility } = parts;
+  const { height, hash } = parts.commits.pipeline;
+  const term = role.current === 'leader' ? parts.leadership.driver : null;
+  // A leader that makes no blocks is not ready, and says why.
+  const stalled = term ? parts.disk.why || parts.blockBuilder.stalled : '';
+  return {
+    id,
+    role: role.current,
+    cluster: identity.cluster,
+    lane: identity.lane,
+    height,
+    hash,
+    epoch: term?.state.epoch ?? 0,
+    leaseMs: term?.leaseMs() ?? 0,
+    leader: term ? { id, epoch: term.state.epoch, url } : clusterState.leader,
+    seenHeight: Math.max(clusterState.height, store.head().height),
+    ready: term ? stalled === '' : eligibility.ready,
+    why: term ? stalled : eligibility.why,
+    blocked: term ? '' : parts.review.blocked,
+    nodes: clusterState.nodes,
+    config: parts.window.text,
+    inbox: inbox.status(),
+    startedAtMs: parts.startedAtMs,
+    loopAgeMs: schedule.loopAgeMs(),
+  };
+}
+
+export function presenceOf(options: SequencerOptions, parts: StatusParts): Omit<Presence, 'pttlMs'> {
+  const { id, version, url, pid, extra, processFacts, priority, clock, schedule, rests } = options;
+  const { role, height, ready, why, blocked, epoch } = statusOf(options, parts);
+  return {
+    id,
+    role,
+    height,
+    version,
+    url,
+    pid,
+    // The nodes that count now: a change of the members reaches those who run, whatever list they were started with.
+    configDigest: nodeListDigest(parts.membership.nodes),
+    extra: {
+      ...processFacts,
+      ...extra,
+      ready: ready ? 'yes' : 'no',
+      // It does not name the holder of the lock: every follower would have to write its record at every hand-over.
+      why: ready ? blocked : why,
+      ...(rests === true && { restMs: String(schedule.times.restMs) }),
+      priority: String(priority),
+      epoch: String(epoch),
+      seenAtMs: String(clock.wall()),
+      ...parts.clocks.facts(),
+      ...parts.twin.facts(),
+      ...parts.storeRepairs.facts(),
+      ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
+    },
+  };
+}
+
+/** Values that change when the presence record must be written again. */
+export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[] {
+  const { role, eligibility } = parts;
+  const asFollower = eligibility.ready ? parts.review.blocked : eligibility.why;
+  return [
+    role.current,
+    parts.commits.pipeline.height,
+    role.current === 'leader' ? parts.blockBuilder.stalled : asFollower,
+    eligibility.margin,
+    // A node whose state has changed may have lost the record.
+    parts.clusterState.changes,
+    parts.retention.shortage?.blocks,
+    options.store.damaged?.size,
+    options.processFacts?.['unreached'],
+    options.processFacts?.['backupBehind'],
+  ];
+}

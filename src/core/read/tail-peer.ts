@@ -1,0 +1,75 @@
+// Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
+// is checked up to the nodes' floor.
+import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { httpCall, type ClientTls } from '../base/http-call.js';
+import type { CommittedBlock } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
+import { movedTo } from '../nodes/forwarding-addresses.js';
+import { fetchFromPeer, type PeerRange } from '../nodes/peer-feed.js';
+import { NotReached, type Archive } from './tail-archive.js';
+
+export interface PeerAccess {
+  token?: string;
+  tls?: ClientTls;
+  /** Time limit to connect, and between two blocks. */
+  limitMs: number;
+  /** The blocks may come from the sequencer that a drained one names. Never where they are evidence of one store. */
+  followsMoves?: boolean;
+}
+
+const MOST_MOVES = 3;
+
+export function peerArchive(id: string, url: string, access: PeerAccess): Archive {
+  const { token, tls, limitMs } = access;
+  const secrets = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+  /** Goes on behind the last block where a drained process says that the lane is now. Later reads begin there. */
+  async function* feed(range: Omit<PeerRange, 'url'>): AsyncGenerator<CommittedBlock> {
+    let { after } = range;
+    for (let moves = 0; ; moves += 1) {
+      const asked = url;
+      const onRefusal = (word: ErrorWord): void => void (url = (access.followsMoves && movedTo(asked, word)) || url);
+      try {
+        for await (const block of fetchFromPeer({ ...range, url, after, onRefusal })) {
+          after = block;
+          yield block;
+        }
+        return;
+      } catch (error) {
+        if (url === asked || moves >= MOST_MOVES) throw error;
+      }
+    }
+  }
+  return {
+    name: id === '' ? `the peer at ${url}` : `${id} at ${url}`,
+    id: id === '' ? url : id,
+    async *read(from: Height, to: Height, signal: AbortSignal | undefined): AsyncIterable<CommittedBlock> {
+      const first = await httpCall({
+        url,
+        path: `/v1/blocks/${from}`,
+        ...secrets,
+        limitMs,
+        connectMs: limitMs,
+        maxReplyBytes: 32 * 1024 * 1024,
+        ...(signal === undefined ? {} : { signal }),
+      });
+      if (first.outcome !== 'answered') throw new Error(first.why);
+      const body = parseObject(first.body);
+      const block = (body?.['data'] !== null && typeof body?.['data'] === 'object' ? body['data'] : body) as
+        Record<string, unknown> | undefined;
+      const parent = block?.['parent'];
+      if (first.status !== 200 || typeof parent !== 'string') {
+        const error = errorWord(body);
+        if (!error) throw new Error(inBetween(first));
+        const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
+        throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
+      }
+      yield* feed({
+        after: { height: from - 1, hash: parent },
+        to,
+        ...secrets,
+        signal: signal ?? new AbortController().signal,
+        idleMs: limitMs,
+      });
+    },
+  };
+}
