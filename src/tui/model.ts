@@ -1,6 +1,7 @@
 // The state of `seq watch` and its changes: (state, event) → state. Pure: no clock, no node, no terminal. Its
 // statements about the cluster come from `summarize`, the function that `seq status` calls too. A node that does not
 // answer keeps its last facts, with their age.
+import { factOf } from '../core/format/presence.js';
 import { announcedTo, headsBehind } from '../core/inspect/view/inspect.js';
 import { summarize } from '../core/inspect/view/model.js';
 import type { ClusterView, NodeProbe, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
@@ -346,12 +347,11 @@ function growth(heights: readonly Sample[]): number | null {
 
 /** The latency that the leader announces. Null while nobody leads or the leader does not announce it. */
 function commitLatency(nodes: readonly NodeTrack[], view: ClusterView): number | null {
-  const told =
-    nodes
-      .flatMap(({ probe }) => (probe?.reply.outcome === 'accepted' ? probe.reply.value.sequencers : []))
-      .filter((one) => one.id === view.leader?.id && one.role === 'leader')
-      .sort((a, b) => Number(b.extra['seenAtMs'] ?? 0) - Number(a.extra['seenAtMs'] ?? 0))[0]?.extra['commitMs'] ?? '';
-  return told !== '' && Number.isFinite(Number(told)) ? Number(told) : null;
+  const [newest] = nodes
+    .flatMap(({ probe }) => (probe?.reply.outcome === 'accepted' ? probe.reply.value.sequencers : []))
+    .filter((one) => one.id === view.leader?.id && one.role === 'leader')
+    .sort((a, b) => (factOf(b, 'seenAtMs') ?? 0) - (factOf(a, 'seenAtMs') ?? 0));
+  return factOf(newest, 'commitMs') ?? null;
 }
 
 function leaderOf(term: Data['term']): string | null {

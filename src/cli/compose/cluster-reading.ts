@@ -1,6 +1,7 @@
 // What a running sequencer tells a scraper about the nodes: it asks them once, as `seq status` does, and judges the
 // answers by the same rules. So an alert and `seq status` never contradict each other. It runs at a scrape and at no
 // other time.
+import type { HostFacts } from '../../core/format/presence.js';
 import { medianClock, readingOf } from '../../core/nodes/node-clocks.js';
 import type { NodePort } from '../../core/base/ports.js';
 import { newest } from '../../core/protocol/configuration.js';
@@ -16,7 +17,7 @@ import type { Cluster } from './open-cluster.js';
 export function clusterReader(
   cluster: Cluster,
   members: () => readonly NodePort[],
-  facts: Record<string, string>,
+  facts: HostFacts,
   expectedCluster = '',
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
@@ -48,8 +49,8 @@ export function clusterReader(
       margin: view.margin,
       configuration: configuration?.version ?? null,
       clockAheadMs: ahead(clock.wall() - clock.now()),
-      backupLagMs: numberOf(facts['backupLagMs']),
-      storeFreeBytes: numberOf(facts['storeFreeBytes']),
+      backupLagMs: facts.backupLagMs ?? null,
+      storeFreeBytes: facts.storeFreeBytes ?? null,
     };
   };
 }

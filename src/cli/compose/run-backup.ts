@@ -5,6 +5,7 @@ import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { parseObject } from '../../core/base/http-answer.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { HostFacts } from '../../core/format/presence.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
 
@@ -38,7 +39,7 @@ export class RunningBackup {
 
   constructor(
     private readonly settings: BackupSettings,
-    private readonly host: { dir: string; facts: Record<string, string>; log: Pick<SeqLog, 'line'> },
+    private readonly host: { dir: string; facts: HostFacts; log: Pick<SeqLog, 'line'> },
   ) {
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
@@ -90,11 +91,11 @@ export class RunningBackup {
   private noteLag(): void {
     const { facts } = this.host;
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
-    facts['backupLagMs'] = String(lagMs);
-    if (lagMs <= Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) delete facts['backupBehind'];
+    facts.backupLagMs = lagMs;
+    if (lagMs <= Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) delete facts.backupBehind;
     else {
       const why = this.failure.slice(0, MOST_REASON_CHARACTERS) || 'a round has not ended yet';
-      facts['backupBehind'] = `since ${new Date(this.asOfMs).toISOString()}: ${why}`;
+      facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}`;
     }
   }
 }

@@ -3,6 +3,7 @@
 // (run-preflight.ts).
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
+import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
@@ -51,7 +52,7 @@ export async function runHost(
     closers.push(() => cluster.close());
     const store = await openRunStore(settings, cluster.identity, log, signal);
     closers.push(() => store.close());
-    const facts: Record<string, string> = { host: settings.hostname, producer: settings.producer };
+    const facts: HostFacts = { host: settings.hostname, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts));
     const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log });
     closers.push(() => backup?.stop());

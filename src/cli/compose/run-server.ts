@@ -1,5 +1,6 @@
 // The HTTP server of `seq run`: it listens, finds the address that others are told, and watches whether the leaders of
 // its lanes can be reached.
+import type { HostFacts } from '../../core/format/presence.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
@@ -20,7 +21,7 @@ export interface RunServerOptions {
   settings: RunSettings;
   listen: Listen;
   cluster: Cluster;
-  facts: Record<string, string>;
+  facts: HostFacts;
   log: SeqLog;
   lanes: LaneDirectory;
   members(): readonly NodePort[];

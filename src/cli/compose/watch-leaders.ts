@@ -1,6 +1,7 @@
 // A sequencer that could not forward to its leader says so: in its log, and in its presence record for `seq status`.
 import { setMaxListeners } from 'node:events';
 import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { HostFacts } from '../../core/format/presence.js';
 import { LeaderReach } from '../../core/nodes/leader-reach.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
 import type { SequencerApi } from '../../core/base/ports.js';
@@ -13,7 +14,7 @@ const LIMIT_MS = 4000;
 export function watchLeaders(
   { id: own, files }: RunSettings,
   lanes: () => readonly SequencerApi[],
-  facts: Record<string, string>,
+  facts: HostFacts,
   log: SeqLog,
 ): () => void {
   const over = new AbortController();
@@ -26,11 +27,10 @@ export function watchLeaders(
     const leaders = lanes().flatMap((lane) => lane.status().leader ?? []);
     const unreached = await reach.round(leaders.filter(({ id, url }) => id !== own && url !== ''));
     if (over.signal.aborted) return;
-    const told = facts['unreached']?.split(',') ?? [];
+    const told = facts.unreached ?? [];
     for (const { id, url, why } of unreached.filter((one) => !told.includes(one.id)))
       log.line('warn', `cannot forward to the leader ${id} at ${url}: ${why}`, { code: 'LEADER_UNREACHED' });
-    if (unreached.length === 0) delete facts['unreached'];
-    else facts['unreached'] = unreached.map(({ id }) => id).join();
+    facts.unreached = unreached.length === 0 ? undefined : unreached.map(({ id }) => id);
   };
   const timer = setInterval(() => void round(), EVERY_MS);
   return () => {

@@ -1,6 +1,7 @@
 // How much space is left on a local disk? For a sequencer's presence record that is the store's disk. For `seq doctor`
 // it is the disk of a node on this machine.
 import { statfs } from 'node:fs/promises';
+import type { HostFacts } from '../../core/format/presence.js';
 
 const EVERY_MS = 10_000;
 
@@ -22,10 +23,10 @@ export async function nodeFreeBytes(url: string, dir: string | undefined): Promi
 }
 
 /** Keeps `facts.storeFreeBytes` up to date. Returns a function that stops it. */
-export async function watchDisk(dir: string, facts: Record<string, string>): Promise<() => void> {
+export async function watchDisk(dir: string, facts: HostFacts): Promise<() => void> {
   const measure = async (): Promise<void> => {
     const free = await freeBytes(dir);
-    if (free !== null) facts['storeFreeBytes'] = String(free);
+    if (free !== null) facts.storeFreeBytes = free;
   };
   await measure();
   const timer = setInterval(() => void measure(), EVERY_MS);

@@ -1,7 +1,8 @@
 // Which processes has the fleet, and what do operators ask of them (docs/PROTOCOL.md section 2)? Both are presence
 // records of the lane PROCESS_LANE, which has nothing else. The id of an order begins with `!`, as no sequencer's does.
 // Pure.
-import { expiresAsRecordsDo, recordTtl, RECORD_TTL_MS } from '../nodes/announced.js';
+import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/presence.js';
+import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
 import type { Candidate } from './placement.js';
@@ -42,32 +43,36 @@ const ORDER_TTL_MS = 60_000;
 /** The processes whose record was renewed lately on some node, and that have not stopped; sorted by id. */
 export function liveProcesses(views: Views): FleetMember[] {
   return newestRecords(views)
-    .filter((one) => one.role !== 'stopping' && one.pttlMs >= (recordTtl(one) ?? RECORD_TTL_MS) / 2)
+    .filter((one) => one.role !== 'stopping' && one.pttlMs >= recordTtl(one) / 2)
     .flatMap((one) => memberOf(one) ?? []);
 }
 
-/** The last word of each process, also of one that has stopped or is late. */
+/** The newest record of each process, also of one that has stopped or is late. */
 export function newestRecords(views: Views): Presence[] {
   const newest = new Map<string, Presence>();
-  const ageOf = (one?: Presence): number => (one ? (recordTtl(one) ?? RECORD_TTL_MS) - one.pttlMs : Infinity);
+  const ageOf = (one?: Presence): number => (one ? recordTtl(one) - one.pttlMs : Infinity);
   for (const one of views.flatMap((view) => view.sequencers))
-    if (!one.id.startsWith('!') && expiresAsRecordsDo(one) && ageOf(one) < ageOf(newest.get(one.id)))
-      newest.set(one.id, one);
+    if (!isOrder(one) && expiresAsRecordsDo(one) && ageOf(one) < ageOf(newest.get(one.id))) newest.set(one.id, one);
   return [...newest.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
 /** Null for a record that no process wrote. */
 export function memberOf(record: Presence): FleetMember | null {
-  const { instance = '', pattern = '', ranksBy = '', draining, starting } = record.extra;
-  const count = (name: string): number => Math.max(0, Number(record.extra[name]) || 0);
+  const pattern = factOf(record, 'pattern') ?? '';
+  const count = (name: 'capacity' | 'priority' | 'led' | 'submissions' | 'readers'): number =>
+    Math.max(0, factOf(record, name) ?? 0);
   try {
     const fits = lanePattern(pattern);
     return {
-      ...{ id: record.id, instance, pattern, ranksBy, record },
+      id: record.id,
+      record,
+      pattern,
+      instance: factOf(record, 'instance') ?? '',
+      ranksBy: factOf(record, 'ranksBy') ?? '',
       capacity: count('capacity') || 1,
       priority: count('priority'),
-      draining: draining === 'yes',
-      starting: starting === 'yes',
+      draining: factOf(record, 'draining') ?? false,
+      starting: factOf(record, 'starting') ?? false,
       remaining: { lanes: count('led'), submissions: count('submissions'), readers: count('readers') },
       // Every process holds the default lane where nobody else does.
       runs: (lane) => lane === '' || fits(lane),
@@ -79,13 +84,14 @@ export function memberOf(record: Presence): FleetMember | null {
 
 export function orderCall(id: string, token: string, by: string): Extract<NodeCall, { script: 'announce' }> {
   const blank = { role: 'follower', height: 0, version: '', url: '', pid: 0, configDigest: '' } as const;
-  return { script: 'announce', presence: { ...blank, id, extra: { token, by } }, ttlMs: ORDER_TTL_MS };
+  const facts: OrderFacts = { token, by };
+  return { script: 'announce', presence: presenceRecord({ ...blank, id, facts }), ttlMs: ORDER_TTL_MS };
 }
 
-/** The order that `quorum` nodes show. One node's word counts for nothing. */
+/** The order that `quorum` nodes show. A record on fewer nodes is no order. */
 export function orderIn(views: Views, id: string, quorum: number): { token: string; by: string } | undefined {
   const shown = views
     .flatMap((view) => view.sequencers.filter((one) => one.id === id))
-    .map(({ extra: { token = '', by = '' } }) => ({ token, by }));
+    .map((one) => ({ token: factOf(one, 'token') ?? '', by: factOf(one, 'by') ?? '' }));
   return shown.find(({ token }) => shown.filter((one) => one.token === token).length >= quorum);
 }

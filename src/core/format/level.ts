@@ -4,6 +4,7 @@ import { seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { newest } from '../protocol/configuration.js';
 import type { NodeView, Presence } from '../protocol/types.js';
+import { factOf } from './presence.js';
 
 /** The highest level that this release knows. A new cluster starts at it. */
 export const FORMAT_LEVEL = 2;
@@ -22,8 +23,8 @@ export function levelOf(views: readonly Pick<NodeView, 'config' | 'level'>[]): n
 }
 
 /** The highest level that a sequencer knows, by its presence record. The releases 0.1.0 announce none. */
-export function levelKnownBy({ extra }: Pick<Presence, 'extra'>): number {
-  return /^[1-9]\d{0,5}$/.test(extra['format'] ?? '') ? Number(extra['format']) : 1;
+export function levelKnownBy(record: Pick<Presence, 'extra'>): number {
+  return factOf(record, 'format') ?? 1;
 }
 
 /**

@@ -6,8 +6,6 @@ export const PROCESS_LANE = '_fleet';
 export const BY_PROCESS = '+';
 /** In an address, the default lane that a process of a fleet holds without serving it. A recovery reads it there. */
 export const HELD_LANE = '_default';
-/** A lane's presence record has this fact when its process runs many lanes. */
-export const MANY_LANES = { lanes: 'many' } as const;
 /**
  * A removed entry of this name marks a lane registry that was lost once. It may lack lanes that existed, so a name that
  * it does not list is not known to be new. Every release copies the mark like any entry, and shows no removed lane.

@@ -1,6 +1,7 @@
 // Who runs what? The release and the format level of each sequencer, by the presence records. Pure.
 import type { NodeView, Presence } from '../protocol/types.js';
 import { FORMAT_LEVEL, levelKnownBy, releasesFor } from './level.js';
+import { isOrder } from './presence.js';
 
 export interface SequencerRelease {
   id: string;
@@ -12,10 +13,10 @@ export interface SequencerRelease {
 
 /**
  * The sequencers that have not stopped, sorted by id. Of two records of one id the older release counts: its process
- * may still run. An id that begins with `!` is an operator's order, and no sequencer.
+ * may still run.
  */
 export function releasesOf(views: readonly Pick<NodeView, 'sequencers'>[]): SequencerRelease[] {
-  const running = ({ id, role }: Presence): boolean => role !== 'stopping' && !id.startsWith('!');
+  const running = (record: Presence): boolean => record.role !== 'stopping' && !isOrder(record);
   const found = new Map<string, SequencerRelease>();
   for (const record of views.flatMap(({ sequencers }) => sequencers.filter(running))) {
     const [level, known] = [levelKnownBy(record), found.get(record.id)];

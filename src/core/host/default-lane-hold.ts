@@ -1,7 +1,7 @@
 // Does a fleet's process hold the default lane? That lane agrees on the nodes of the registry and on whose memory
 // counts, and only its leader brings a node back. So the fleet holds it where nobody runs it for its own sake, unless
 // its blocks are made by a child.
-import { MANY_LANES } from '../format/process-lane.js';
+import { factOf, runsManyLanes } from '../format/presence.js';
 import { newest } from '../protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../protocol/producers.js';
 import type { NodeView } from '../protocol/types.js';
@@ -20,12 +20,12 @@ export class DefaultLaneHold {
 
   isToBeHeld(views: readonly NodeView[]): boolean {
     const others = views.flatMap(({ sequencers }) =>
-      sequencers.filter(({ role, extra }) => role !== 'stopping' && extra['lanes'] !== MANY_LANES.lanes),
+      sequencers.filter((record) => record.role !== 'stopping' && !runsManyLanes(record)),
     );
     this.unattended = others.length > 0 ? 0 : views.length > 0 ? this.unattended + 1 : this.unattended;
     if (this.unattended >= UNATTENDED_READINGS) this.held = hasNoOtherProducer(views);
     // It is left only to a sequencer that could lead.
-    if (others.some(({ role, extra }) => role === 'leader' || extra['ready'] === 'yes')) this.held = false;
+    if (others.some((record) => record.role === 'leader' || factOf(record, 'ready'))) this.held = false;
     return this.held;
   }
 }

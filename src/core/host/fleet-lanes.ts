@@ -6,8 +6,9 @@ import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
 import { findLane, memberViews, openFound } from '../change/members/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';
+import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
-import { MANY_LANES, PROCESS_LANE } from '../format/process-lane.js';
+import { PROCESS_LANE } from '../format/process-lane.js';
 import { describeTwin } from '../nodes/twin.js';
 import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
@@ -85,7 +86,7 @@ export class FleetLanes implements LaneSource {
       openNode: (member) => cluster.openLaneNode(identity, member),
       schedule: this.process.share(lane),
       path: lane === '' ? null : `/lanes/${lane}`,
-      facts: MANY_LANES,
+      facts: { lanes: 'many' },
     };
   }
 
@@ -158,5 +159,5 @@ export function wantListed(set: LaneSet<RunningLane>, listed: Lanes, wanted: (la
 /** All lanes have one store. Another process with this id may run just one lane, and then only that lane ends. */
 export function concernsAllLanes({ code, cause }: SeqError): boolean {
   if (code !== 'DUPLICATE_ID') return code === 'STORE_FAILED' || code === 'STORE_WRITE_FAILED';
-  return (cause as Presence | undefined)?.extra['lanes'] === MANY_LANES.lanes;
+  return runsManyLanes(cause as Presence | undefined);
 }

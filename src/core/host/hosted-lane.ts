@@ -5,6 +5,7 @@ import type { SeqError } from '../base/errors.js';
 import type { EmitEvent, StopCode } from '../base/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
 import { largestItem } from '../adapters/produce/batch.js';
+import type { SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
 import { Inbox } from '../lane/lead/inbox.js';
@@ -30,7 +31,7 @@ export interface LaneSeat {
    */
   path: string | null;
   /** For its presence record. */
-  facts?: Record<string, string>;
+  facts?: SequencerFacts;
 }
 
 export interface HostedLaneOptions {
@@ -97,15 +98,14 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
   const producer = ports.makeProducer({ identity, store, maxBlockBytes, emit });
   const comparesProducer = path !== null && settings.producer !== '';
   const { ttlMs, blockTimeMs, nodeTimeoutMs } = timing;
-  const shown = Object.entries({ ttlMs, blockTimeMs, nodeTimeoutMs, ...limits });
   return {
     ...{ id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, adoptNodes, chosen },
     ...{ identity, nodes, openNode, schedule, clock, random, store, producer, limits, emit },
     inbox: inboxOf(settings, { store, clock, producer, maxBlockBytes }),
     maxItemsBytes: largestItem(maxBlockBytes),
     url: '',
-    extra: { ...Object.fromEntries(shown.map(([name, value]) => [name, String(value)])), ...seat.facts },
-    processFacts: ports.facts,
+    facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
+    hostFacts: ports.facts,
     peers: path === null ? [] : settings.peers.map((peer) => below(peer, path)),
     ...(comparesProducer && { agreedProducer: { own: settings.producer, adopts: settings.adoptProducer } }),
     ...(instance !== undefined && { instance }),

@@ -5,6 +5,7 @@ import type { EmitEvent, SeqEvent } from '../base/events.js';
 import type { LaneAccess } from '../change/members/find-lane.js';
 import type { SeqLog } from '../adapters/log/log.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../base/ports.js';
+import type { HostFacts } from '../format/presence.js';
 import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
@@ -68,7 +69,7 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
     emit: EmitEvent;
   }): Producer;
   /** What adapters add to the presence records, such as the free space of the store. It changes while the host runs. */
-  facts: Record<string, string>;
+  facts: HostFacts;
   /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }

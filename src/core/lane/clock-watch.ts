@@ -2,6 +2,7 @@
 // between. Its own difference also stands in its presence record, for `seq status` and `seq doctor`. A wrong clock
 // decides nothing (docs/PROTOCOL.md section 6); a node's frees its locks too early or too late when it jumps.
 import type { EmitEvent } from '../base/events.js';
+import type { SequencerFacts } from '../format/presence.js';
 import { wrongClockText } from '../nodes/node-clocks.js';
 import type { Clock } from '../base/ports.js';
 import type { ChainTime, HeardTime, WrongClock } from './lead/chain-time.js';
@@ -38,7 +39,7 @@ export class ClockWatch {
   }
 
   /** For the presence record: nothing while its own clock is right. */
-  facts(): Record<string, string> {
-    return this.ownMs === null ? {} : { clockOffMs: String(Math.round(this.ownMs)) };
+  facts(): SequencerFacts {
+    return this.ownMs === null ? {} : { clockOffMs: Math.round(this.ownMs) };
   }
 }

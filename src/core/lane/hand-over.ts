@@ -1,5 +1,6 @@
 // One hand-over that a process makes by itself (docs/LANES.md): checks that the successor could lead, steps down in its
 // favour, and watches until a quorum shows its lock and its first block.
+import { factOf } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
 import { admittedViews, askMembers, type Members } from '../nodes/probe.js';
 import type { TermState } from '../protocol/term-state.js';
@@ -54,8 +55,7 @@ function kept(why: string): HandOver {
 
 function showsReady({ sequencers }: NodeView, id: string): boolean {
   return sequencers.some(
-    (one) =>
-      one.id === id && one.role === 'follower' && one.extra['ready'] === 'yes' && one.extra['draining'] !== 'yes',
+    (one) => one.id === id && one.role === 'follower' && factOf(one, 'ready') && !factOf(one, 'draining'),
   );
 }
 

@@ -2,6 +2,7 @@
 // sequencers only by their presence records. It starts no timer of its own, so there is nothing to stop.
 import type { Timing } from '../base/config.js';
 import type { Clock } from '../base/ports.js';
+import { factOf } from '../format/presence.js';
 import type { NodeView } from '../protocol/types.js';
 import type { Cancel, Schedule } from '../base/schedule.js';
 import { laneTimes, TIMES } from '../base/times.js';
@@ -68,9 +69,8 @@ function atOnce(run: () => unknown): Cancel {
 function followersAhead(views: readonly NodeView[], id: string, priority: number): number {
   const ahead = new Set<string>();
   for (const other of views.flatMap((view) => view.sequencers)) {
-    if (other.id === id || other.role === 'leader' || other.role === 'stopping' || other.extra.ready !== 'yes')
-      continue;
-    const theirs = Number(other.extra.priority ?? 0);
+    if (other.id === id || other.role === 'leader' || other.role === 'stopping' || !factOf(other, 'ready')) continue;
+    const theirs = factOf(other, 'priority') ?? 0;
     if (theirs < priority || (theirs === priority && other.id < id)) ahead.add(other.id);
   }
   return ahead.size;

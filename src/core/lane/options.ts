@@ -3,6 +3,7 @@ import type { ClientTls } from '../base/http-call.js';
 import type { Limits, Timing } from '../base/config.js';
 import type { EmitEvent } from '../base/events.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
+import type { HostFacts, SequencerFacts } from '../format/presence.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
@@ -53,9 +54,10 @@ export interface SequencerOptions {
   pid: number;
   /** Differs between any two processes. Absent: two processes of one id are not told apart. */
   instance?: string;
-  extra: Record<string, string>;
-  /** The same, shared by the lanes of a process. They change while it runs. */
-  processFacts?: Record<string, string>;
+  /** For its presence record: settings that do not change. */
+  facts: SequencerFacts;
+  /** For the records of all lanes of the process. They change while it runs. */
+  hostFacts?: HostFacts;
   emit: EmitEvent;
   /** Peers named with --peer. Peers from presence records are asked, too. */
   peers: readonly string[];

@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import type { Limits } from '../base/config.js';
 import type { ChainStore } from '../base/ports.js';
+import type { SequencerFacts } from '../format/presence.js';
 import type { RetentionMargin } from './follow/retention-margin.js';
 
 /** A leader's record summarises the latency of this many commits. */
@@ -31,17 +32,13 @@ export class OwnPresence {
   }
 
   /** What the nodes retain, where that is too little or soon will be for this store. Also a leader's own figures. */
-  facts(
-    leads: boolean,
-    shortage: { blocks: number; why: string } | null,
-    margin: RetentionMargin,
-  ): Record<string, string> {
+  facts(leads: boolean, shortage: { blocks: number; why: string } | null, margin: RetentionMargin): SequencerFacts {
     return {
       ...this.commitLatency(leads),
       ...(leads ? this.newestBlocks() : {}),
       ...(leads && shortage
         ? {
-            retention: String(shortage.blocks),
+            retention: shortage.blocks,
             retentionWhy:
               `${shortage.blocks} of ${this.limits.retainBlocks} blocks are kept on the nodes: ` + shortage.why,
           }
@@ -50,15 +47,14 @@ export class OwnPresence {
     };
   }
 
-  /** Median and greatest commit latency of the newest own blocks. '' when there are none. */
-  private commitLatency(leads: boolean): Record<string, string> {
+  /** Median and greatest commit latency of the newest own blocks. Null when there are none. */
+  private commitLatency(leads: boolean): SequencerFacts {
     const sorted = leads ? [...this.commits].sort((a, b) => a - b) : [];
-    const told = (ms: number | undefined) => (ms === undefined ? '' : ms.toFixed(2));
-    return { commitMs: told(sorted[Math.floor((sorted.length - 1) / 2)]), commitMaxMs: told(sorted.at(-1)) };
+    return { commitMs: sorted[Math.floor((sorted.length - 1) / 2)] ?? null, commitMaxMs: sorted.at(-1) ?? null };
   }
 
   /** Size and pace of the newest blocks. Forecasts of memory and disk need them. */
-  private newestBlocks(): Record<string, string> {
+  private newestBlocks(): SequencerFacts {
     const { store } = this;
     const { height } = store.head();
     const [first, last] = [store.header(Math.max(1, height - BLOCKS_TOLD + 1)), store.header(height)];
@@ -70,8 +66,8 @@ export class OwnPresence {
     this.told = { from: first.height + 1, sizes };
     const bytes = sizes.reduce((sum, size) => sum + size);
     return {
-      blockBytes: String(Math.round(bytes / count)),
-      blockEveryMs: String(Math.max(1, Math.round((last.timestamp - first.timestamp) / count))),
+      blockBytes: Math.round(bytes / count),
+      blockEveryMs: Math.max(1, Math.round((last.timestamp - first.timestamp) / count)),
     };
   }
 }

@@ -1,11 +1,12 @@
 // Presence records say which sequencers exist, not which one leads (docs/PROTOCOL.md section 2). A record is written
 // when there is news, and again when the schedule says so.
+import { presenceRecord, type Announcement, type SequencerFacts } from '../format/presence.js';
 import { tellAll } from '../nodes/ask-all.js';
 import { backoffMs } from '../base/backoff.js';
 import type { Timing } from '../base/config.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import type { Clock, NodePort } from '../base/ports.js';
-import type { Height, Presence } from '../protocol/types.js';
+import type { Height } from '../protocol/types.js';
 import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import type { HeardTime } from './lead/chain-time.js';
@@ -17,7 +18,7 @@ export interface PresencesOptions {
   nodes(): readonly NodePort[];
   clock: Clock;
   timing: Timing;
-  presence(): Omit<Presence, 'pttlMs'>;
+  presence(): Announcement<SequencerFacts>;
   schedule: Schedule;
   /** A random number below 1, so that the lanes of a host do not all write at once. */
   spread: number;
@@ -109,26 +110,20 @@ export class Presences {
     const { nodes, presence, clock, timing } = this.options;
     const { code: kind, reason, epoch } = failure;
     const change = { what: 'failure', kind, reason, epoch: String(epoch), before: '', after: '', outcome: 'ended' };
-    const { id, extra } = presence();
+    const { id, facts } = presence();
     await Promise.all([
       this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
-      recordChange(nodes(), change, { by: id, host: extra['host'] ?? '', command: '' }, clock, timing.nodeTimeoutMs),
+      recordChange(nodes(), change, { by: id, host: facts.host ?? '', command: '' }, clock, timing.nodeTimeoutMs),
     ]);
   }
 
   /** `onQuorum`: called when most nodes have taken the record. */
-  private async announce(ttlMs: number, more: Record<string, string> = {}, onQuorum?: () => void): Promise<void> {
+  private async announce(ttlMs: number, more: SequencerFacts = {}, onQuorum?: () => void): Promise<void> {
     const { timing, clock, schedule } = this.options;
     const nodes = this.options.nodes();
     const said = this.options.presence();
-    // A reader learns from it how old the record is: what is left of this time says when it was written.
-    const extra = {
-      ...said.extra,
-      ...more,
-      format: String(FORMAT_LEVEL),
-      recordTtlMs: String(schedule.times.recordTtlMs),
-    };
-    const presence = { ...said, id: schedule.recordId(said.id, nodes), extra };
+    const facts = { ...said.facts, ...more, format: FORMAT_LEVEL, recordTtlMs: schedule.times.recordTtlMs };
+    const presence = presenceRecord({ ...said, id: schedule.recordId(said.id, nodes), facts });
     const sentAt = clock.now();
     const times: HeardTime[] = [];
     const replies = await tellAll(nodes, async (node) => {

@@ -1,7 +1,7 @@
 // What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
+import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { Twin } from '../nodes/twin.js';
 import type { SequencerStatus } from '../base/ports.js';
-import type { Presence } from '../protocol/types.js';
 import type { AgreedWindow } from './agreed-window.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Commits } from './commits.js';
@@ -66,8 +66,8 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   };
 }
 
-export function presenceOf(options: SequencerOptions, parts: StatusParts): Omit<Presence, 'pttlMs'> {
-  const { id, version, url, pid, extra, processFacts, priority, clock, schedule, rests } = options;
+export function presenceOf(options: SequencerOptions, parts: StatusParts): Announcement<SequencerFacts> {
+  const { id, version, url, pid, facts, hostFacts, priority, clock, schedule, rests } = options;
   const { role, height, ready, why, blocked, epoch } = statusOf(options, parts);
   return {
     id,
@@ -78,16 +78,16 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Omit<
     pid,
     // The nodes that count now: a change of the members reaches those who run, whatever list they were started with.
     configDigest: nodeListDigest(parts.membership.nodes),
-    extra: {
-      ...processFacts,
-      ...extra,
-      ready: ready ? 'yes' : 'no',
+    facts: {
+      ...hostFacts,
+      ...facts,
+      ready,
       // It does not name the holder of the lock: every follower would have to write its record at every hand-over.
       why: ready ? blocked : why,
-      ...(rests === true && { restMs: String(schedule.times.restMs) }),
-      priority: String(priority),
-      epoch: String(epoch),
-      seenAtMs: String(clock.wall()),
+      restMs: rests === true ? schedule.times.restMs : undefined,
+      priority,
+      epoch,
+      seenAtMs: clock.wall(),
       ...parts.clocks.facts(),
       ...parts.twin.facts(),
       ...parts.storeRepairs.facts(),
@@ -109,7 +109,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     parts.clusterState.changes,
     parts.retention.shortage?.blocks,
     options.store.damaged?.size,
-    options.processFacts?.['unreached'],
-    options.processFacts?.['backupBehind'],
+    options.hostFacts?.unreached?.join(),
+    options.hostFacts?.backupBehind,
   ];
 }

@@ -5,6 +5,7 @@ import type { ClientTls } from '../base/http-call.js';
 import { genesisHash } from '../format/block.js';
 import type { EmitEvent } from '../base/events.js';
 import { familyOf } from '../format/generation.js';
+import type { SequencerFacts } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
 import { fetchFromPeer } from '../nodes/peer-feed.js';
 import type { ProbeResult } from '../nodes/probe.js';
@@ -74,7 +75,7 @@ export class StoreRepairs {
   }
 
   /** For the presence record, while something is damaged. */
-  facts(): Record<string, string> {
+  facts(): SequencerFacts {
     const heights = [...(this.options.store.damaged?.keys() ?? [])].sort((a, b) => a - b);
     if (heights.length === 0) return {};
     const more = heights.length > TOLD ? ` and ${heights.length - TOLD} more` : '';

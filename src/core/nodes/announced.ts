@@ -1,6 +1,7 @@
 // What have the sequencers announced? Each tells every node. So a record counts when q nodes show one that reaches the
 // height, and when it expires as records do. One node's record alone, or one that never expires because it was written
 // by hand, must not keep everybody from leading.
+import { factOf } from '../format/presence.js';
 import type { Height, NodeView, Presence } from '../protocol/types.js';
 
 export interface Announced {
@@ -13,16 +14,15 @@ export interface Announced {
 export const RECORD_TTL_MS = 3000;
 const COUNTDOWN_SLACK_MS = 100;
 
-/** The most that a record of this sequencer has to live, by its own word. null: it does not say. */
-export function recordTtl({ extra }: Pick<Presence, 'extra'>): number | null {
-  const told = Number(extra['recordTtlMs']);
-  return Number.isSafeInteger(told) && told > 0 ? told : null;
+/** How long the record lives without a renewal. The first release does not say. */
+export function recordTtl(record: Pick<Presence, 'extra'>): number {
+  return factOf(record, 'recordTtlMs') ?? RECORD_TTL_MS;
 }
 
 /** False for one that expires later than any record can: a server's clock has stepped, or somebody wrote it by hand. */
 export function expiresAsRecordsDo(presence: Pick<Presence, 'pttlMs' | 'extra'>): boolean {
-  const told = recordTtl(presence);
-  return presence.pttlMs >= 0 && (told === null || presence.pttlMs <= told + COUNTDOWN_SLACK_MS);
+  const told = factOf(presence, 'recordTtlMs') ?? Infinity;
+  return presence.pttlMs >= 0 && presence.pttlMs <= told + COUNTDOWN_SLACK_MS;
 }
 
 /** The highest block that a sequencer other than `except` has announced to q nodes. `views`: admitted nodes. */

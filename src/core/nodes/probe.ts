@@ -3,6 +3,7 @@
 // not "free".
 import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/generation.js';
 import type { Clock, NodePort } from '../base/ports.js';
+import { factOf } from '../format/presence.js';
 import { memberOf, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
@@ -173,7 +174,7 @@ export function blockedBy(
 /** The most that a running lease can have left: the longest ttl that is announced, with some slack. */
 export function longestLeaseMs(seen: ProbeResult, ownTtlMs: number): number {
   const announced = admittedViews(seen).flatMap((view) =>
-    view.sequencers.map(({ extra }) => Number(extra['ttlMs']) || 0),
+    view.sequencers.map((record) => factOf(record, 'ttlMs') ?? 0),
   );
   const longest = Math.max(ownTtlMs, ...announced);
   return longest + Math.max(50, longest / 100);

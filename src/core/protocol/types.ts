@@ -107,7 +107,7 @@ export interface Presence {
   configDigest: string;
   /** ms until the record expires on that node. */
   pttlMs: number;
-  /** Any further field, e.g. `host`, `ready`, `why`, `ttlMs` (lease ttl), `seenAtMs`. */
+  /** The further facts, as text. Read them with `factOf` of format/presence.ts, which declares them. */
   extra: Record<string, string>;
 }
 

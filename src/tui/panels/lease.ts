@@ -1,4 +1,5 @@
 // Who leads, since when, on how many nodes, and how much of the lease is left?
+import { factOf } from '../../core/format/presence.js';
 import { sequencerOf } from '../../core/protocol/types.js';
 import { age } from '../text.js';
 import { bar, type Theme } from '../theme.js';
@@ -9,8 +10,9 @@ import { shown, type Data, type WatchState } from '../model-state.js';
 function leaseTtlMs(data: Data): number | null {
   const id = data.view?.leader?.id;
   for (const node of data.nodes) {
-    const told = Number(node.good?.view.sequencers.find((one) => one.id === id)?.extra['ttlMs']);
-    if (Number.isFinite(told) && told > 0) return told;
+    const record = node.good?.view.sequencers.find((one) => one.id === id);
+    const told = factOf(record, 'ttlMs');
+    if (told !== undefined) return told;
   }
   return null;
 }

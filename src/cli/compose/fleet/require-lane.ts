@@ -4,7 +4,7 @@ import { seq } from '../../../core/base/steps.js';
 import { whyNewerEntry } from '../../../core/fleet/entries.js';
 import { formatNewer } from '../../../core/format/newer.js';
 import { EXIT, SeqError } from '../../../core/base/errors.js';
-import { MANY_LANES } from '../../../core/format/process-lane.js';
+import { runsManyLanes } from '../../../core/format/presence.js';
 import { readRegistry, type Registry } from '../../../core/fleet/registry.js';
 import { newest } from '../../../core/protocol/configuration.js';
 import type { Surroundings } from '../../cluster/settings.js';
@@ -21,7 +21,7 @@ export async function requireLane(
   if (lane === '') {
     // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
     const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
-    if (wasServed || running.length === 0 || running.some(({ extra }) => extra['lanes'] !== MANY_LANES.lanes)) return;
+    if (wasServed || running.length === 0 || !running.every(runsManyLanes)) return;
     throw refusal('LANE_NOT_FOUND', 'no lane is named, and the sequencers of this cluster serve lanes only');
   }
   if (running.length > 0) return;

@@ -4,6 +4,7 @@
 import { blank, seq, type NextStep } from '../../base/steps.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
 import { leaderWatchMs } from '../../inspect/view/lease.js';
@@ -222,9 +223,5 @@ function presencesOf(probes: readonly NodeProbe[], id: string) {
 
 /** As the sequencer announces it. */
 function blockTimeOf(probes: readonly NodeProbe[], id: string): number | null {
-  for (const { extra } of presencesOf(probes, id)) {
-    const ms = Number(extra['blockTimeMs']);
-    if (Number.isSafeInteger(ms) && ms > 0) return ms;
-  }
-  return null;
+  return presencesOf(probes, id).flatMap((record) => factOf(record, 'blockTimeMs') ?? [])[0] ?? null;
 }

@@ -6,7 +6,8 @@ import { setMaxListeners } from 'node:events';
 import { shellLine } from '../../base/steps.js';
 import { genesisHash } from '../../format/block.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { HELD_LANE, MANY_LANES } from '../../format/process-lane.js';
+import { runsManyLanes } from '../../format/presence.js';
+import { HELD_LANE } from '../../format/process-lane.js';
 import { whatLaneShows } from '../members/lane-nodes.js';
 import {
   applyLanes,
@@ -180,7 +181,7 @@ function emptyChainOf(
   witnesses: Witnesses,
 ): Evidence['emptyChain'] {
   const sequencers = memberViews(found).flatMap((view) => view.sequencers);
-  if (sequencers.some(({ height, extra }) => height > 0 && extra['lanes'] !== MANY_LANES.lanes)) return undefined;
+  if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
   // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
   const isOfFleet = (lane: string): boolean =>
     witnesses.registry(named).has(lane) ||

@@ -3,6 +3,7 @@
 import { advice, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { factOf } from '../../format/presence.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodeView } from '../../protocol/types.js';
 import { namesText } from '../members/lane-nodes.js';
@@ -73,7 +74,7 @@ export async function claimDeparture(
     const staying = others.filter(
       ({ id, instance }) =>
         !views.some(({ sequencers }) =>
-          sequencers.some((one) => one.id === intentOf(id) && one.extra['token'] === instance),
+          sequencers.some((one) => one.id === intentOf(id) && factOf(one, 'token') === instance),
         ),
     );
     const refusal = await requireSuccessors(process, staying, lanes, options).catch((error: unknown) => error);

@@ -2,6 +2,7 @@
 // reads who else lives, renews its own presence record, and hands over the lanes that belong elsewhere.
 import { FORMAT_LEVEL } from '../../format/level.js';
 import type { Timing } from '../../base/config.js';
+import { presenceRecord, type ProcessFacts } from '../../format/presence.js';
 import { BY_PROCESS } from '../../format/process-lane.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
@@ -250,17 +251,16 @@ export class FleetProcess {
   private record(): Omit<Presence, 'pttlMs'> {
     const { id, instance, pattern, capacity, priority, pid, host, clock } = this.options;
     const { lanes: led, ...callers } = this.remaining();
-    const facts = {
+    const facts: ProcessFacts = {
       ...{ instance, pattern, capacity, priority, host, led, ...callers },
       ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
       format: FORMAT_LEVEL,
-      draining: this.draining.aborted ? 'yes' : 'no',
-      starting: this.start.isOver ? 'no' : 'yes',
+      draining: this.draining.aborted,
+      starting: !this.start.isOver,
       ranksBy: this.roster.ranksBy,
     };
-    const extra = Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, String(value)]));
     const role = this.ended.signal.aborted ? 'stopping' : 'follower';
-    return { id, role, pid, extra, height: 0, version: '', url: this.options.url(), configDigest: '' };
+    return presenceRecord({ id, role, pid, facts, height: 0, version: '', url: this.options.url(), configDigest: '' });
   }
 
   private waitMs(turns: number): number {

@@ -1,6 +1,7 @@
 // What one process knows of the fleet: who lives, where operators have placed lanes, and the order that follows for
 // each lane. Pure: the caller gives the time.
 import { createHash } from 'node:crypto';
+import { factOf } from '../../format/presence.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import type { Lanes } from '../../fleet/entries.js';
 import { placementOrder } from '../../fleet/placement.js';
@@ -90,9 +91,7 @@ export class Roster {
       if (views.some(({ lock }) => lock !== null && sequencerOf(lock.owner) === id)) continue;
       const own = records.filter((one) => one.id === id);
       if (own.length === 0) turns += views.every((view) => view.epoch === 0) ? NEW_LANE_TURNS : 1;
-      else if (
-        own.some(({ role, extra }) => (locked || role !== 'leader') && role !== 'stopping' && extra['ready'] === 'yes')
-      )
+      else if (own.some((one) => (locked || one.role !== 'leader') && one.role !== 'stopping' && factOf(one, 'ready')))
         turns += 1;
     }
     return turns;

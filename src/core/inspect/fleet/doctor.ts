@@ -1,5 +1,6 @@
 // What `seq doctor --lanes` adds to the findings about the servers: every finding of every lane, each kind once.
 import { advice } from '../../base/steps.js';
+import { factOf } from '../../format/presence.js';
 import type { CheckedFacts } from '../report/doctor.js';
 import type { DoctorFinding } from '../report/doctor-finding.js';
 import { mib } from '../report/doctor-memory.js';
@@ -38,7 +39,7 @@ export async function diagnoseLanes(
 /** The most that a sequencer of the lane says it retains. 0 when none says it. */
 function retainBytesOf({ probes }: ReadLane): number {
   const records = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
-  return Math.max(0, ...records.map(({ extra }) => Number(extra['retainBytes']) || 0));
+  return Math.max(0, ...records.map((record) => factOf(record, 'retainBytes') ?? 0));
 }
 
 /** Retention is a limit for each lane. Their sum is what a server may be asked to hold. */

@@ -3,6 +3,7 @@
 // not a promise. There is no forecast where nobody leads. Pure.
 import { advice, redisAdmin } from '../../base/steps.js';
 import { duration } from '../../base/duration.js';
+import { factOf } from '../../format/presence.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { DoctorFinding, CheckedNode } from './doctor-finding.js';
 
@@ -25,17 +26,13 @@ const MIB = 1024 * 1024;
 
 export function forecastOf(nodes: readonly CheckedNode[]): MemoryForecast[] {
   const views = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value] : []));
-  const told =
-    views
-      .flatMap((view) => view.sequencers)
-      .find((one) => one.role === 'leader' && Number(one.extra['blockBytes']) >= 0)?.extra ?? {};
-  const of = (name: string): number => Number(told[name] ?? NaN);
-  const [size, everyMs, retainBlocks, retainBytes] = [
-    of('blockBytes'),
-    of('blockEveryMs'),
-    of('retainBlocks'),
-    of('retainBytes'),
-  ];
+  const leader = views
+    .flatMap((view) => view.sequencers)
+    .find((one) => one.role === 'leader' && (factOf(one, 'blockBytes') ?? -1) >= 0);
+  const size = factOf(leader, 'blockBytes') ?? NaN;
+  const everyMs = factOf(leader, 'blockEveryMs') ?? NaN;
+  const retainBlocks = factOf(leader, 'retainBlocks') ?? NaN;
+  const retainBytes = factOf(leader, 'retainBytes') ?? NaN;
   const perBlock = size + PER_BLOCK;
   const blocks = Math.min(retainBlocks, size > 0 ? retainBytes / size : Infinity);
   return nodes.flatMap(({ id, view, checkup }): MemoryForecast[] => {

@@ -2,6 +2,7 @@
 // one question. The findings are in the order of the questions.
 import { advice, redisAdmin, seq, type NextStep } from '../../base/steps.js';
 import type { NodeCheckup } from '../../base/ports.js';
+import { factOf } from '../../format/presence.js';
 import { describeReply } from '../../protocol/describe.js';
 import { deniedText, grantOn, PASSWORD_ADVICE } from '../view/no-answer.js';
 import { isHanging, reachCommand } from '../view/reach-command.js';
@@ -195,7 +196,7 @@ function ofDisk({ info, config }: Facts, free: number | null | undefined): Remar
 /** As the sequencers announce it: they know what the cluster has agreed on. */
 function largestBlock(view: CheckedNode['view'], { maxBlockBytes }: DoctorOptions): number {
   const told = view.outcome === 'accepted' ? view.value.sequencers : [];
-  return Math.max(maxBlockBytes, ...told.map(({ extra }) => Number(extra['maxBlockBytes'] ?? 0) || 0));
+  return Math.max(maxBlockBytes, ...told.map((record) => factOf(record, 'maxBlockBytes') ?? 0));
 }
 
 /** Can the largest block be read from it? */

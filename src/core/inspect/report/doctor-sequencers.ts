@@ -2,6 +2,7 @@
 // (docs/PROTOCOL.md sections 2 and 10). Pure. A sequencer that says nothing about a subject is not compared in it.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { FORMAT_LEVEL } from '../../format/level.js';
+import { factOf, type FactName } from '../../format/presence.js';
 import { releasesOf, releasesText } from '../../format/skew.js';
 import { producerText } from '../../protocol/producers.js';
 import { newest } from '../../protocol/configuration.js';
@@ -25,7 +26,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
   for (const { view } of nodes) {
     if (view.outcome !== 'accepted') continue;
     for (const one of view.value.sequencers) {
-      const aheadMs = Number(one.extra['seenAtMs'] ?? NaN) - view.value.timeMs;
+      const aheadMs = (factOf(one, 'seenAtMs') ?? NaN) - view.value.timeMs;
       const known = seen.get(one.id);
       // Takes the smallest difference over all nodes. One node whose clock is behind would make every sequencer seem
       // ahead.
@@ -51,10 +52,11 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ];
   };
   const told =
-    (words: [string, string, string?][]) =>
-    ({ extra }: Presence): string =>
+    (words: [name: string, fact: FactName, unit: string][]) =>
+    (one: Presence): string =>
       words
-        .flatMap(([name, key, unit]) => (extra[key] === undefined ? [] : [`${name} ${extra[key]}${unit ?? ''}`]))
+        .filter(([, fact]) => factOf(one, fact) !== undefined)
+        .map(([name, fact, unit]) => `${name} ${String(factOf(one, fact))}${unit}`)
         .join(', ');
   return [
     ...differ(
@@ -86,7 +88,10 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ...differ(
       'WARN',
       'the sequencers make blocks by different producers',
-      ({ extra }) => (extra['producer'] === undefined ? '' : producerText(extra['producer'])),
+      (one) => {
+        const producer = factOf(one, 'producer');
+        return producer === undefined ? '' : producerText(producer);
+      },
       advice('start every sequencer of this lane with the same --producer'),
     ),
     ...ofReleases(nodes),
@@ -135,7 +140,7 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
 
 /** Uses the sequencer's own statement, which it measured. Without one, uses the time that its record states. */
 function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
-  const offMs = Number(one.extra['clockOffMs'] ?? NaN);
+  const offMs = factOf(one, 'clockOffMs') ?? NaN;
   const isAhead = aheadMs > AHEAD_MS && aheadMs < Infinity;
   if (!Number.isFinite(offMs) && !isAhead) return [];
   const what = Number.isFinite(offMs)
@@ -154,10 +159,10 @@ function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
 
 /** The store grows with the chain and is never trimmed. */
 function ofStore(one: Presence, all: readonly Seen[]): DoctorFinding[] {
-  const free = Number(one.extra['storeFreeBytes'] ?? NaN);
-  if (!Number.isFinite(free)) return [];
-  const leader = all.find((other) => other.one.role === 'leader')?.one.extra ?? {};
-  const [size, everyMs] = [Number(leader['blockBytes'] ?? NaN), Number(leader['blockEveryMs'] ?? NaN)];
+  const free = factOf(one, 'storeFreeBytes');
+  if (free === undefined) return [];
+  const leader = all.find((other) => other.one.role === 'leader')?.one;
+  const [size, everyMs] = [factOf(leader, 'blockBytes') ?? NaN, factOf(leader, 'blockEveryMs') ?? NaN];
   // Each block needs at least a page and an index entry.
   const lastsMs = everyMs > 0 && size >= 0 ? (free / (size + 512)) * everyMs : Infinity;
   const severity =

@@ -1,5 +1,6 @@
 // Which clocks differ from the median of the nodes' clocks? For nodes, the answers just now tell. For sequencers, their
 // own statements in their presence records tell (docs/PROTOCOL.md section 6). Pure.
+import { factOf } from '../../format/presence.js';
 import { medianClock, readingOf, wrongBy } from '../../nodes/node-clocks.js';
 import type { NodeProbe } from './cluster-view.js';
 
@@ -27,9 +28,9 @@ export function offClocks(probes: readonly NodeProbe[], quorum: number): OffCloc
   });
   const said = new Map<string, number>();
   for (const { view } of views)
-    for (const { id, extra } of view.sequencers) {
-      const aheadMs = Number(extra['clockOffMs'] ?? NaN);
-      if (Number.isFinite(aheadMs)) said.set(id, aheadMs);
+    for (const record of view.sequencers) {
+      const aheadMs = factOf(record, 'clockOffMs');
+      if (aheadMs !== undefined) said.set(record.id, aheadMs);
     }
   return [...nodes, ...[...said].map(([sequencer, aheadMs]): OffClock => ({ sequencer, aheadMs }))];
 }

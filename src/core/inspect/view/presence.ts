@@ -1,7 +1,8 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
-import { expiresAsRecordsDo, RECORD_TTL_MS, recordTtl } from '../../nodes/announced.js';
+import { factOf } from '../../format/presence.js';
+import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
 export interface SequencerRow {
@@ -27,7 +28,7 @@ export interface SequencerRow {
   /** Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none. */
   backupBehind?: string;
   /** The leaders to which it cannot forward. Absent when there are none. */
-  unreached?: string[];
+  unreached?: readonly string[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
   producer: string;
   /** Whether its store is inside the nodes' retained range, by its own statement. */
@@ -67,10 +68,12 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
   const level = levelOf(views);
   return [...newest.values()]
     .map(({ presence, timeMs }): SequencerRow => {
-      const saidAt = Number(presence.extra['seenAtMs']);
-      // It has measured how far its own clock is off: its time is put right by that.
-      const clockOffMs = Number(presence.extra['clockOffMs']) || 0;
-      const restMs = positive(presence.extra['restMs']);
+      const saidAt = factOf(presence, 'seenAtMs') ?? 0;
+      // The sequencer's time is corrected by the clock error that it has measured itself.
+      const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
+      const restMs = factOf(presence, 'restMs');
+      const backupBehind = factOf(presence, 'backupBehind');
+      const unreached = factOf(presence, 'unreached');
       const unable = unsaidObstacle(presence, level);
       return {
         id: presence.id,
@@ -82,22 +85,19 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         version: presence.version,
         pid: presence.pid,
         configDigest: presence.configDigest,
-        ready: unable === '' && !['false', '0', 'no'].includes(presence.extra['ready'] ?? ''),
-        why: unable || (presence.extra['why'] ?? ''),
-        host: presence.extra['host'] ?? '',
-        retentionWhy: presence.extra['retentionWhy'] ?? '',
-        storeDamaged: presence.extra['storeDamaged'] ?? '',
-        ...(presence.extra['backupBehind'] ? { backupBehind: presence.extra['backupBehind'] } : {}),
-        ...(presence.extra['unreached'] ? { unreached: presence.extra['unreached'].split(',') } : {}),
-        producer: presence.extra['producer'] ?? '',
-        margin:
-          presence.extra['margin'] === 'falling' || presence.extra['margin'] === 'outside'
-            ? presence.extra['margin']
-            : 'inside',
+        ready: unable === '' && factOf(presence, 'ready') !== false,
+        why: unable || (factOf(presence, 'why') ?? ''),
+        host: factOf(presence, 'host') ?? '',
+        retentionWhy: factOf(presence, 'retentionWhy') ?? '',
+        storeDamaged: factOf(presence, 'storeDamaged') ?? '',
+        ...(backupBehind ? { backupBehind } : {}),
+        ...(unreached ? { unreached } : {}),
+        producer: factOf(presence, 'producer') ?? '',
+        margin: factOf(presence, 'margin') ?? 'inside',
         alive: alive.has(presence.id),
-        ttlMs: positive(presence.extra['ttlMs']),
-        blockTimeMs: positive(presence.extra['blockTimeMs']),
-        ...(restMs === null ? {} : { restMs }),
+        ttlMs: factOf(presence, 'ttlMs') ?? null,
+        blockTimeMs: factOf(presence, 'blockTimeMs') ?? null,
+        ...(restMs === undefined ? {} : { restMs }),
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -105,11 +105,12 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
 
 /** Why a sequencer of an older release cannot lead, although it may call itself ready. '' when there is no reason. */
 function unsaidObstacle(presence: Presence, level: number): string {
-  const { role, version, extra } = presence;
+  const { role, version } = presence;
   if (role !== 'follower' || version === '') return '';
   if (levelKnownBy(presence) < level)
     return `it runs ${version}, and format level ${level} needs ${releasesFor(level)}`;
-  return extra['why']?.includes('--adopt-nodes') ? extra['why'] : '';
+  const why = factOf(presence, 'why') ?? '';
+  return why.includes('--adopt-nodes') ? why : '';
 }
 
 /**
@@ -117,14 +118,14 @@ function unsaidObstacle(presence: Presence, level: number): string {
  * longest on the node that got the record last.
  */
 function isNewer(a: Presence, b: Presence): boolean {
-  const [atA, atB] = [Number(a.extra['seenAtMs']), Number(b.extra['seenAtMs'])];
+  const [atA, atB] = [factOf(a, 'seenAtMs') ?? 0, factOf(b, 'seenAtMs') ?? 0];
   if (atA > 0 && atB > 0 && atA !== atB) return atA > atB;
   return a.pttlMs > b.pttlMs;
 }
 
 /** Its record on this node was renewed lately: at least half of the record's time is left, and no more than all. */
 function isFresh(presence: Presence): boolean {
-  return presence.pttlMs >= (recordTtl(presence) ?? RECORD_TTL_MS) / 2 && expiresAsRecordsDo(presence);
+  return presence.pttlMs >= recordTtl(presence) / 2 && expiresAsRecordsDo(presence);
 }
 
 /** The sequencers that no node shows any more, the last seen first. */
@@ -137,9 +138,4 @@ export function absentSequencers(views: readonly NodeView[]): AbsentSequencer[] 
       if (!present.has(id) && seenMs < (seen.get(id)?.seenMs ?? Infinity)) seen.set(id, { id, seenMs, ...said });
     }
   return [...seen.values()].sort((a, b) => a.seenMs - b.seenMs);
-}
-
-function positive(text: string | undefined): number | null {
-  const value = Number(text);
-  return Number.isSafeInteger(value) && value > 0 ? value : null;
 }

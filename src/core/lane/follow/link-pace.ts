@@ -1,6 +1,7 @@
 // Can this follower's link to the nodes carry what the cluster writes? The rate is that of its own reads, the need is
 // what the leader says of its newest blocks. It says so, and decides nothing.
 import type { NodeReading } from '../../base/ports.js';
+import { factOf } from '../../format/presence.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
 export interface LinkPace {
@@ -28,9 +29,9 @@ export function linkPace(readings: readonly (NodeReading | undefined)[], seen: P
 
 function neededBytesPerS(seen: ProbeResult): number | null {
   for (const view of admittedViews(seen))
-    for (const { role, extra } of view.sequencers) {
-      const [bytes, everyMs] = [Number(extra['blockBytes'] ?? NaN), Number(extra['blockEveryMs'] ?? NaN)];
-      if (role === 'leader' && bytes >= 0 && everyMs > 0) return (1000 * bytes) / everyMs;
+    for (const record of view.sequencers) {
+      const [bytes, everyMs] = [factOf(record, 'blockBytes') ?? -1, factOf(record, 'blockEveryMs') ?? 0];
+      if (record.role === 'leader' && bytes >= 0 && everyMs > 0) return (1000 * bytes) / everyMs;
     }
   return null;
 }

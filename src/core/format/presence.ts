@@ -1,0 +1,169 @@
+// The facts of a presence record (docs/PROTOCOL.md section 2): their names, their types and their text on the nodes.
+// The record has four uses: a sequencer in its lane, the last words of one that failed, a process of a fleet, and an
+// operator's order. Every fact is optional, because other releases write fewer or more; a text that does not parse
+// reads as absent. `Presence.extra` holds the texts, and only this file gives them a meaning. Pure.
+import type { Presence } from '../protocol/types.js';
+
+/** How one fact is written into a record and read from it. */
+interface Fact<Value> {
+  write(value: Value): string;
+  read(text: string): Value | undefined;
+}
+
+const text: Fact<string> = { write: (value) => value, read: (value) => value };
+const number: Fact<number> = {
+  write: String,
+  read: (value) => (value !== '' && Number.isFinite(Number(value)) ? Number(value) : undefined),
+};
+const positive: Fact<number> = {
+  write: String,
+  read: (value) => (Number.isSafeInteger(Number(value)) && Number(value) > 0 ? Number(value) : undefined),
+};
+const yesOrNo: Fact<boolean> = {
+  write: (value) => (value ? 'yes' : 'no'),
+  read: (value) => (value === 'yes' ? true : ['no', 'false', '0'].includes(value) ? false : undefined),
+};
+const ids: Fact<readonly string[]> = {
+  write: (value) => value.join(),
+  read: (value) => (value === '' ? undefined : value.split(',')),
+};
+/** Milliseconds to two decimals. Null, written as '', when nothing was measured. */
+const latency: Fact<number | null> = { write: (value) => value?.toFixed(2) ?? '', read: number.read };
+const level: Fact<number> = {
+  write: String,
+  read: (value) => (/^[1-9]\d{0,5}$/.test(value) ? Number(value) : undefined),
+};
+
+function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
+  return { write: (value) => value, read: (value) => words.find((word) => word === value) };
+}
+
+/** Written by a sequencer in its lane, and by a process of a fleet in the lane of the processes. */
+const WRITER = {
+  host: text,
+  /** Differs between any two processes. */
+  instance: text,
+  /** Both by the writer's own clock. */
+  startedAtMs: number,
+  seenAtMs: number,
+  /** How long the record lives without a renewal. With the time that is left, it tells the record's age. */
+  recordTtlMs: positive,
+  /** The highest format level that the writer knows. */
+  format: level,
+  priority: number,
+  /** In a lane's record, `inspect` copies this fact from the record of the process. */
+  draining: yesOrNo,
+};
+
+/** What the adapters of a host add to the record of each of its lanes. */
+const HOST = {
+  /** The producer of its blocks, as lanes agree on it. */
+  producer: text,
+  storeFreeBytes: number,
+  backupLagMs: number,
+  /** Since when the backup has not been written, and why. Absent while it keeps up. */
+  backupBehind: text,
+  /** The leaders to which it cannot forward. */
+  unreached: ids,
+};
+
+const SEQUENCER = {
+  ttlMs: positive,
+  blockTimeMs: positive,
+  nodeTimeoutMs: number,
+  maxBlockBytes: number,
+  retainBlocks: number,
+  retainBytes: number,
+  /** Present when its process runs many lanes. */
+  lanes: oneOf('many'),
+  /** Whether it could lead, and what stands in its way. */
+  ready: yesOrNo,
+  why: text,
+  /** The time between two renewals of the lease while the lane rests. */
+  restMs: positive,
+  epoch: number,
+  /** How far its clock is ahead of the nodes' clocks. Present only when the difference matters. */
+  clockOffMs: number,
+  /** The heights at which its store is damaged, in words. */
+  storeDamaged: text,
+  /** A follower's store is about to leave the range that the nodes retain, or has left it. */
+  margin: oneOf('falling', 'outside'),
+};
+
+/** What a leader adds about its newest blocks. */
+const LEADER = {
+  /** The median and the greatest commit latency. */
+  commitMs: latency,
+  commitMaxMs: latency,
+  blockBytes: number,
+  blockEveryMs: number,
+  /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
+  retention: number,
+  retentionWhy: text,
+};
+
+/** The last record of a sequencer that ended on a failure. */
+const ENDED = {
+  /** `CODE: reason`. */
+  lastWord: text,
+};
+
+/** A process of a fleet, in the lane of the processes. */
+const PROCESS = {
+  /** Its `--lanes`. */
+  pattern: text,
+  capacity: number,
+  /** What still depends on it: lanes without another leader, submissions without an answer, open feeds. */
+  led: number,
+  submissions: number,
+  readers: number,
+  /** It has had no time to spare since it began to follow its lanes. */
+  starting: yesOrNo,
+  /** The digest of the processes and places by which it ranks. */
+  ranksBy: text,
+};
+
+/** An operator's order to the processes of a fleet. */
+const ORDER = { token: text, by: text };
+
+const FACTS = { ...WRITER, ...HOST, ...SEQUENCER, ...LEADER, ...ENDED, ...PROCESS, ...ORDER };
+
+/** A fact that is undefined is not written. */
+type Values<Table> = { [Name in keyof Table]?: (Table[Name] extends Fact<infer Value> ? Value : never) | undefined };
+
+export type HostFacts = Values<typeof HOST & Pick<typeof WRITER, 'host'>>;
+export type SequencerFacts = Values<typeof WRITER & typeof HOST & typeof SEQUENCER & typeof LEADER & typeof ENDED>;
+export type ProcessFacts = Values<typeof WRITER & typeof PROCESS>;
+export type OrderFacts = Values<typeof ORDER>;
+type Facts = Values<typeof FACTS>;
+export type FactName = keyof Facts;
+
+/** A record as its writer makes it. */
+export type Announcement<Use> = Omit<Presence, 'pttlMs' | 'extra'> & { facts: Use };
+
+/** One fact of a record. Undefined when the record lacks it. Only what is asked for is parsed: a fleet reads a lot. */
+export function factOf<Name extends FactName>(record: Pick<Presence, 'extra'> | undefined, name: Name): Facts[Name] {
+  const written = record?.extra[name];
+  return (written === undefined ? undefined : FACTS[name].read(written)) as Facts[Name];
+}
+
+/** The record as the script `announce` takes it. */
+export function presenceRecord({
+  facts,
+  ...fields
+}: Announcement<SequencerFacts | ProcessFacts | OrderFacts>): Omit<Presence, 'pttlMs'> {
+  const extra: Record<string, string> = {};
+  for (const [name, value] of Object.entries(facts))
+    if (value !== undefined) extra[name] = (FACTS[name as FactName] as Fact<unknown>).write(value);
+  return { ...fields, extra };
+}
+
+/** The id of an operator's order begins with `!`, as no sequencer's does. */
+export function isOrder({ id }: Pick<Presence, 'id'>): boolean {
+  return id.startsWith('!');
+}
+
+/** Whether a process of a fleet wrote this record of a lane. */
+export function runsManyLanes(record: Pick<Presence, 'extra'> | undefined): boolean {
+  return factOf(record, 'lanes') === 'many';
+}
