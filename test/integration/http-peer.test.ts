@@ -80,7 +80,11 @@ describe('peer', () => {
       expect(await take({ ...common, to: 5, after: blocks[9]! })).toEqual([]);
       api.floor = 4;
       api.blocks.splice(0, 4);
-      await expect(take({ ...common, to: 30 })).rejects.toMatchObject({ code: 'PEER_LACKS_BLOCKS', exit: 66 });
+      await expect(take({ ...common, to: 30 })).rejects.toMatchObject({
+        code: 'BLOCK_TRIMMED',
+        exit: 66,
+        firstHeight: 5,
+      });
       await expect(take({ url: server.url, to: 30 })).rejects.toMatchObject({ code: 'PEER_UNREACHABLE' });
     },
   );

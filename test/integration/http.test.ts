@@ -569,7 +569,7 @@ describe('reading', () => {
       const missing = await get(server, `/v1/blocks/${height}`);
       expect([missing.status, missing.json().error]).toEqual([
         404,
-        expect.objectContaining({ code: 'NO_BLOCK', head: 6, floor: 4 }),
+        expect.objectContaining({ code: height === 7 ? 'NO_BLOCK' : 'BLOCK_TRIMMED', head: 6, floor: 4 }),
       ]);
     }
     for (const bad of ['', '?from=1e3', '?from=5&to=4', '?from=5&from=6'])
@@ -577,7 +577,7 @@ describe('reading', () => {
     const below = await get(server, '/v1/blocks?from=2');
     expect([below.status, below.json().error]).toEqual([
       404,
-      expect.objectContaining({ code: 'NOT_FOUND', head: 6, floor: 4 }),
+      expect.objectContaining({ code: 'BLOCK_TRIMMED', head: 6, floor: 4, firstHeight: 5 }),
     ]);
     expect(
       (await get(server, '/v1/blocks?from=5&to=6')).text

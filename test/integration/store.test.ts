@@ -342,11 +342,11 @@ describe('store: on disk', () => {
     const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, maxDbs: 8, overlappingSync: false });
     await root
       .openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' })
-      .put(Buffer.from('\0about'), Buffer.from('{"format":3,"cluster":"c1","lane":""}'));
+      .put(Buffer.from('\0about'), Buffer.from('{"format":4,"cluster":"c1","lane":""}'));
     await root.close();
     const error = await refused(store());
     expect(error).toMatchObject({ code: 'STORE_UNREADABLE', exit: 78 });
-    expect(error.message).toMatch(/format 3/);
+    expect(error.message).toMatch(/format 4/);
     expect(existsSync(join(dir, 'writer.lock'))).toBe(false);
   });
 

@@ -269,6 +269,10 @@ export function clockIn(life: OneLife, clock: Wire['clock'], wallOffsetMs = () =
 export function storeIn(life: OneLife, store: MemoryStore): ChainStore {
   return {
     head: () => store.head(),
+    first: () => store.first(),
+    keysFrom: () => store.keysFrom(),
+    trim: (first) => (life.touch() ? store.trim(first) : never()),
+    begin: (block) => (life.touch() ? store.begin(block) : never()),
     get: (height) => store.get(height),
     header: (height) => store.header(height),
     append: (block) => {

@@ -2,7 +2,7 @@
 // call. Switches give every other outcome. It keeps keys like the real one, so that de-duplication can be tested.
 import { createHash } from 'node:crypto';
 import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import type {
   CommittedBlock,
   Item,
@@ -49,6 +49,7 @@ export class FakeSequencer implements SequencerApi {
       lane: '',
       height: this.height,
       hash: this.hash,
+      firstHeight: this.floor + 1,
       epoch: 7,
       leaseMs: 2500,
       leader: { id: this.id, epoch: 7, url: '' },
@@ -129,15 +130,7 @@ export class FakeSequencer implements SequencerApi {
   }
 
   async *follow(from: number, signal: AbortSignal): AsyncIterable<CommittedBlock> {
-    if (from <= this.floor)
-      throw new SeqError({
-        code: 'NOT_FOUND',
-        exit: EXIT.notFound,
-        message: `block ${from} is below the store`,
-        why: 'trimmed',
-        changed: 'nothing',
-        next: [],
-      });
+    if (from <= this.floor) throw new BlockTrimmed(from, this.floor + 1, 'this store');
     for (let height = from; !signal.aborted;) {
       const block = this.block(height);
       if (block) {

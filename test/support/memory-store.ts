@@ -20,9 +20,11 @@ export interface MemoryStoreOptions {
 
 export class MemoryStore implements ChainStore {
   private blocks: CommittedBlock[] = [];
+  private firstHeight = 1;
   private keyed: number[] = [];
   private receipts = new Map<string, Receipt & { digest: string }>();
   private windowFrom = 1;
+  private syncedWindowFrom = 1;
   private windowKeyed = 0;
   private synced = 0;
   private syncing = false;
@@ -44,12 +46,35 @@ export class MemoryStore implements ChainStore {
     return { height: top.height, hash: top.hash, timestamp: top.timestamp, epoch: top.epoch };
   }
 
+  first(): Height {
+    return this.firstHeight;
+  }
+
+  keysFrom(): Height {
+    return Math.min(this.windowFrom, Math.max(this.firstHeight, this.syncedWindowFrom));
+  }
+
+  async trim(first: Height): Promise<void> {
+    const count = Math.min(first, this.keysFrom(), this.synced) - this.firstHeight;
+    if (count <= 0) return;
+    this.blocks.splice(0, count);
+    this.keyed.splice(0, count);
+    this.firstHeight += count;
+  }
+
+  async begin(block: CommittedBlock): Promise<void> {
+    const { height } = this.head();
+    invariant(block.height > height + 1, `I5: a store whose head is ${height} begins at ${block.height}`);
+    this.firstHeight = this.synced = block.height;
+    this.refill([block]);
+  }
+
   syncedHeight(): Height {
     return this.synced;
   }
 
   get(height: Height): CommittedBlock | undefined {
-    return this.blocks[height - 1];
+    return this.blocks[height - this.firstHeight];
   }
 
   header(height: Height): ReturnType<ChainStore['header']> {
@@ -73,7 +98,7 @@ export class MemoryStore implements ChainStore {
   }
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {
-    return this.floors.floor(this.blocks.length, limits);
+    return this.floors.floor(this.head().height, limits, this.firstHeight);
   }
 
   /** Syncs as a disk does. Does not return while the disk hangs. */
@@ -95,17 +120,20 @@ export class MemoryStore implements ChainStore {
 
   /** The process dies: appends that were not synced never resolve, and their blocks are lost. */
   crash(): void {
-    const kept = this.blocks.slice(0, this.synced);
     this.life++;
     this.waiting = [];
     this.syncing = false;
+    this.refill(this.blocks.filter(({ height }) => height <= this.synced));
+  }
+
+  private refill(kept: CommittedBlock[]): void {
     this.blocks = [];
     this.keyed = [];
     this.receipts = new Map();
-    this.windowFrom = 1;
+    this.windowFrom = this.firstHeight;
     this.windowKeyed = 0;
     this.floors = this.freshFloors();
-    for (const block of kept) this.take(block);
+    for (const block of kept) this.add(block);
   }
 
   private take(block: CommittedBlock): void {
@@ -119,6 +147,10 @@ export class MemoryStore implements ChainStore {
       `I5: block ${block.height} appended with parent ${block.parent}, but the head is ${head.hash}`,
     );
     invariant(block.timestamp >= head.timestamp, `I5: block ${block.height} is older than its parent`);
+    this.add(block);
+  }
+
+  private add(block: CommittedBlock): void {
     invariant(blockHash(block) === block.hash, `I6: block ${block.height} does not match its hash ${block.hash}`);
     const keyed = keysOf(block.data);
     for (const { key, digest, index } of keyed) {
@@ -130,9 +162,10 @@ export class MemoryStore implements ChainStore {
     this.windowKeyed += keyed.length;
     const { keepItems = 1_000_000, keepMs = 24 * 3600 * 1000 } = this.options;
     for (; this.windowFrom < block.height; this.windowFrom++) {
-      const leaving = this.keyed[this.windowFrom - 1]!;
+      const leaving = this.keyed[this.windowFrom - this.firstHeight]!;
       if (
-        this.blocks[this.windowFrom - 1]!.timestamp >= block.timestamp - keepMs &&
+        leaving > 0 &&
+        this.get(this.windowFrom)!.timestamp >= block.timestamp - keepMs &&
         this.windowKeyed - leaving < keepItems
       )
         break;
@@ -145,10 +178,12 @@ export class MemoryStore implements ChainStore {
     this.syncing = true;
     const life = this.life;
     const batch = this.waiting.splice(0);
+    const { windowFrom } = this;
     const finish = (): void => {
       if (life !== this.life) return;
       if (this.hung) return void this.whenHealed.push(finish);
       this.synced = batch.at(-1)!.height;
+      this.syncedWindowFrom = windowFrom;
       this.syncing = false;
       for (const { done } of batch) done();
       this.sync();
@@ -158,6 +193,6 @@ export class MemoryStore implements ChainStore {
   }
 
   private freshFloors(): RetainedFloor {
-    return new RetainedFloor((height) => this.blocks[height - 1]!.data.length);
+    return new RetainedFloor((height) => this.get(height)!.data.length);
   }
 }

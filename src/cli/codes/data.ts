@@ -29,6 +29,29 @@ export const DATA = {
     causes: ['--store names the store of a sequencer', 'the restore has been done already'],
     todo: ['name a new directory: the store that is there may hold blocks that the backup lacks'],
   },
+  STORE_TRIMMED: {
+    meaning: 'The store begins above block 1, so no earlier release can read it.',
+    causes: ['its sequencer ran with --keep', 'it joined from a snapshot, or from peers that were trimmed'],
+    todo: ['restore a backup of the whole chain into a new directory, and downgrade that store'],
+  },
+  STORE_OVER_BOUND: {
+    meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits go on.',
+    causes: [
+      'the nodes retain them (--retain-blocks, --retain-bytes)',
+      'their keys are remembered (--dedup-window, --dedup-items)',
+      'a child needs them, because it has no newer snapshot',
+      'the backup does not hold them yet',
+    ],
+    todo: ['remove the cause that seq status names, or raise --keep (docs/DISK.md)'],
+  },
+  BLOCK_TRIMMED: {
+    meaning: 'The block was committed, and has been removed since. The message says where the chain now begins.',
+    causes: ['the sequencers run with --keep, and have no --backup that holds the block'],
+    todo: [
+      'seq stream tail --backup TARGET reads it from a backup',
+      'or go on at the first block, without the older ones',
+    ],
+  },
   BACKUP_BEHIND: {
     meaning: 'A sequencer with --backup has not completed a round for three times --backup-every. Commits go on.',
     causes: ['the target cannot be written, or belongs to another chain', 'the first backup of a long chain'],
@@ -110,7 +133,7 @@ export const DATA = {
   },
   NO_BLOCK: {
     meaning: 'The sequencer has no block at that height.',
-    causes: ['not committed yet', 'before its store begins'],
+    causes: ['not committed yet'],
     todo: ['GET /v1/head', 'seq stream tail'],
   },
   FEED_BROKEN: {

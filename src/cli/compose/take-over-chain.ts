@@ -46,17 +46,20 @@ export async function takeOverChain(store: ChainStore, options: TakeOverOptions)
 async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOptions): Promise<string> {
   const { cluster, generation, lane, dir, log, signal, progress } = options;
   const chain = folder.chainOf(lane);
-  const { height: from, hash } = store.head();
+  const from = store.head().height;
   const total = chain?.cluster === cluster ? chain.head().height : 0;
   if (chain === undefined || total <= from) return '';
   // A recovery may have gone on below that store's head. The first release recorded no generation.
   if (Math.max(1, chain.generation) !== generation)
     return `its ${total} blocks are from before a recovery; to use them, name it with --store`;
-  if (chain.get(from + 1)?.parent !== hash) return `its block ${from + 1} does not follow the head of this store`;
+  if (from === 0 && chain.first() > 1) await store.begin(chain.get(chain.first())!);
+  const { height: held, hash } = store.head();
+  if (held < total && chain.get(held + 1)?.parent !== hash)
+    return `its block ${held + 1} does not follow the head of this store`;
   let synced: Promise<void>[] = [];
   let bytes = 0;
   try {
-    for (const block of chain.range(from + 1, total)) {
+    for (const block of chain.range(held + 1, total)) {
       synced.push(store.append(block));
       bytes += block.data.byteLength;
       if (bytes < AT_ONCE.bytes && synced.length < AT_ONCE.blocks) continue;
@@ -68,7 +71,7 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   } finally {
     await Promise.all(synced);
   }
-  const text = `took over blocks ${from + 1} to ${store.head().height} from the store ${dir}`;
+  const text = `took over blocks ${Math.max(from + 1, store.first())} to ${store.head().height} from the store ${dir}`;
   log.line('info', `${lane || 'the default lane'}: ${text}`, { event: 'store', lane, dir });
   return '';
 }

@@ -169,6 +169,20 @@ export interface RegistryCopy {
 export interface ChainStore {
   /** Highest block appended (it may not be synced yet). When the store is empty: height 0 and the genesis hash. */
   head(): { height: Height; hash: Hash; timestamp: number; epoch: Epoch };
+  /** The lowest block. 1 until the store is trimmed, or begins higher. It holds every block from here to the head. */
+  first(): Height;
+  /** The lowest block that the remembered keys need. */
+  keysFrom(): Height;
+  /**
+   * Removes the blocks below `first`, but never the newest synced one, nor any from `keysFrom` on. Readers see it at
+   * once. Resolves when the space can be used again.
+   */
+  trim(first: Height): Promise<void>;
+  /**
+   * Gives up all blocks and keys, and begins with this block above head+1. The caller has proven it, and the blocks of
+   * the de-duplication window are not below it. Resolves once it is synced. Nothing may be appended meanwhile.
+   */
+  begin(block: CommittedBlock): Promise<void>;
   /**
    * Sees appended blocks at once, whether they are synced or not. A block whose hash does not match is given to nobody:
    * undefined, and `damaged` knows it.
@@ -213,7 +227,7 @@ export interface ChainStore {
   readonly keysInDoubt?: boolean;
   /** The listener is told what was wrong with remembered keys, first of this block, once it is right. */
   onKeysRepaired?(listener: (height: Height, what: string) => void): void;
-  /** The lowest floor f so that blocks f+1…head keep within both limits (exact). 0 when all blocks fit. */
+  /** The lowest floor f so that blocks f+1…head keep within both limits (exact). At least first − 1. */
   retainedFloor(limits: { blocks: number; bytes: number }): Height;
   close(): Promise<void>;
 }
@@ -246,6 +260,10 @@ export interface Producer {
    * H+1.
    */
   readonly needsChain?: boolean;
+  /** The lowest block that it needs, now or at its next start. Absent: 1 with `needsChain`, and otherwise none. */
+  neededFrom?(): Height;
+  /** Called before a store that is far behind asks `neededFrom`, so that a snapshot can be fetched from these peers. */
+  prepareStart?(peers: readonly string[], signal: AbortSignal): Promise<void>;
   ready(): { ready: true } | { ready: false; why: string };
   /** `taken`: how many of request.items (from the front) are in the block. */
   produce(request: ProduceRequest): Promise<{ data: Uint8Array; taken: number }>;
@@ -297,6 +315,9 @@ export interface SequencerStatus {
   /** Highest synced block in the local store. */
   height: Height;
   hash: Hash;
+  /** The lowest block of the local store, and the lowest that its remembered keys need. Absent in 0.1.0. */
+  firstHeight?: Height;
+  keysFrom?: Height;
   /** Epoch of the term that this process holds. 0 when it holds none. */
   epoch: Epoch;
   /** The ms of lease validity that are left, as this process counts them. 0 when it does not lead. */
@@ -365,7 +386,7 @@ export interface SequencerApi {
   blockTimes(height: Height): BlockTimes | undefined;
   /**
    * Committed (and synced) blocks from `from` on, live. It ends when it is aborted or the process stops. Below the
-   * store's own first block it throws SeqError NOT_FOUND.
+   * store's own first block it throws SeqError BLOCK_TRIMMED.
    */
   follow(from: Height, signal: AbortSignal): AsyncIterable<CommittedBlock>;
 }

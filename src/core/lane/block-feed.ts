@@ -2,6 +2,7 @@
 import { advice } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
+import { BlockTrimmed } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
 
 export interface BlockFeedOptions {
@@ -41,15 +42,8 @@ export class BlockFeed {
         height++;
       } else if (this.options.store.damaged?.has(height)) {
         throw damagedBlock(height);
-      } else if (height <= this.options.reached()) {
-        throw new SeqError({
-          code: 'NOT_FOUND',
-          exit: EXIT.notFound,
-          message: `block ${height} is not in this sequencer's store`,
-          why: 'the store begins above it',
-          changed: 'nothing',
-          next: [advice('ask another sequencer')],
-        });
+      } else if (height < this.options.store.first()) {
+        throw new BlockTrimmed(height, this.options.store.first(), "this sequencer's store");
       } else {
         if (this.options.over()) return;
         await new Promise<void>((resolve) => {

@@ -58,6 +58,14 @@ export class Commits {
     return this.pipeline.room();
   }
 
+  /** The store begins anew with this proven block. Resolves when the next one may follow. */
+  async begin(block: CommittedBlock): Promise<void> {
+    await this.pipeline.drained();
+    await this.options.store.begin(block);
+    this.parts.clusterState.reached(block.height);
+    await this.deliver(block);
+  }
+
   /** Resolves when everything committed is on disk, or when the disk hangs: the nodes have the blocks anyway. */
   async drained(): Promise<void> {
     const { clock, timing } = this.options;

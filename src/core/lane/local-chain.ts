@@ -14,7 +14,9 @@ export function localChain(
   synced: () => number,
   seen?: (height: number, hash: string) => Block | undefined,
 ): LocalChain {
-  const hashAt = (height: number) => (height === 0 ? genesis : store.header(height)?.hash);
+  // The block below the first one of a trimmed store is known as a parent.
+  const hashAt = (height: number) =>
+    height === 0 ? genesis : (store.header(height)?.hash ?? store.header(height + 1)?.parent);
   let waits = false;
   return {
     head: () => store.head(),

@@ -57,7 +57,7 @@ export class OwnPresence {
   private newestBlocks(): SequencerFacts {
     const { store } = this;
     const { height } = store.head();
-    const [first, last] = [store.header(Math.max(1, height - BLOCKS_TOLD + 1)), store.header(height)];
+    const [first, last] = [store.header(Math.max(store.first(), height - BLOCKS_TOLD + 1)), store.header(height)];
     if (!first || !last || last.height === first.height) return {};
     const count = last.height - first.height;
     const { from, sizes: known } = this.told;

@@ -51,6 +51,8 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     lane: identity.lane,
     height,
     hash,
+    firstHeight: store.first(),
+    keysFrom: store.keysFrom(),
     epoch: term?.state.epoch ?? 0,
     leaseMs: term?.leaseMs() ?? 0,
     leader: term ? { id, epoch: term.state.epoch, url } : clusterState.leader,

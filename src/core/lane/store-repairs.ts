@@ -2,22 +2,12 @@
 // damaged block to nobody. Here the right bytes are fetched, first from the nodes, then from the feeds of peers. The
 // store checks them against the hashes that it has, so no source is believed.
 import type { ClientTls } from '../base/http-call.js';
-import { genesisHash } from '../format/block.js';
 import type { EmitEvent } from '../base/events.js';
-import { familyOf } from '../format/generation.js';
 import type { SequencerFacts } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
 import { fetchFromPeer } from '../nodes/peer-feed.js';
 import type { ProbeResult } from '../nodes/probe.js';
-import type {
-  ChainStore,
-  Clock,
-  ClusterIdentity,
-  CommittedBlock,
-  DamagedBlock,
-  NodePort,
-  Random,
-} from '../base/ports.js';
+import type { ChainStore, Clock, CommittedBlock, DamagedBlock, NodePort, Random } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
@@ -29,7 +19,6 @@ export interface StoreRepairsOptions {
   random: Pick<Random, 'unit'>;
   store: ChainStore;
   schedule: Schedule;
-  identity: ClusterIdentity;
   clock: Clock;
   emit: EmitEvent;
   /** This sequencer's own address. It is never asked. */
@@ -148,20 +137,19 @@ export class StoreRepairs {
       const { hash, parent, timestamp, epoch, data } = entry;
       yield { block: { height, hash, parent, timestamp, epoch, data }, from: node.id };
     }
-    const { url, peers, peerToken, peerTls, store, identity } = this.options;
+    const { url, peers, peerToken, peerTls } = this.options;
     const tls = peerTls?.();
     const seen = await this.probeNodes();
     const shown = seen.replies.flatMap((reply) =>
       reply?.outcome === 'accepted' ? reply.value.sequencers.map((one) => one.url) : [],
     );
-    const genesis = genesisHash(familyOf(identity.cluster), identity.lane);
-    const parent = height === 1 ? genesis : store.header(height - 1)?.hash;
     for (const peer of new Set([...peers, ...shown])) {
-      if (peer === '' || peer === url || parent === undefined) continue;
+      if (peer === '' || peer === url) continue;
       try {
         for await (const block of fetchFromPeer({
           url: peer,
-          after: { height: height - 1, hash: parent },
+          // The store proves the block by its own hashes. Its first block has none below it.
+          after: { height: height - 1, hash: null },
           to: height,
           signal: this.signal,
           ...(peerToken === undefined ? {} : { token: peerToken() }),

@@ -12,6 +12,7 @@ import { EXIT, SeqError } from '../base/errors.js';
 import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
 import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 export interface PeerRange {
@@ -64,8 +65,8 @@ function peerError(url: string, code: Failure, message: string, why: string): Se
 }
 
 /**
- * Blocks after.height+1 … to, in order, each verified. Throws SeqError (CHAIN_MISMATCH, PEER_LACKS_BLOCKS,
- * PEER_UNREACHABLE, PEER_SPOKE_GARBAGE).
+ * Blocks after.height+1 … to, in order, each verified. Throws SeqError (CHAIN_MISMATCH, BLOCK_TRIMMED,
+ * PEER_LACKS_BLOCKS, PEER_UNREACHABLE, PEER_SPOKE_GARBAGE).
  */
 export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<CommittedBlock> {
   const target = targetOf(range.url, '/v1/blocks');
@@ -143,6 +144,7 @@ async function* linked(
     if (!block) {
       const error = errorWord(parseObject(line));
       if (error) range.onRefusal?.(error);
+      if (error) refuseTrimmed(range.url, height + 1, error);
       if (error)
         throw peerError(
           range.url,
@@ -190,6 +192,12 @@ async function* linked(
   );
 }
 
+/** Throws BLOCK_TRIMMED when that is what the sequencer at `url` has said of block `height`. */
+export function refuseTrimmed(url: string, height: Height, { code, facts: { firstHeight } }: ErrorWord): void {
+  if (code === 'BLOCK_TRIMMED' && Number.isSafeInteger(firstHeight) && (firstHeight as number) > height)
+    throw new BlockTrimmed(height, firstHeight as number, `the store of the sequencer at ${new URL(url).host}`);
+}
+
 function blockOf(line: string): CommittedBlock | undefined {
   const value = parseObject(line);
   if (!value) return undefined;
@@ -217,7 +225,7 @@ function isNdjson({ headers }: IncomingMessage): boolean {
 
 /** A sequencer's refusal in its own words, or whoever answered in its place. */
 function notAFeed(
-  { url, onRefusal }: PeerRange,
+  { url, after, onRefusal }: PeerRange,
   { statusCode: status = 0, headers }: IncomingMessage,
   body: Buffer,
 ): SeqError {
@@ -225,6 +233,7 @@ function notAFeed(
   if (!error)
     return peerError(url, 'PEER_UNREACHABLE', 'somebody in between answers', inBetween({ status, headers, body }));
   onRefusal?.(error);
+  refuseTrimmed(url, after.height + 1, error);
   // A process that does not run the lane now says nothing about its blocks.
   if (error.code === 'LANE_NOT_FOUND' || error.code === 'LANE_REMOVED')
     return peerError(url, 'PEER_UNREACHABLE', error.message, error.why);

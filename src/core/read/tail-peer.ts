@@ -5,7 +5,7 @@ import { httpCall, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import { movedTo } from '../nodes/forwarding-addresses.js';
-import { fetchFromPeer, type PeerRange } from '../nodes/peer-feed.js';
+import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../nodes/peer-feed.js';
 import { NotReached, type Archive } from './tail-archive.js';
 
 export interface PeerAccess {
@@ -60,6 +60,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
       if (first.status !== 200 || typeof parent !== 'string') {
         const error = errorWord(body);
         if (!error) throw new Error(inBetween(first));
+        refuseTrimmed(url, from, error);
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }

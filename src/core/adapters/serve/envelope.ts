@@ -3,6 +3,7 @@
 import type { SubmitOutcome } from '../../base/ports.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
 
 export interface HttpFailure {
   status: number;
@@ -158,6 +159,7 @@ export function failureFrom(error: unknown): HttpFailure {
       why: error.why,
       next: error.next,
       retryable: error.retryable,
+      ...(error instanceof BlockTrimmed && { facts: { firstHeight: error.firstHeight } }),
     };
   }
   const { statusCode, message } = (error ?? {}) as { statusCode?: unknown; message?: unknown };

@@ -1,6 +1,6 @@
 // What can be read over HTTP: blocks, the confirmed head, and the status.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import type { SequencerApi } from '../../base/ports.js';
+import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
 import { blockLine, writeFeed } from './feed.js';
 import { envelope, failureFrom, HttpError, malformed, unavailable } from './envelope.js';
 import { ID_HEADER } from './forward.js';
@@ -47,22 +47,21 @@ export function readRoutes(app: FastifyInstance, options: ReadRouteOptions): voi
   statusRoute(app, options);
 }
 
-function blockRoute(app: FastifyInstance, { apiOf, prefix }: ReadRouteOptions): void {
+function blockRoute(app: FastifyInstance, { apiOf, prefix, closing }: ReadRouteOptions): void {
   app.get<{ Params: { height: string } }>(`${prefix}/blocks/:height`, async (request, reply) => {
     const api = apiOf(request as FastifyRequest);
     const height = heightOf(request.params.height, 'the last part of the path');
-    const block = api.block(height);
+    const facts = rangeFacts(api);
+    const block = height <= facts.floor ? await olderBlock(api, height, closing) : api.block(height);
     if (block) return reply.type('application/json').send(blockLine(block));
-    const head = api.status().height;
-    const ahead = height > head;
     throw new HttpError({
       status: 404,
       code: 'NO_BLOCK',
       message: `there is no block ${height} here`,
-      retryable: ahead,
-      why: ahead ? `the highest committed block here is ${head}` : `this store begins at ${floorOf(api, head) + 1}`,
-      next: ahead ? [`GET /v1/blocks?from=${height} waits for it`] : ['ask another sequencer'],
-      facts: { head, floor: floorOf(api, head) },
+      retryable: true,
+      why: `the highest committed block here is ${facts.head}`,
+      next: [`GET /v1/blocks?from=${height} waits for it`],
+      facts,
     });
   });
 }
@@ -104,8 +103,7 @@ function feedRoutes(app: FastifyInstance, options: ReadRouteOptions): void {
     } catch (error) {
       // The response is hijacked: Fastify does not answer for us any more.
       const failure = failureFrom(error);
-      const head = api.status().height;
-      if (failure.status === 404) failure.facts = { head, floor: floorOf(api, head) };
+      if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(api) };
       reply.raw
         .writeHead(failure.status, { 'content-type': 'application/json' })
         .end(JSON.stringify(envelope(failure)));
@@ -144,23 +142,19 @@ function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRout
   });
 }
 
-/** The height below the store's first block, by bisection. Stores are contiguous (I6). */
-function floorOf(api: SequencerApi, head: number): number {
-  let low = 0;
-  let high = head;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2) + 1;
-    if (middle <= head && !holds(api, middle)) low = middle;
-    else high = middle - 1;
-  }
-  return low;
+/** What a 404 says of the store: its head, and the height below its first block. */
+function rangeFacts(api: SequencerApi): { head: number; floor: number } {
+  const { height, firstHeight = 1 } = api.status();
+  return { head: height, floor: firstHeight - 1 };
 }
 
-/** A damaged block is there, although nobody gets it. */
-function holds(api: SequencerApi, height: number): boolean {
+/** A block below the store's first one may be in the backup. Throws BLOCK_TRIMMED where it is not. */
+async function olderBlock(api: SequencerApi, height: number, signal: AbortSignal): Promise<CommittedBlock | undefined> {
   try {
-    return api.block(height) !== undefined;
-  } catch {
-    return true;
+    for await (const block of api.follow(height, signal)) return block;
+    return undefined;
+  } catch (error) {
+    const failure = failureFrom(error);
+    throw new HttpError({ ...failure, facts: { ...failure.facts, ...rangeFacts(api) } });
   }
 }

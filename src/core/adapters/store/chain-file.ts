@@ -10,6 +10,7 @@ import type { Height } from '../../protocol/types.js';
 import {
   FORMAT_VERSION,
   MARKER_FORMAT,
+  TRIMMED_FORMAT,
   decodeHeader,
   heightKey,
   heightOfKey,
@@ -59,6 +60,8 @@ export const META = {
   about: Buffer.from('about'),
   head: Buffer.from('head'),
   window: Buffer.from('window'),
+  /** The height of the lowest block. Absent: 1. */
+  first: Buffer.from('first'),
   /** There while the table of keys is being made anew. */
   rebuild: Buffer.from('rebuild'),
   /** The configuration, as text, with which the lane's agreed settings last changed. */
@@ -161,7 +164,7 @@ export function readAbout(file: ChainFile, dir: string): About | undefined {
   if (!Number.isSafeInteger(about.format) || typeof about.cluster !== 'string' || typeof about.lane !== 'string') {
     throw unreadable(dir, 'the record of its format is damaged');
   }
-  if (about.format! > FORMAT_VERSION) throw newerFormat(dir, about.format!, FORMAT_VERSION);
+  if (about.format! > TRIMMED_FORMAT) throw newerFormat(dir, about.format!, TRIMMED_FORMAT);
   if (about.format! < 1) throw unreadable(dir, `format ${about.format} was never written by any version`);
   return { generation: 0, ...about } as About;
 }
@@ -174,17 +177,19 @@ export function verifiedHead(
 ): StoredHeader | undefined {
   try {
     const height = Number(file.meta.get(META.head)?.toString() ?? 'NaN');
-    const counted = [heightsIn(file.headers), heightsIn(file.blocks), lastHeight(file)];
-    if (!counted.every((count) => count === height)) {
+    const first = readFirst(file);
+    const counted = [heightsIn(file.headers, first), heightsIn(file.blocks, first), lastHeight(file) - first + 1];
+    if (!counted.every((count) => count === height - first + 1) || first > Math.max(1, height)) {
       throw unreadable(
         dir,
-        `its head says ${height}, but it holds ${counted[0]} headers, ${counted[1]} payloads and ends at ` +
-          `height ${counted[2]}`,
+        `its head says ${height}${first === 1 ? '' : ` and its first block is ${first}`}, ` +
+          `but it holds ${counted[0]} headers, ${counted[1]} payloads and ends at ` +
+          `height ${lastHeight(file)}`,
       );
     }
     if (height === 0) return undefined;
     let below: StoredHeader | undefined;
-    for (let at = Math.max(1, height - CHECKED_HEADERS + 1); at <= height; at++) {
+    for (let at = Math.max(first, height - CHECKED_HEADERS + 1); at <= height; at++) {
       const header = readHeader(file, at);
       if (header === undefined) throw unreadable(dir, `the header at height ${at} is missing or damaged`);
       const parent = at === 1 ? genesisHash(about.cluster, about.lane) : below?.hash;
@@ -219,6 +224,10 @@ export function readRetained(file: ChainFile): KeyWindow {
   return text === undefined ? { from: 1, keyed: 0, prunedTo: 0 } : (JSON.parse(text.toString()) as KeyWindow);
 }
 
+export function readFirst(file: ChainFile): Height {
+  return Number(file.meta.get(META.first)?.toString() ?? 1);
+}
+
 /** Highest height with a header, 0 when there is none. */
 export function lastHeight(file: ChainFile): Height {
   const last = file.headers.lastKey();
@@ -226,9 +235,9 @@ export function lastHeight(file: ChainFile): Height {
 }
 
 /** Counting would read every key. The two ends say how many there are, if none between them is missing. */
-function heightsIn(table: Table): number {
+function heightsIn(table: Table, from: Height): number {
   const [first, last] = [table.firstKey(), table.lastKey()];
-  return first === undefined || last === undefined ? 0 : heightOfKey(last) - heightOfKey(first) + 1;
+  return first === undefined || last === undefined ? 0 : heightOfKey(last) - Math.max(from, heightOfKey(first)) + 1;
 }
 
 export function syncDirectory(dir: string): void {

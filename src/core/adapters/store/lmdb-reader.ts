@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import {
   META,
@@ -12,6 +13,7 @@ import {
   mustBeOneChain,
   readAbout,
   readBlock,
+  readFirst,
   readHeader,
   type About,
   type ChainFile,
@@ -27,11 +29,16 @@ export interface StoreReader {
   readonly generation: number;
   /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
   readonly config: string | undefined;
+  /** The lowest block. It rises while a sequencer with `--keep` runs. */
+  first(): Height;
   /** Highest synced block; height 0 and the genesis hash when empty. */
   head(): { height: Height; hash: Hash };
   /** Throws STORE_DAMAGED when the block's bytes do not match its hash. */
   get(height: Height): CommittedBlock | undefined;
-  /** Blocks from…to (inclusive; the default is the present head), in order. They are read one by one. */
+  /**
+   * Blocks from…to (inclusive; the default is the present head), in order. They are read one by one. Throws
+   * BLOCK_TRIMMED at a block below the first.
+   */
   range(from: Height, to?: Height): IterableIterator<CommittedBlock>;
   close(): Promise<void>;
 }
@@ -121,7 +128,7 @@ function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, '
   };
   const get = (height: Height): CommittedBlock | undefined =>
     fresh(() => {
-      const block = Number.isSafeInteger(height) && height >= 1 ? readBlock(file, height) : undefined;
+      const block = Number.isSafeInteger(height) && height >= readFirst(file) ? readBlock(file, height) : undefined;
       if (block !== undefined && blockHash(block) !== block.hash) throw damagedBlock(height, dir);
       return block;
     });
@@ -133,16 +140,19 @@ function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, '
       if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);
       return { height, hash: header.hash };
     });
+  const first = (): Height => fresh(() => readFirst(file));
   return {
     cluster: about.cluster,
     lane: about.lane,
     generation: about.generation,
     config: file.meta.get(META.config)?.toString(),
+    first,
     head,
     get,
     *range(from, to = head().height) {
       for (let height = Math.max(1, from); height <= to; height++) {
         const block = get(height);
+        if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
         if (block === undefined) return;
         yield block;
       }

@@ -14,7 +14,8 @@ import {
   type Configuration,
 } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
-import { META, commitReason, readBlock, readHeader, type ChainFile } from './chain-file.js';
+import { META, commitReason, readBlock, readHeader, written, type ChainFile } from './chain-file.js';
+import { FirstBlock } from './first-block.js';
 import {
   decodeReceipt,
   encodeHeader,
@@ -56,6 +57,8 @@ const TRANSACTION_BYTES = 64 * 1024 * 1024;
  */
 const PRUNE_KEYS = 10_000;
 const PRUNE_BLOCKS = 10_000;
+/** Blocks without keys that one append moves out of the window. */
+const KEYLESS_AT_ONCE = 1000;
 /** Keys that one transaction puts back when the table of keys is made anew. */
 const REBUILT_AT_ONCE = 4096;
 
@@ -74,6 +77,7 @@ export class LmdbStore implements ChainStore {
   private keepItems: number;
   private keepMs: number;
   private readonly floors: RetainedFloor;
+  private readonly firstBlock: FirstBlock;
   /** Blocks that are appended but not synced yet, by height in order and by item key. */
   private readonly pending = new Map<Height, Pending>();
   private readonly pendingKeys = new Map<string, StoredReceipt>();
@@ -91,6 +95,7 @@ export class LmdbStore implements ChainStore {
   private readonly provenKeys: ProvenKeys;
   private readonly scrubber: Scrub;
   private rebuilding = false;
+  private beginning = false;
   private scrubbing: Promise<boolean> = Promise.resolve(false);
 
   constructor(
@@ -100,6 +105,7 @@ export class LmdbStore implements ChainStore {
     private top: StoredHeader | undefined,
     private window: KeyWindow,
   ) {
+    this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const stored = (height: Height): CommittedBlock | undefined =>
       this.holds(height) && !this.pending.has(height) ? this.proven.read(height) : undefined;
@@ -108,6 +114,7 @@ export class LmdbStore implements ChainStore {
       file,
       keys: this.provenKeys,
       read: stored,
+      first: () => this.first(),
       windowFrom: () => this.window.from,
       synced: () => this.syncedHeight(),
       repaired: (height, receipts) =>
@@ -127,6 +134,47 @@ export class LmdbStore implements ChainStore {
     const top = this.top;
     if (top === undefined) return { height: 0, hash: this.genesis, timestamp: 0, epoch: 0 };
     return { height: top.height, hash: top.hash, timestamp: top.timestamp, epoch: top.epoch };
+  }
+
+  first(): Height {
+    return this.firstBlock.height;
+  }
+
+  /** A key leaves the disk by the block that names it, so the block stays until then. */
+  keysFrom(): Height {
+    return this.prunedTo + 1;
+  }
+
+  async trim(first: Height): Promise<void> {
+    this.mustBeOpen();
+    if (this.beginning) return;
+    const moved = this.firstBlock.raise(Math.min(first, this.keysFrom(), this.syncedHeight()));
+    this.proven.forgetBelow(this.first());
+    await moved;
+  }
+
+  async begin(block: CommittedBlock): Promise<void> {
+    this.beginning = true;
+    await Promise.all([this.writing, this.firstBlock.moving]);
+    this.mustBeOpen();
+    const { height, data, ...rest } = block;
+    invariant(height > this.head().height + 1, `I5: a store whose head is ${this.head().height} begins at ${height}`);
+    invariant(blockHash(block) === block.hash, `I6: block ${height} does not match its hash ${block.hash}`);
+    const header: StoredHeader = { ...rest, height, size: data.length, keyed: keysOf(data).length };
+    const window: KeyWindow = { from: height, keyed: header.keyed, prunedTo: height - 1 };
+    const { root, meta, headers, blocks } = this.file;
+    const transaction = root.batch(() => {
+      void blocks.put(heightKey(height), asBuffer(data));
+      void headers.put(heightKey(height), encodeHeader(header));
+      void meta.put(META.window, Buffer.from(JSON.stringify(window)));
+      void meta.put(META.head, Buffer.from(String(height)));
+      // The keys of the old blocks must go, also when the process dies in between.
+      void meta.put(META.rebuild, Buffer.from('1'));
+      this.firstBlock.record(height);
+    });
+    await written(this.options.dir, transaction);
+    [this.top, this.window, this.prunedTo, this.beginning] = [header, window, window.prunedTo, false];
+    await Promise.all([this.trim(height), this.makeKeysAnew()]);
   }
 
   /** The highest synced block. */
@@ -300,12 +348,22 @@ export class LmdbStore implements ChainStore {
    * unknown. What was appended meanwhile is in the table, and an earlier block with the same key takes its place.
    */
   async rebuildKeys(height: Height): Promise<void> {
+    await this.makeKeysAnew();
+    if (!this.isClosed)
+      this.tellRepaired(height, 'a key was missing, so that all of them were taken from the blocks anew');
+  }
+
+  private async makeKeysAnew(): Promise<void> {
     const { meta, keys, root } = this.file;
     this.rebuilding = true;
     await meta.put(META.rebuild, Buffer.from('1'));
     await keys.clearAsync();
     this.provenKeys.allSettled();
-    for (let at = this.window.from; at <= this.syncedHeight() && !this.isClosed; at++) {
+    for (
+      let at = this.window.from;
+      at <= this.syncedHeight() && !this.isClosed;
+      at = Math.max(at + 1, this.window.from)
+    ) {
       const block = this.pending.has(at) ? undefined : this.proven.read(at);
       if (block === undefined) continue;
       const own = new KeysOfBlock(block);
@@ -319,7 +377,6 @@ export class LmdbStore implements ChainStore {
     if (this.isClosed) return;
     await meta.remove(META.rebuild);
     this.rebuilding = false;
-    this.tellRepaired(height, 'a key was missing, so that all of them were taken from the blocks anew');
   }
 
   /** There is no record of this key, or one of a later block. */
@@ -330,7 +387,7 @@ export class LmdbStore implements ChainStore {
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {
     this.mustBeOpen();
-    return this.floors.floor(this.top?.height ?? 0, limits);
+    return this.floors.floor(this.top?.height ?? 0, limits, this.first());
   }
 
   /** Resolves once everything appended is synced (or has failed). */
@@ -339,6 +396,7 @@ export class LmdbStore implements ChainStore {
     this.isClosed = true;
     await this.writing;
     await this.scrubbing.catch(() => {});
+    await this.firstBlock.moving;
     await this.onClosed();
   }
 
@@ -348,7 +406,7 @@ export class LmdbStore implements ChainStore {
   }
 
   private holds(height: Height): boolean {
-    return Number.isSafeInteger(height) && height >= 1 && height <= (this.top?.height ?? 0);
+    return Number.isSafeInteger(height) && height >= this.first() && height <= (this.top?.height ?? 0);
   }
 
   private storedHeader(height: Height): StoredHeader {
@@ -372,15 +430,16 @@ export class LmdbStore implements ChainStore {
 
   /**
    * Computes the de-duplication window after `head`. Blocks that are too old, or not needed to cover `keepItems`, leave
-   * it.
+   * it. So do blocks without keys at its start: they would keep the store from being trimmed.
    */
   private slide(head: StoredHeader): KeyWindow {
     let { from, keyed } = this.window;
     keyed += head.keyed;
-    while (from < head.height) {
+    for (let keyless = 0; from < head.height;) {
       if (this.oldest?.height !== from) this.oldest = this.storedHeader(from);
       const { oldest } = this;
-      if (oldest.timestamp >= head.timestamp - this.keepMs && keyed - oldest.keyed < this.keepItems) break;
+      const isInside = oldest.timestamp >= head.timestamp - this.keepMs && keyed - oldest.keyed < this.keepItems;
+      if (isInside && (oldest.keyed > 0 || ++keyless > KEYLESS_AT_ONCE)) break;
       keyed -= oldest.keyed;
       from++;
     }

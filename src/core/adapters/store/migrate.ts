@@ -9,6 +9,7 @@ import {
   lastHeight,
   mustBeOneChain,
   readAbout,
+  readFirst,
   readHeader,
   syncDirectory,
   verifiedHead,
@@ -19,8 +20,8 @@ import {
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
-import { heightKey } from './records.js';
-import { absent, noRoom, noSuchLane, readFailed, twoChains } from './store-errors.js';
+import { FORMAT_VERSION, heightKey } from './records.js';
+import { absent, noRoom, noSuchLane, notForEarlier, readFailed, twoChains } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 export interface MoveWatcher {
@@ -61,7 +62,7 @@ async function moveIntoLanes(
   mustBeOneChain(source, target, dir, about.lane);
   const held = lastHeight(target);
   if (unfinished && held > height) throw twoChains(dir, about.lane);
-  const merged = { ...about, generation: Math.max(about.generation, there?.generation ?? 0) };
+  const merged = { ...about, ...there, generation: Math.max(about.generation, there?.generation ?? 0) };
   if (there === undefined || held < height) {
     mustHaveRoom(dir, (allocatedBytes(chainPath(dir)) * (height - held)) / Math.max(1, height));
     await writeMarker(target, dir, merged);
@@ -79,7 +80,7 @@ export interface Downgrade {
 
 /**
  * Moves one lane into `chain.mdb`, for an earlier release that runs it alone. Throws as `LaneStores.open` does, or
- * STORE_NOT_FOUND (66).
+ * STORE_NOT_FOUND (66) or STORE_TRIMMED (76).
  */
 export async function downgrade(dir: string, lane: string, watcher: MoveWatcher = {}): Promise<Downgrade> {
   if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw absent(dir);
@@ -94,6 +95,7 @@ export async function downgrade(dir: string, lane: string, watcher: MoveWatcher 
     const [source, names] = [laneFile(lanes, lane), lanesIn(lanes)];
     const about = readAbout(source, dir);
     if (about === undefined) throw absent(dir);
+    if (about.format > FORMAT_VERSION) throw notForEarlier(dir, lane, readFirst(source));
     const height = verifiedHead(source, dir, about)?.height ?? 0;
     mustHaveRoom(dir, names.length === 1 ? allocatedBytes(lanesPath(dir)) : payloadBytes(source));
     await replaceFirstChain(dir, (target) => copyChain({ dir, source, target, about }, watcher));

@@ -55,6 +55,11 @@ export class ProvenBlocks {
     }
   }
 
+  /** Blocks below this height have left the store, and need no repair. */
+  forgetBelow(first: Height): void {
+    for (const height of this.known.keys()) if (height < first) this.known.delete(height);
+  }
+
   repaired(height: Height): void {
     this.known.delete(height);
   }

@@ -3,10 +3,12 @@
 import type { CommittedBlock, Receipt } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 
-/** Grows when the layout changes so that an older version would misread it. */
+/** A chain that begins at block 1. Every release reads it. */
 export const FORMAT_VERSION = 1;
-/** Says that a chain is in the store's other file. Earlier releases refuse it as newer. The next layout is format 3. */
+/** Says that a chain is in the store's other file. Earlier releases refuse it as newer. */
 export const MARKER_FORMAT = 2;
+/** A chain that may begin above block 1. It is the newest format, and earlier releases refuse it. */
+export const TRIMMED_FORMAT = 3;
 
 /** A block without its payload, as the store keeps it. */
 export interface StoredHeader extends Omit<CommittedBlock, 'data'> {

@@ -16,16 +16,16 @@ export class RetainedFloor {
 
   /**
    * The lowest floor f for which blocks f+1…head are within both limits. The head when the head's block alone is too
-   * large.
+   * large. It is never below `first` − 1, because the store has no lower blocks.
    */
-  floor(head: Height, limits: { blocks: number; bytes: number }): Height {
+  floor(head: Height, limits: { blocks: number; bytes: number }, first: Height = 1): Height {
     // The first answer counts from the top, so that a long chain is not read from its beginning.
-    if (!this.started) this.floorHeight = this.head = head;
+    if (!this.started || this.floorHeight < first - 1) [this.floorHeight, this.head, this.bytes] = [head, head, 0];
     this.started = true;
     while (this.head < head) this.bytes += this.sizeOf(++this.head);
     while (this.floorHeight < head && (head - this.floorHeight > limits.blocks || this.bytes > limits.bytes))
       this.bytes -= this.sizeOf(++this.floorHeight);
-    while (this.floorHeight > 0 && head - this.floorHeight < limits.blocks) {
+    while (this.floorHeight >= first && head - this.floorHeight < limits.blocks) {
       const size = this.sizeOf(this.floorHeight);
       if (this.bytes + size > limits.bytes) break;
       this.bytes += size;

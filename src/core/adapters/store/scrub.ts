@@ -19,6 +19,8 @@ export interface ScrubOptions {
   keys: ProvenKeys;
   /** A proven block; undefined when it is damaged. */
   read(height: Height): CommittedBlock | undefined;
+  /** The lowest block of the store. */
+  first(): Height;
   /** The first block of the de-duplication window. */
   windowFrom(): Height;
   /** The highest block that is on disk. */
@@ -61,7 +63,7 @@ export class Scrub {
     const { keys, windowDamaged } = options;
     if (!windowDamaged() && this.suspects.some((name) => keys.unproven.has(name))) return this.anew(this.end);
     this.inWindow = false;
-    [this.at, this.end] = [1, options.windowFrom() - 1];
+    [this.at, this.end] = [options.first(), options.windowFrom() - 1];
     return this.at <= this.end || this.restart();
   }
 
@@ -86,7 +88,7 @@ export class Scrub {
 
   private async next(): Promise<Height[]> {
     const { file } = this.options;
-    const from = this.at;
+    const from = (this.at = Math.max(this.at, this.options.first()));
     const wanted = Array.from({ length: Math.max(0, Math.min(STEP_BLOCKS, this.end - from + 1)) }, (_, i) => from + i);
     await file.headers.prefetch(wanted.map(heightKey));
     const heights: Height[] = [];

@@ -1,6 +1,6 @@
 // What can be wrong with a store directory, as errors that an operator can act on. A refused store is not changed.
 import { resolve } from 'node:path';
-import { advice, program, type NextStep } from '../../base/steps.js';
+import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 
 /** Without a `cause`, a check of this program has found the damage. */
@@ -205,6 +205,20 @@ export function twoChains(dir: string, lane: string): SeqError {
       advice(
         'each directory is then a store with one of the chains: point --store to the one that belongs to this cluster',
       ),
+    ],
+  });
+}
+
+export function notForEarlier(dir: string, lane: string, first: number): SeqError {
+  return new SeqError({
+    code: 'STORE_TRIMMED',
+    exit: EXIT.precondition,
+    message: `the chain of ${named(lane)} in ${dir} begins at block ${first}`,
+    why: 'earlier releases read only a store that has every block from 1 on',
+    changed: 'nothing',
+    next: [
+      seq('backup restore', blank('TARGET'), { store: `${resolve(dir)}.whole` }),
+      advice('a store that is restored from a backup of the whole chain can be downgraded'),
     ],
   });
 }

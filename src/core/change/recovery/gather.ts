@@ -50,6 +50,8 @@ export interface StoreAtHand {
   cluster: string;
   /** The configuration with the settings that its sequencer last worked by. */
   config?: string | undefined;
+  /** Its lowest block. Absent: 1. */
+  first?(): number;
   head(): { height: number; hash: Hash };
   range(from: number): Iterable<CommittedBlock>;
 }
@@ -157,12 +159,12 @@ async function storeEvidence(
     return lane === '' ? null : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
   if (answer.answered && answer.status.lane !== lane) return null;
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
-  const { id, cluster, height, hash } = answer.status;
+  const { id, cluster, height, hash, firstHeight = 1 } = answer.status;
   const config = typeof answer.status.config === 'string' ? answer.status.config : '';
   if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
     return { id, url, cluster, chain: null, why: 'it leads', leads: true };
   if (height === 0) return { id, url, cluster, config, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
-  const from = Math.max(1, Math.min(lowest ?? height, height) - STORE_DEPTH);
+  const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
   try {
     const first = await oneBlock(url, from, access, signal);
     const own = new Map<number, CommittedBlock>([[first.height, first]]);
@@ -207,7 +209,7 @@ function evidenceAtHand(store: StoreAtHand, lowest: number, blocks: Gathered['bl
   try {
     const { height, hash } = store.head();
     if (height === 0) return { ...none, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
-    const from = Math.max(1, height - MOST_AT_HAND, Math.min(lowest, height) - STORE_DEPTH);
+    const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, Math.min(lowest, height) - STORE_DEPTH);
     const own = new Map<number, CommittedBlock>();
     const links: Link[] = [];
     for (const block of store.range(from)) {

@@ -20,7 +20,7 @@ export interface RepairStoreOptions {
   clock: Clock;
 }
 
-export class RepairStore implements ChainStore {
+export class RepairStore implements Pick<ChainStore, 'get' | 'prefetch'> {
   private readonly cache = new Map<Height, CommittedBlock>();
   private readonly own = new Map<Height, CommittedBlock>();
   private top: { height: Height; hash: Hash; timestamp: number; epoch: number };

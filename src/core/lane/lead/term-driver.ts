@@ -49,7 +49,7 @@ export interface TermDriverOptions {
   nodes: readonly NodePort[];
   clock: Clock;
   /** The source of payloads. */
-  store: ChainStore;
+  store: Pick<ChainStore, 'get' | 'prefetch'>;
   /** The same chain as the protocol sees it. */
   chain: LocalChain;
   settings: TermSettings;
@@ -72,7 +72,7 @@ export class TermDriver {
 
   private readonly nodes: readonly NodePort[];
   private readonly clock: Clock;
-  private readonly store: ChainStore;
+  private readonly store: TermDriverOptions['store'];
   private readonly chain: LocalChain;
   private readonly hooks: TermHooks;
   private readonly rates: LinkRates;

@@ -1,0 +1,25 @@
+// A store or a backup may begin above block 1 (docs/DISK.md). A reader below that is told where, and gets no gap.
+import type { Height } from '../protocol/types.js';
+import { EXIT, SeqError } from './errors.js';
+import { advice, blank, seq } from './steps.js';
+
+export class BlockTrimmed extends SeqError {
+  /** `where` completes "block 5 is not in …". `firstHeight`: the lowest block that can be read there. */
+  constructor(
+    height: Height,
+    readonly firstHeight: Height,
+    where: string,
+  ) {
+    super({
+      code: 'BLOCK_TRIMMED',
+      exit: EXIT.notFound,
+      message: `block ${height} is not in ${where}: the chain now begins at ${firstHeight}`,
+      why: 'a sequencer that runs with --keep has removed the older blocks',
+      changed: 'nothing',
+      next: [
+        seq('stream tail', { from: height, backup: blank('TARGET') }),
+        advice(`without a backup, the older blocks are gone: read from block ${firstHeight}`),
+      ],
+    });
+  }
+}
