@@ -146,6 +146,37 @@ export const DATA = {
     causes: ['many readers'],
     todo: ['read from another sequencer'],
   },
+  ITEM_REFUSED: {
+    meaning: 'The child that makes the blocks has refused this item, so it is in no block. The error has its reason.',
+    causes: ['an item that the application does not accept, or not in its present state'],
+    todo: ['change the item; its key may be used again'],
+  },
+  NO_STATE_MACHINE: {
+    meaning: 'This sequencer has no child that answers queries.',
+    causes: ['it runs without a command after --', 'its child has not named the feature "query" in its hello'],
+    todo: ['seq run --apply -- CMD', 'let the child say {"type":"hello","protocol":2,"features":["query"]}'],
+  },
+  STATE_NOT_READY: {
+    meaning: "This sequencer's state cannot answer now: it lacks blocks that the read must see, or its child is down.",
+    causes: [
+      'a child that is being started, or applies old blocks',
+      'a slow link to the nodes',
+      'a height above the head',
+    ],
+    todo: ['ask another sequencer, or try again', 'seq status'],
+  },
+  QUERY_FAILED: {
+    meaning:
+      'The child crashed or hung while it worked on this query, and is started again. Clients do not repeat the ' +
+      'query, which would do the same to every replica. After the second time, a sequencer refuses it for a minute.',
+    causes: ['a query that the child does not expect', 'a query that takes more than 5 s'],
+    todo: ['change the query', 'let the child catch its errors, and answer with a value that says so'],
+  },
+  ANSWER_TOO_LARGE: {
+    meaning: "The child's answer to a query has more than 4 MiB, and is not passed on. The child goes on.",
+    causes: ['a query for the whole state'],
+    todo: ['ask for a part of it'],
+  },
   ITEM_SET_ASIDE: {
     meaning:
       'The exec child failed each time it was offered this item, also when the item was alone. The sequencer offers ' +

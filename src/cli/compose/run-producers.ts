@@ -1,4 +1,5 @@
 // Who makes the blocks of the lanes of one `seq run`? Each lane batches its items, or one exec child serves them all.
+// With --apply, the lanes batch their items and the child applies them.
 import type { HostPorts } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -13,9 +14,10 @@ export async function producersOf(
   log: SeqLog,
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
-  const [{ ChildHost }, { execProducer }] = await Promise.all([
+  const [{ ChildHost }, { execProducer }, { applyProducer }] = await Promise.all([
     import('../../core/adapters/produce/child-host.js'),
     import('../../core/adapters/produce/exec.js'),
+    import('../../core/adapters/produce/apply.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({
@@ -30,6 +32,9 @@ export async function producersOf(
     if (manyLanes && identity.lane === '') return batchProducer({ maxBlockBytes });
     const why = manyLanes ? 'its child has opened the lane again' : 'its child was started again';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
-    return execProducer({ host, identity, maxBlockBytes, onRestarted, clock: systemClock, chain: store });
+    const { lane } = identity;
+    const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);
+    const options = { host, identity, maxBlockBytes, onRestarted, warn, clock: systemClock, chain: store };
+    return exec.applies ? applyProducer(options) : execProducer(options);
   };
 }

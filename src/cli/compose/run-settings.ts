@@ -37,7 +37,8 @@ export interface RunSettings extends HostSettings {
   admin: Listen | null;
   /** Tokens, certificate and authority. They may change while it runs. */
   files: HttpFiles;
-  exec: { command: string; args: string[] } | null;
+  /** The child. `applies`: it only applies the items of batches (--apply). Otherwise it makes the blocks. */
+  exec: { command: string; args: string[]; applies: boolean } | null;
   backup: BackupSettings | null;
   bootstrap: boolean;
   /** Settings that the cluster fixes when it is made. */
@@ -69,8 +70,11 @@ export async function runSettings(
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
       advice("a producer's command goes after --: seq run --producer exec -- CMD …"),
+      advice('so does that of a state machine: seq run --apply -- CMD …'),
     ]);
-  const exec = execOf(get('producer', asText, child ? 'exec' : 'batch'), child);
+  const applies = get('apply', asSwitch, false);
+  const producer = child && !applies ? 'exec' : 'batch';
+  const exec = execOf(get('producer', asText, producer), applies, child);
   const timing: Timing = {
     ...DEFAULT_TIMING,
     ttlMs: get('ttl', asDuration, DEFAULT_TIMING.ttlMs),
@@ -88,10 +92,7 @@ export async function runSettings(
       'work is the heartbeat of the lease: blocks without a pause would be all the nodes do',
     );
   checkTiming(timing);
-  const agreed = agreedGiven(
-    (flag, parse, fallback) => setting(sources, flag, parse, fallback),
-    child ? 'exec' : 'batch',
-  );
+  const agreed = agreedGiven((flag, parse, fallback) => setting(sources, flag, parse, fallback), producer);
   const retention = {
     retainBlocks: get('retain-blocks', asCount, DEFAULT_LIMITS.retainBlocks),
     retainBytes: get('retain-bytes', asSize, DEFAULT_LIMITS.retainBytes),
@@ -180,14 +181,16 @@ function storesBelow(place: string, id: string): string[] {
   }
 }
 
-function execOf(producer: string, child: string[] | null): RunSettings['exec'] {
-  if (producer === 'batch' && child)
-    throw usageError('--producer batch takes no command', [advice('use --producer exec -- CMD …')]);
-  if (producer !== 'exec') return null;
+function execOf(producer: string, applies: boolean, child: string[] | null): RunSettings['exec'] {
+  const ways = [advice('use --producer exec -- CMD …'), advice('or, to apply the items of batches: --apply -- CMD …')];
+  if (applies && producer === 'exec')
+    throw usageError('--apply and --producer exec do not go together: with --apply, seq makes the blocks', ways);
+  if (!applies && producer === 'batch' && child) throw usageError('--producer batch takes no command', ways);
+  if (!applies && producer !== 'exec') return null;
   const [command, ...args] = child ?? [];
-  if (command === undefined)
-    throw usageError('--producer exec needs a command after --', [advice('seq run --producer exec -- CMD …')]);
-  return { command, args };
+  const flag = applies ? '--apply' : '--producer exec';
+  if (command === undefined) throw usageError(`${flag} needs a command after --`, [advice(`seq run ${flag} -- CMD …`)]);
+  return { command, args, applies };
 }
 
 /** Throws for what does not go together with many lanes. */

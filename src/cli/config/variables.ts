@@ -8,6 +8,7 @@ const FLAGS = [
   ...['output', 'interval', 'no-color', 'no-input'],
   ...['id', 'store', 'ttl', 'block-time', 'eager', 'priority', 'producer', 'bootstrap', 'no-readmit', 'log-level'],
   ...['adopt-nodes', 'adopt-producer', 'lanes', 'rest', 'capacity', 'drain-timeout', 'backup', 'backup-every'],
+  'apply',
   ...['max-block-bytes', 'retain-blocks', 'retain-bytes', 'dedup-items', 'dedup-window', 'peer'],
   ...['admin', 'advertise', 'http', 'http-ca', 'http-cert', 'http-client-ca', 'http-key', 'http-token-file'],
 ];

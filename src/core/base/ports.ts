@@ -15,6 +15,7 @@ import type {
   ReplyTo,
   WriteMode,
 } from '../protocol/types.js';
+import type { StateMachine } from './state-machine.js';
 
 /** The identity that every call carries. A node of another identity answers WRONG_CLUSTER. */
 export interface ClusterIdentity {
@@ -249,6 +250,14 @@ export interface ProduceRequest {
   items: Item[];
 }
 
+export interface Produced {
+  data: Uint8Array;
+  /** How many of the offered items, from the front, the producer has dealt with. */
+  taken: number;
+  /** Those of them that it has left out of the block: the reason, by the index among the offered items. */
+  refused?: ReadonlyMap<number, string>;
+}
+
 /**
  * Makes the content of blocks. `produce` rejects with a SeqError when the producer failed. That ends the term, never
  * the chain.
@@ -265,8 +274,9 @@ export interface Producer {
   /** Called before a store that is far behind asks `neededFrom`, so that a snapshot can be fetched from these peers. */
   prepareStart?(peers: readonly string[], signal: AbortSignal): Promise<void>;
   ready(): { ready: true } | { ready: false; why: string };
-  /** `taken`: how many of request.items (from the front) are in the block. */
-  produce(request: ProduceRequest): Promise<{ data: Uint8Array; taken: number }>;
+  /** The application's state that `committed` feeds. Absent: there is no child. */
+  readonly machine?: StateMachine;
+  produce(request: ProduceRequest): Promise<Produced>;
   /** Why it takes this item in no block: it has failed at it again and again. null: it may. */
   refusal?(item: Item): string | null;
   /** Gets every committed block once, in order, on leaders and followers alike. */
@@ -294,7 +304,7 @@ export type SubmitOutcome =
   /** The sequencer accepted nothing of this submission. */
   | {
       outcome: 'refused';
-      reason: 'not-leader' | 'busy' | 'too-large' | 'key-conflict' | 'stopping' | 'set-aside';
+      reason: 'not-leader' | 'busy' | 'too-large' | 'key-conflict' | 'stopping' | 'set-aside' | 'by-producer';
       why: string;
       retryAfterMs?: number;
     }
@@ -361,6 +371,8 @@ export interface BlockTimes {
 }
 
 export interface SequencerApi {
+  /** Absent: it runs without a child. */
+  readonly machine?: StateMachine | undefined;
   status(): SequencerStatus;
   /** Resolves when the outcome of every item is settled. Outcomes come in the order of the items. */
   submit(items: Item[]): Promise<SubmitOutcome[]>;

@@ -1,14 +1,18 @@
 // One exec child for the lanes of a process (docs/EXEC.md). Each lane has a session with it, from `open` to `close`.
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
 // in the same child, and the only lane of a process gets a new child. What cannot be laid to one lane fails them all.
-import { lineOf, NEWEST_PROTOCOL, parseChildLine, type LaneMessage, type SeqMessage } from './child-messages.js';
+import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine } from './child-messages.js';
+import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';
+import { ResultMemory } from './results.js';
 
 export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'env' | 'cwd' | 'clock' | 'log'> {
   /** Of the sequencer. */
   id: string;
   /** The process runs many lanes, so its child has to speak version 2. */
   manyLanes: boolean;
+  /** The child only applies items (`--apply`), so it has to speak version 2. */
+  applies?: boolean;
   /** Of the lane with the largest blocks. */
   maxBlockBytes: number;
   /** From SIGTERM to SIGKILL. */
@@ -19,6 +23,8 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
 export interface Session {
   cluster: string;
   lane: string;
+  /** The snapshot that `open` offers. */
+  snapshot(): SnapshotPlace | undefined;
   hear(message: LaneMessage): void;
   /** The child failed as a whole. `ended` follows when it is gone. */
   broken(why: string): void;
@@ -33,22 +39,30 @@ interface Run {
   child: Child;
   /** Null before its hello. */
   protocol: 1 | 2 | null;
+  features: readonly Feature[];
+  /** When it wrote its last line. */
+  heardAt: number;
   ending: boolean;
   sessions: Map<string, Session>;
   /** For each lane that was ever opened: true until its `opened`. Answers before that are of its former session. */
   opening: Map<string, boolean>;
   /** Lanes whose `open` was sent after the last line of the child. */
   unheard: Set<string>;
-  /** Lanes with an unanswered `produce`, the oldest first. */
-  asked: Set<string>;
+  /** The unanswered `produce` and `query` messages, the oldest first: the lane of each, by `questionOf`. */
+  asked: Map<string, string>;
 }
 
 /** Space in a line for everything except the base64 of the block's data. */
 const LINE_MARGIN_BYTES = 64 * 1024;
+/** Further space in a line of version 2, for results and answers. */
+const RESULTS_BYTES = 16 * 1024 * 1024;
+/** A child that misses the deadline of a query, and has been silent this long, hangs for all its lanes. */
+const HUNG_MS = 1000;
 /** Each lane has its own back-off. Together they start a child at most this often. */
 const LEAST_LIFE_MS = 1000;
 
 export class ChildHost {
+  readonly resultMemory = new ResultMemory();
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -72,19 +86,29 @@ export class ChildHost {
   send({ lane }: Session, message: SeqMessage): boolean {
     const { run } = this;
     if (run?.protocol == null || run.ending) return true;
-    if (message.type === 'produce') run.asked.add(lane);
+    if (message.type === 'produce') run.asked.set(questionOf(lane), lane);
+    if (message.type === 'query') run.asked.set(questionOf(lane, message.id), lane);
     const line = lineOf(message, run.protocol, lane);
     return line === '' || run.child.send(line);
   }
 
-  /** The child owes an older `produce` of another lane. If it fails now, the items of this lane are not suspected. */
-  isBehindOthers({ lane }: Session): boolean {
-    const [oldest] = this.run?.asked ?? [];
-    return this.run?.asked.has(lane) === true && oldest !== lane;
+  /** Whether the present child has named this feature. */
+  has(feature: Feature): boolean {
+    return this.run?.features.includes(feature) ?? false;
+  }
+
+  /**
+   * The child owes an older answer than the one to this lane's `produce`, or to its query with this id. If the child
+   * fails now, those items or that query are not suspected.
+   */
+  isBehindOthers({ lane }: Session, queryId?: number): boolean {
+    const question = questionOf(lane, queryId);
+    const [oldest] = this.run?.asked.keys() ?? [];
+    return this.run?.asked.has(question) === true && oldest !== question;
   }
 
   /** Resolves when the session has ended; after the last one, when the child is gone. */
-  async close(session: Session, how: 'failed' | 'done'): Promise<void> {
+  async close(session: Session, how: 'failed' | 'hung' | 'done'): Promise<void> {
     const { run } = this;
     const { lane } = session;
     if (this.waiting.delete(session)) {
@@ -95,10 +119,12 @@ export class ChildHost {
     if (run.sessions.size === 1) run.ending = true;
     if (how === 'failed' && (run.protocol === null || run.unheard.has(lane)))
       this.fail(run, 'it says nothing any more');
+    if (how === 'hung' && this.options.clock.now() - run.heardAt >= HUNG_MS)
+      this.fail(run, `it hangs at a query of lane ${lane}`);
     if (run.ending) return run.child.end();
     this.send(session, { type: 'close' });
     run.sessions.delete(lane);
-    if (how === 'done') run.asked.delete(lane);
+    if (how === 'done') forgetQuestions(run, lane);
     session.ended();
   }
 
@@ -130,8 +156,12 @@ export class ChildHost {
     const child = new Child(
       { ...this.options, env: { ...env, SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes, killAfterMs },
       {
-        line: (text) => this.hear(run, text),
-        garbage: (why) => this.fail(run, `it wrote ${why}`),
+        line: (text) => this.hear(run, parseChildLine(text)),
+        tooLong: (start, maxBytes) => {
+          const message = parseLongLine(start);
+          if (message === null) this.fail(run, `it wrote a line longer than ${maxBytes} bytes`);
+          else this.hear(run, message);
+        },
         ended: (how) => {
           this.fail(run, `it ${how}`);
           this.run = null;
@@ -142,16 +172,17 @@ export class ChildHost {
     );
     child.onDrain(() => run.sessions.forEach((session) => session.drained()));
     const run: Run = {
-      ...{ child, protocol: null, ending: false, opening: new Map(), unheard: new Set(), asked: new Set() },
+      ...{ child, protocol: null, ending: false, opening: new Map(), unheard: new Set(), asked: new Map() },
+      ...{ features: [], heardAt: this.options.clock.now() },
       sessions: new Map(sessions.map((session) => [session.lane, session])),
     };
     return run;
   }
 
-  private hear(run: Run, text: string): void {
+  private hear(run: Run, message: ChildMessage): void {
     if (run.ending) return;
     run.unheard.clear();
-    const message = parseChildLine(text);
+    run.heardAt = this.options.clock.now();
     if (message.type === 'hello') return this.hello(run, message);
     const [lane] = run.protocol === 1 ? run.sessions.keys() : [message.lane];
     const opening = lane === undefined ? undefined : run.opening.get(lane);
@@ -159,17 +190,24 @@ export class ChildHost {
       const when = run.protocol === null ? 'before its hello' : 'without a lane that was opened';
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
-    if (message.type !== 'ack') run.asked.delete(lane);
-    if (opening && (message.type === 'ack' || message.type === 'block')) return;
+    if (message.type === 'block') run.asked.delete(questionOf(lane));
+    if (message.type === 'answer') run.asked.delete(questionOf(lane, message.id));
+    const isReply = message.type !== 'opened' && message.type !== 'failed' && message.type !== 'garbage';
+    if (opening && isReply) return;
+    if (!isReply) forgetQuestions(run, lane);
     if (message.type === 'opened') run.opening.set(lane, false);
     run.sessions.get(lane)?.hear(message);
   }
 
-  private hello(run: Run, { protocol, height }: { protocol: 1 | 2; height: number }): void {
+  private hello(run: Run, { protocol, height, features }: Hello): void {
     if (run.protocol !== null) return this.fail(run, 'it said hello twice');
     if (protocol === 1 && this.options.manyLanes)
       return this.fail(run, 'it speaks protocol 1, which knows one lane; --lanes needs protocol 2');
+    if (protocol === 1 && this.options.applies)
+      return this.fail(run, 'it speaks protocol 1, which has no items in `committed`; --apply needs protocol 2');
     run.protocol = protocol;
+    run.features = features;
+    if (protocol === 2) run.child.allowMore(RESULTS_BYTES);
     for (const session of run.sessions.values()) {
       run.opening.set(session.lane, false);
       if (protocol === 1) session.hear({ type: 'opened', height });
@@ -181,7 +219,8 @@ export class ChildHost {
     const { lane, cluster } = session;
     run.opening.set(lane, true);
     run.unheard.add(lane);
-    this.send(session, { type: 'open', cluster, id: this.options.id });
+    const snapshot = this.has('snapshot') ? session.snapshot() : undefined;
+    this.send(session, { type: 'open', cluster, id: this.options.id, ...(snapshot && { snapshot }) });
   }
 
   private fail(run: Run, why: string): void {
@@ -190,4 +229,13 @@ export class ChildHost {
     void run.child.end();
     for (const session of run.sessions.values()) session.broken(why);
   }
+}
+
+/** Names the one `produce` of a lane, or one of its queries. */
+function questionOf(lane: string, queryId?: number): string {
+  return `${queryId ?? 'produce'} ${lane}`;
+}
+
+function forgetQuestions({ asked }: Run, lane: string): void {
+  for (const [question, of] of asked) if (of === lane) asked.delete(question);
 }

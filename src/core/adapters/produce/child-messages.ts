@@ -2,25 +2,54 @@
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
 // The rest of the room speaks version 2. A child of version 1 gets the part of it that version 1 has.
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
-import type { Epoch } from '../../protocol/types.js';
+import type { Epoch, Height } from '../../protocol/types.js';
+import { fieldOf } from './json-text.js';
 
 export const NEWEST_PROTOCOL = 2;
+const MAX_REASON_LENGTH = 300;
+
+/** What a child can name in its hello. It is never sent what it has not named. */
+const FEATURES = ['query', 'snapshot', 'empty-blocks'] as const;
+export type Feature = (typeof FEATURES)[number];
+
+/** A folder with the state as of a height. */
+export interface SnapshotPlace {
+  height: Height;
+  path: string;
+}
 
 /** What a child says about one lane. */
 export type LaneMessage =
   | { type: 'opened'; height: number }
-  | { type: 'ack' }
-  | { type: 'block'; height: number; data: Uint8Array; taken: number }
+  /** `results`: their number and the whole line, or what the child gave in their place. `state`: its digest. */
+  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string }
+  /** `refused`: the reasons, by the index among the offered items. */
+  | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
+  /** `json` is null when the line was too long to be read. */
+  | { type: 'answer'; id: number; json: string | null }
+  | { type: 'snapshotted' }
   | { type: 'failed'; reason: string }
   | { type: 'garbage'; why: string };
 
 /** `protocol`: the newest version that both sides speak. Only version 1 has a height in its hello. */
-type ChildMessage = (LaneMessage | { type: 'hello'; protocol: 1 | 2; height: number }) & { lane?: string };
+export interface Hello {
+  type: 'hello';
+  protocol: 1 | 2;
+  height: number;
+  features: readonly Feature[];
+}
+
+export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
 
 /** What `seq` says about one lane. */
 export type SeqMessage =
-  | { type: 'open'; cluster: string; id: string }
+  | { type: 'open'; cluster: string; id: string; snapshot?: SnapshotPlace }
   | { type: 'committed'; block: CommittedBlock; data: Uint8Array }
+  /** To a child of `--apply`. */
+  | { type: 'committed'; block: CommittedBlock; items: readonly Item[] }
+  /** `json` is one line. */
+  | { type: 'query'; id: number; json: string }
+  | ({ type: 'snapshot' } & SnapshotPlace)
   | { type: 'leading'; epoch: Epoch }
   | { type: 'produce'; request: ProduceRequest; items: readonly Item[]; maxBytes: number }
   /** `epoch`: that of the last `leading`. Null when the child was not told of this leadership. */
@@ -29,6 +58,8 @@ export type SeqMessage =
 
 /** With its newline. '' for a message that this version does not have. */
 export function lineOf(message: SeqMessage, protocol: 1 | 2, lane: string): string {
+  if (message.type === 'query')
+    return `{"type":"query","lane":${JSON.stringify(lane)},"id":${message.id},"query":${message.json}}\n`;
   const fields = fieldsOf(message, protocol);
   if (fields === null) return '';
   return `${JSON.stringify({ type: message.type, ...(protocol === 1 ? {} : { lane }), ...fields })}\n`;
@@ -38,11 +69,12 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
   switch (message.type) {
     case 'committed': {
       const { height, hash, parent, epoch, timestamp } = message.block;
+      if ('items' in message) return { height, hash, parent, timestamp, items: message.items.map(itemFields) };
       return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp }), data: base64(message.data) };
     }
     case 'produce': {
       const { height, parent, epoch, deadlineMs } = message.request;
-      const items = message.items.map(({ key, data }) => ({ key, data: base64(data) }));
+      const items = message.items.map(itemFields);
       return { height, parent, epoch, deadlineMs: Math.floor(deadlineMs), maxBytes: message.maxBytes, items };
     }
     case 'revoked':
@@ -55,6 +87,10 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
   }
 }
 
+function itemFields({ key, data }: Item): object {
+  return { key, data: base64(data) };
+}
+
 export function parseChildLine(text: string): ChildMessage {
   let value: unknown;
   try {
@@ -64,33 +100,77 @@ export function parseChildLine(text: string): ChildMessage {
   }
   if (typeof value !== 'object' || value === null) return garbage(`a line that is not an object: ${excerpt(text)}`);
   const message = value as Record<string, unknown>;
-  return { ...parseFields(message), ...(typeof message.lane === 'string' ? { lane: message.lane } : {}) };
+  return { ...parseFields(message, text), ...(typeof message.lane === 'string' ? { lane: message.lane } : {}) };
 }
 
-function parseFields(message: Record<string, unknown>): ChildMessage {
+/**
+ * What the start of a line that is too long to be read still says. Results and answers may be of any size by mistake.
+ * If that ended the child, it would end again at the same block after every restart. Null for any other line.
+ */
+export function parseLongLine(start: string): ChildMessage | null {
+  const head = /^(.*?),\s*"(?:results|answer)"\s*:/.exec(start)?.[1];
+  const message = head === undefined ? null : parseChildLine(`${head}}`);
+  if (message?.type === 'ack') return { ...message, results: 'more bytes of results than one line may have' };
+  return message?.type === 'answer' ? { ...message, json: null } : null;
+}
+
+function parseFields(message: Record<string, unknown>, line: string): ChildMessage {
   switch (message.type) {
     case 'hello':
       if (!isCount(message.protocol) || message.protocol === 0)
         return garbage(`hello with protocol ${excerpt(words(message.protocol))}; this version speaks 1 and 2`);
-      if (message.protocol > 1) return { type: 'hello', protocol: NEWEST_PROTOCOL, height: 0 };
+      if (message.protocol > 1) {
+        const named: unknown[] = Array.isArray(message.features) ? message.features : [];
+        const features = FEATURES.filter((one) => named.includes(one));
+        return { type: 'hello', protocol: NEWEST_PROTOCOL, height: 0, features };
+      }
       if (!isCount(message.height)) return garbage('hello without a height');
-      return { type: 'hello', protocol: 1, height: message.height };
+      return { type: 'hello', protocol: 1, height: message.height, features: [] };
     case 'opened':
       return isCount(message.height) ? { type: 'opened', height: message.height } : garbage('opened without a height');
     case 'failed':
       return { type: 'failed', reason: excerpt(words(message.reason), 300) };
     case 'ack':
-      return { type: 'ack' };
+      return parseAck(message, line);
+    case 'answer':
+      if (!isCount(message.id)) return garbage('answer without the id of its query');
+      return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
+    case 'snapshotted':
+      return { type: 'snapshotted' };
     case 'block': {
       if (!isCount(message.height)) return garbage('block without a height');
       if (!isCount(message.taken)) return garbage('block without a number of taken items');
       const data = typeof message.data === 'string' ? fromBase64(message.data) : null;
       if (data === null) return garbage('block whose data is not base64');
-      return { type: 'block', height: message.height, data, taken: message.taken };
+      const refused = refusalsOf(message.refused ?? [], message.taken);
+      if (typeof refused === 'string') return garbage(refused);
+      const { height, taken } = message;
+      return { type: 'block', height, data, taken, ...(refused.size > 0 && { refused }) };
     }
     default:
       return garbage(`a message of unknown type ${excerpt(words(message.type))}`);
   }
+}
+
+function parseAck({ results = null, state = null }: Record<string, unknown>, line: string): ChildMessage {
+  return {
+    type: 'ack',
+    ...(results !== null && { results: Array.isArray(results) ? { count: results.length, line } : 'no list' }),
+    ...(state !== null && { state: words(state) }),
+  };
+}
+
+/** The reasons by index, or what is wrong with them. */
+function refusalsOf(refused: unknown, taken: number): Map<number, string> | string {
+  if (!Array.isArray(refused)) return 'block whose "refused" is not a list';
+  const reasons = new Map<number, string>();
+  for (const one of refused) {
+    const { index, reason } = (one ?? {}) as Record<string, unknown>;
+    if (!isCount(index) || index >= taken)
+      return `block that refuses index ${excerpt(words(index))}; refused items are among the ${taken} taken ones`;
+    reasons.set(index, words(reason ?? 'no reason was given').slice(0, MAX_REASON_LENGTH));
+  }
+  return reasons;
 }
 
 function base64(data: Uint8Array): string {

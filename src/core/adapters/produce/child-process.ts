@@ -23,7 +23,8 @@ export interface ChildOptions {
 
 export interface ChildEvents {
   line(text: string): void;
-  garbage(why: string): void;
+  /** `start`: the first bytes of a line that is skipped. */
+  tooLong(start: string, maxBytes: number): void;
   /** The process and all that came from it are gone, and all its output has been read. */
   ended(how: string): void;
 }
@@ -37,6 +38,7 @@ const LOG_LINES_PER_SECOND = 100;
 export class Child {
   readonly pid: number | undefined;
   private readonly process: ChildProcessWithoutNullStreams;
+  private readonly lines: LineReader;
   private readonly gone: Promise<void>;
   private isGone = false;
   private cancelKill = (): void => {};
@@ -59,12 +61,12 @@ export class Child {
     this.process.on('error', (error) => (this.spawnError = error));
     this.pid = this.process.pid;
     this.family.began(this.pid, options.log);
-    const lines = new LineReader(
+    this.lines = new LineReader(
       options.maxLineBytes,
       (text) => events.line(text),
-      () => events.garbage(`a line longer than ${options.maxLineBytes} bytes`),
+      (start) => events.tooLong(start, this.lines.maxBytes),
     );
-    this.process.stdout.on('data', (chunk: Buffer) => lines.push(chunk));
+    this.process.stdout.on('data', (chunk: Buffer) => this.lines.push(chunk));
     const log = this.logger();
     const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${start}…`));
     this.process.stderr.on('data', (chunk: Buffer) => errors.push(chunk));
@@ -104,6 +106,11 @@ export class Child {
   /** False when the pipe is full: wait for `onDrain`. */
   send(line: string): boolean {
     return this.process.stdin.writable ? this.process.stdin.write(line) : true;
+  }
+
+  /** From the next line on, lines may be longer by this many bytes. */
+  allowMore(bytes: number): void {
+    this.lines.maxBytes += bytes;
   }
 
   onDrain(listener: () => void): void {

@@ -8,7 +8,7 @@ export class LineReader {
    * skipped.
    */
   constructor(
-    private readonly maxBytes: number,
+    public maxBytes: number,
     private readonly line: (text: string) => void,
     private readonly tooLong: (start: string) => void,
   ) {}

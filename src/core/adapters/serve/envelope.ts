@@ -119,6 +119,13 @@ const REFUSED: Record<
     retryable: false,
     next: 'change the item, or fix the producer and start the sequencers again',
   },
+  'by-producer': {
+    status: 422,
+    code: 'ITEM_REFUSED',
+    message: 'the producer has refused this item, so it is in no block',
+    retryable: false,
+    next: 'change the item; its key may be used again',
+  },
   'key-conflict': {
     status: 409,
     code: 'KEY_CONFLICT',

@@ -1,0 +1,459 @@
+// The state of one lane in a child process (docs/EXEC.md). It gives the child every committed block, in order, once,
+// so that the state is warm on every sequencer, and it takes the child's results and answers. It decides when the child
+// has failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never
+// the chain. The lane is opened again with back-off (child-host.ts says in which child).
+import { backoffMs } from '../../base/backoff.js';
+import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
+import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
+import { decodeBlockData } from '../../format/items.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import type { ChildHost, Session } from './child-host.js';
+import type { Feature, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
+import { Queries } from './queries.js';
+import { Results } from './results.js';
+
+export interface MachineOptions {
+  host: ChildHost;
+  identity: ClusterIdentity;
+  clock: Clock;
+  /** The local store. A child that starts gets its missing blocks from here. */
+  chain: { head(): { height: Height }; get(height: Height): CommittedBlock | undefined };
+  /** Time until the child has said which block of this lane its state holds. */
+  helloMs?: number;
+  /** Time to acknowledge the oldest block that the child was told. */
+  ackMs?: number;
+  /** Time to answer a query. */
+  answerMs?: number;
+  /** Delay before a restart after a failure. It doubles for each further failure in a row. */
+  restartMs?: number;
+  /** After MAX_FAILURES failures in a row. */
+  coolDownMs?: number;
+  /** The child was started again and has caught up. */
+  onRestarted?: () => void;
+  /** A mistake of the child that does not end it. */
+  warn?: (text: string) => void;
+  /** The snapshot that `open` offers to a child with the feature `snapshot`. */
+  snapshotToOpen?: () => SnapshotPlace | undefined;
+}
+
+/** The part of a child that makes blocks. A child of `--apply` has none. */
+export interface BlockMaker {
+  made(message: Extract<LaneMessage, { type: 'block' }>): void;
+  /** The child has applied a block. */
+  applied(): void;
+  /** Called before the session ends. */
+  failed(why: string): void;
+}
+
+/** `state`: the child's digest of its state after this block. */
+export interface AppliedBlock {
+  height: Height;
+  hash: Hash;
+  state: string | undefined;
+}
+
+const MAX_FAILURES = 5;
+const COOL_DOWN_MS = 30_000;
+const LONGEST_RESTART_MS = 5000;
+/** How many blocks and bytes may be sent before they are acknowledged. */
+const TOLD_AHEAD_BLOCKS = 64;
+const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
+/** With `--apply`, receipts may be this many blocks ahead of the child. */
+const APPLY_LAG_BLOCKS = 8;
+/** Empty blocks that are passed over in one turn of the event loop. */
+const SKIPPED_AT_ONCE = 1000;
+const FLUSH = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
+
+type Phase =
+  | { phase: 'starting' }
+  /** The child is getting the blocks that it lacked when it started. */
+  | { phase: 'catching-up' }
+  | { phase: 'up' }
+  | { phase: 'down'; why: string }
+  | { phase: 'closed' };
+
+/** Somebody waits until the child has applied this block. */
+interface Waiter {
+  height: Height;
+  /** It waits for the next child, too. */
+  outlasts: boolean;
+  resolve(): void;
+}
+
+export class ChildMachine implements StateMachine {
+  readonly session: Session;
+  /** Highest committed block that the engine has passed on. */
+  private target: Height;
+  private state: Phase = { phase: 'starting' };
+  /** The blocks that the present child began with, was sent, and has applied. Skipped blocks count as both. */
+  private openedAt: Height = 0;
+  private told: Height = 0;
+  private acked: Height = 0;
+  private unacked: { height: Height; hash: Hash; bytes: number; items: number }[] = [];
+  private unackedBytes = 0;
+  private pipeFull = false;
+  private readonly waiters = new Set<Waiter>();
+  private readonly kept: Results;
+  private readonly queries: Queries;
+  private snapshotting: { resolve(): void; reject(error: Error): void } | null = null;
+  private distrusted = '';
+  private failures = 0;
+  private restarts = 0;
+  private startedAt = 0;
+  private cancelSilence = (): void => {};
+  private cancelRestart = (): void => {};
+  private cancelSkipping = (): void => {};
+  private readonly failureListeners: ((why: string) => void)[] = [];
+  private readonly appliedListeners: ((block: AppliedBlock) => void)[] = [];
+
+  /** `maker` null: the child only applies items. Call `start` next. */
+  constructor(
+    private readonly options: MachineOptions,
+    private readonly maker: BlockMaker | null,
+  ) {
+    const { host, clock, answerMs = 5000 } = options;
+    this.target = options.chain.head().height;
+    this.kept = new Results(host.resultMemory);
+    this.queries = new Queries({
+      clock,
+      answerMs,
+      told: () => this.told,
+      applied: () => this.acked,
+      send: (id, json) => this.send({ type: 'query', id, json }),
+      isBehindOthers: (id) => host.isBehindOthers(this.session, id),
+      hung: (why) => this.fail(why, 'hung'),
+    });
+    this.session = {
+      ...options.identity,
+      snapshot: () => options.snapshotToOpen?.(),
+      hear: (message) => this.hear(message),
+      broken: (why) => this.fail(why),
+      drained: () => {
+        this.pipeFull = false;
+        this.tell();
+      },
+      ended: () => {
+        if (this.state.phase === 'down') this.restartLater();
+      },
+    };
+  }
+
+  /** The last block that the state of the present child includes. */
+  get applied(): Height {
+    return this.acked;
+  }
+
+  /** The child has opened the lane, and has not failed since. */
+  get isOpen(): boolean {
+    return this.state.phase === 'up' || this.state.phase === 'catching-up';
+  }
+
+  has(feature: Feature): boolean {
+    return this.isOpen && this.options.host.has(feature);
+  }
+
+  ready(): ReturnType<Producer['ready']> {
+    if (this.distrusted !== '') return { ready: false, why: this.distrusted };
+    switch (this.state.phase) {
+      case 'up':
+        return { ready: true };
+      case 'starting':
+        return { ready: false, why: 'the producer has not said hello yet' };
+      case 'catching-up':
+        return { ready: false, why: `the producer has applied block ${this.acked} of ${this.target}` };
+      case 'down':
+        return { ready: false, why: this.state.why };
+      case 'closed':
+        return { ready: false, why: 'the producer is closed' };
+    }
+  }
+
+  /**
+   * Resolves once the child has acknowledged the block, or with `--apply` is close to it. Resolves at once while no
+   * child is up: that child will get this block from the store, in order. A child that is too slow fails, and then this
+   * resolves too.
+   */
+  committed(block: CommittedBlock): Promise<void> {
+    this.target = Math.max(this.target, block.height);
+    this.tell();
+    const height = block.height - (this.maker ? 0 : APPLY_LAG_BLOCKS);
+    if (this.state.phase !== 'up' || this.acked >= height) return Promise.resolve();
+    return new Promise((resolve) => this.waiters.add({ height, outlasts: false, resolve }));
+  }
+
+  async results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]> {
+    const last = places.reduce((most, { height }) => Math.max(most, height), 0);
+    if (!this.kept.has(last)) await this.reach(last, limitMs);
+    return places.map(({ height, index }) => this.kept.at(height, index) ?? { unknown: this.whyNoResult(height) });
+  }
+
+  async includes(height: Height, limitMs: number): Promise<string> {
+    await this.reach(height, limitMs);
+    return this.whyWithout(height);
+  }
+
+  query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
+    const eligibility = this.ready();
+    if (!eligibility.ready && (!this.isOpen || this.distrusted !== ''))
+      return Promise.resolve({ outcome: 'down', why: eligibility.why });
+    if (!this.has('query'))
+      return Promise.resolve({ outcome: 'unsupported', why: 'its child has not named the feature "query" in hello' });
+    return this.queries.ask(json, atLeast, limitMs);
+  }
+
+  /**
+   * Lets the child write its state into an empty folder. Resolves with the height of that state when the child has
+   * said `snapshotted`, and rejects when the child fails first. It sets no deadline.
+   */
+  snapshot(path: string): Promise<Height> {
+    if (!this.has('snapshot') || this.snapshotting !== null)
+      return Promise.reject(new Error('the child cannot take a snapshot now'));
+    const height = this.told;
+    this.send({ type: 'snapshot', height, path });
+    return new Promise((resolve, reject) => (this.snapshotting = { resolve: () => resolve(height), reject }));
+  }
+
+  /** While there is a reason, this state gives no results and no answers, and is not ready. '' ends that. */
+  distrust(why: string): void {
+    this.distrusted = why;
+    if (why === '') return;
+    this.kept.clear();
+    this.queries.refuseAll(why);
+    this.release(() => true);
+  }
+
+  onApplied(listener: (block: AppliedBlock) => void): void {
+    this.appliedListeners.push(listener);
+  }
+
+  onFailure(listener: (why: string) => void): void {
+    this.failureListeners.push(listener);
+  }
+
+  async close(): Promise<void> {
+    this.state = { phase: 'closed' };
+    this.cancelRestart();
+    this.endSession('the producer is closed');
+    this.queries.close();
+    this.release(() => true);
+    this.kept.clear();
+    await this.options.host.close(this.session, 'done');
+  }
+
+  start(): void {
+    const { clock, host, helloMs = 10_000 } = this.options;
+    this.state = { phase: 'starting' };
+    this.startedAt = clock.now();
+    this.told = this.acked = this.unackedBytes = 0;
+    this.unacked = [];
+    this.pipeFull = false;
+    this.cancelSilence = clock.after(helloMs, () =>
+      this.fail(`it did not say hello within ${helloMs} ms, or did not answer open; ${FLUSH}`),
+    );
+    host.open(this.session);
+  }
+
+  send(message: SeqMessage): void {
+    if (!this.options.host.send(this.session, message)) this.pipeFull = true;
+  }
+
+  /** The child has done what it is there for: its next failure is the first in a row. */
+  worked(): void {
+    this.failures = 0;
+  }
+
+  /** Ends the session. The next one begins when the host says that this one has ended. */
+  fail(why: string, how: 'failed' | 'hung' = 'failed'): void {
+    const { clock, host, coolDownMs = COOL_DOWN_MS } = this.options;
+    if (this.state.phase === 'down' || this.state.phase === 'closed') return;
+    // When a child ran well for long before it failed, the count of failures starts anew.
+    if (clock.now() - this.startedAt >= coolDownMs) this.failures = 0;
+    this.failures++;
+    const told = `the producer failed: ${why}`;
+    this.state = { phase: 'down', why: told };
+    this.queries.failed(why);
+    this.maker?.failed(why);
+    this.endSession(told);
+    void host.close(this.session, how);
+    for (const listener of this.failureListeners) listener(told);
+  }
+
+  private hear(message: LaneMessage): void {
+    if (this.state.phase === 'down' || this.state.phase === 'closed') return;
+    switch (message.type) {
+      case 'garbage':
+        return this.fail(`it wrote ${message.why}`);
+      case 'failed':
+        return this.fail(`it gave the lane up: ${message.reason}`);
+      case 'opened':
+        return this.opened(message.height);
+      case 'ack':
+        return this.ack(message);
+      case 'block':
+        return this.maker ? this.maker.made(message) : this.fail(`it sent block ${message.height} unasked`);
+      case 'answer':
+        if (!this.queries.answered(message.id, message.json)) this.fail(`it answered query ${message.id} unasked`);
+        return;
+      case 'snapshotted':
+        if (this.snapshotting === null) return this.fail('it said snapshotted unasked');
+        this.snapshotting.resolve();
+        this.snapshotting = null;
+    }
+  }
+
+  private opened(height: Height): void {
+    if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
+    if (height > this.target)
+      return this.fail(
+        `it says that it has applied block ${height}, but the chain here ends at ${this.target}: its ` +
+          'state is of another chain, or this store was lost',
+      );
+    this.cancelSilence();
+    this.openedAt = this.told = height;
+    this.state = { phase: 'catching-up' };
+    this.tell();
+  }
+
+  private ack({ results, state }: Extract<LaneMessage, { type: 'ack' }>): void {
+    const block = this.unacked.shift();
+    if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
+    const { height, hash, items } = block;
+    this.unackedBytes -= block.bytes;
+    if (results !== undefined && this.distrusted === '') this.keepResults(height, items, results);
+    this.watchSilence();
+    this.advance();
+    for (const listener of this.appliedListeners) listener({ height, hash, state });
+    this.tell();
+    this.maker?.applied();
+  }
+
+  /** Wrong results do not end the child: every replica would end at the same block, again and again. */
+  private keepResults(height: Height, items: number, results: { count: number; line: string } | string): void {
+    if (typeof results !== 'string' && results.count === items) {
+      if (items > 0) this.kept.keep(height, { line: results.line });
+      return;
+    }
+    const gave = typeof results === 'string' ? results : `${results.count} results`;
+    const unknown = `the child gave ${gave} for the ${items} items of block ${height}`;
+    this.kept.keep(height, { unknown });
+    this.options.warn?.(`${unknown}; their submitters get no result`);
+  }
+
+  private whyNoResult(height: Height): string {
+    return (
+      this.whyWithout(height) ||
+      (height <= this.openedAt
+        ? `the child of this sequencer began with a state that included block ${height}`
+        : `the child gave no results for block ${height}`)
+    );
+  }
+
+  /** '' when the state includes this block and may be used. */
+  private whyWithout(height: Height): string {
+    if (this.isOpen && this.distrusted === '' && height <= this.acked) return '';
+    const eligibility = this.ready();
+    return eligibility.ready ? `the child has not applied block ${height} in time` : eligibility.why;
+  }
+
+  /** Sends committed blocks that were not sent yet, as far ahead of the acknowledgements as is allowed. */
+  private tell(): void {
+    const { chain, clock } = this.options;
+    for (
+      let skipped = 0;
+      this.isOpen &&
+      this.told < this.target &&
+      !this.pipeFull &&
+      this.unacked.length < TOLD_AHEAD_BLOCKS &&
+      this.unackedBytes < TOLD_AHEAD_BYTES;
+    ) {
+      const block = chain.get(this.told + 1);
+      if (block === undefined)
+        return this.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
+      this.told++;
+      if (this.maker || block.data.length > 0 || this.has('empty-blocks')) this.tellBlock(block);
+      else if (++skipped === SKIPPED_AT_ONCE) {
+        this.cancelSkipping();
+        this.cancelSkipping = clock.after(0, () => this.tell());
+        break;
+      }
+    }
+    this.advance();
+  }
+
+  private tellBlock(block: CommittedBlock): void {
+    const { height, hash } = block;
+    const content = decodeBlockData(block.data);
+    const items = content.format === 'items' ? content.items : content.format === 'exec' ? content.taken : [];
+    const data = content.format === 'exec' ? content.data : block.data;
+    this.unacked.push({ height, hash, bytes: data.length, items: items.length });
+    this.unackedBytes += data.length;
+    if (this.maker) this.send({ type: 'committed', block, data });
+    else if (content.format === 'items') this.send({ type: 'committed', block, items: content.items });
+    else return this.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
+    if (this.unacked.length === 1) this.watchSilence();
+  }
+
+  /** The state includes everything below the oldest block that is not acknowledged. */
+  private advance(): void {
+    if (!this.isOpen) return;
+    const before = this.acked;
+    this.acked = (this.unacked[0]?.height ?? this.told + 1) - 1;
+    if (this.state.phase === 'catching-up' && this.acked >= this.target) {
+      // From now on the child stays ready while it keeps acknowledging. Importing blocks never changes eligibility.
+      this.state = { phase: 'up' };
+      if (this.restarts > 0) this.options.onRestarted?.();
+    }
+    if (this.acked === before) return;
+    this.release(({ height }) => height <= this.acked);
+    this.queries.applied(before);
+  }
+
+  /** Resolves when the block is applied, when that cannot happen any more, or after `limitMs`. */
+  private reach(height: Height, limitMs: number): Promise<void> | undefined {
+    if (this.distrusted !== '' || this.state.phase === 'closed' || (this.isOpen && height <= this.acked)) return;
+    return new Promise((resolve) => {
+      const cancel = this.options.clock.after(limitMs, () => (this.waiters.delete(waiter), resolve()));
+      const waiter: Waiter = { height, outlasts: true, resolve: () => (cancel(), resolve()) };
+      this.waiters.add(waiter);
+    });
+  }
+
+  private release(isDue: (waiter: Waiter) => boolean): void {
+    for (const waiter of this.waiters) if (isDue(waiter) && this.waiters.delete(waiter)) waiter.resolve();
+  }
+
+  /** The child must acknowledge the oldest sent block in time. */
+  private watchSilence(): void {
+    const { clock, ackMs = 10_000 } = this.options;
+    const [oldest] = this.unacked;
+    this.cancelSilence();
+    if (oldest === undefined) return;
+    const hint = this.acked === this.openedAt ? `; ${FLUSH}` : '';
+    this.cancelSilence = clock.after(ackMs, () =>
+      this.fail(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`),
+    );
+  }
+
+  private endSession(why: string): void {
+    this.cancelSilence();
+    this.cancelSkipping();
+    this.release(({ outlasts }) => !outlasts);
+    this.snapshotting?.reject(new Error(why));
+    this.snapshotting = null;
+  }
+
+  private restartLater(): void {
+    const { restartMs = 100, coolDownMs = COOL_DOWN_MS } = this.options;
+    const cool = this.failures >= MAX_FAILURES;
+    const delay = cool ? coolDownMs : backoffMs({ firstMs: restartMs, mostMs: LONGEST_RESTART_MS }, this.failures);
+    if (cool && this.state.phase === 'down')
+      this.state = {
+        phase: 'down',
+        why: `${this.state.why} (${this.failures} times in a row; started again after ${coolDownMs} ms)`,
+      };
+    this.cancelRestart = this.options.clock.after(delay, () => {
+      this.restarts++;
+      this.start();
+    });
+  }
+}

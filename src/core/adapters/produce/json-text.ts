@@ -1,0 +1,36 @@
+// Cuts values out of JSON text without parsing them, because JSON.parse rounds whole numbers above 2^53.
+// The text must be valid JSON: callers have parsed it before.
+
+const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+/** The elements of an array. Of an object: its names and values in turns. */
+export function partsOf(text: string): string[] {
+  const parts: string[] = [];
+  let depth = 0;
+  let from = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === QUOTE) {
+      for (at++; at < text.length && text.charCodeAt(at) !== QUOTE; at++) if (text.charCodeAt(at) === BACKSLASH) at++;
+    } else if (code === OPEN_LIST || code === OPEN_OBJECT) {
+      if (++depth === 1) from = at + 1;
+    } else if (code === CLOSE_LIST || code === CLOSE_OBJECT ? --depth === 0 : depth === 1 && isSeparator(code)) {
+      const part = text.slice(from, at).trim();
+      if (part !== '') parts.push(part);
+      from = at + 1;
+    }
+  }
+  return parts;
+}
+
+/** The value of an object's field. Of two fields with one name the last counts, as in JSON.parse. */
+export function fieldOf(text: string, name: string): string | undefined {
+  const parts = partsOf(text);
+  for (let at = parts.length - 2; at >= 0; at -= 2) if (JSON.parse(parts[at]!) === name) return parts[at + 1];
+  return undefined;
+}
+
+function isSeparator(code: number): boolean {
+  return code === COMMA || code === COLON;
+}

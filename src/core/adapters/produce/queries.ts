@@ -1,0 +1,163 @@
+// The queries of one lane on their way to the child. Blocks and queries share one pipe and usually one thread, so few
+// queries are sent ahead, and only one while answers are slow. A query at which the child hangs or crashes gets a final
+// error: repeated at the other sequencers, it would bring down every replica.
+import { createHash } from 'node:crypto';
+import type { Clock } from '../../base/ports.js';
+import type { QueryOutcome } from '../../base/state-machine.js';
+import type { Height } from '../../protocol/types.js';
+
+export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
+const MOST_SENT = 16;
+const SLOW_MS = 10;
+/** After a pause of this process, timers run before the pipe is read. */
+const LAST_LOOK_MS = 50;
+/** A query at which the child has failed twice does not reach it for this time. */
+const SET_ASIDE_MS = 60_000;
+const MOST_SUSPECTS = 1000;
+
+export interface QueriesOptions {
+  clock: Clock;
+  /** Time for the oldest query that was sent. */
+  answerMs: number;
+  /** The last block that was sent to the child, and the last one that it has applied. */
+  told(): Height;
+  applied(): Height;
+  send(id: number, json: string): void;
+  /** The child owes an older answer, to a `produce` or to a query of another lane. */
+  isBehindOthers(id: number): boolean;
+  hung(why: string): void;
+}
+
+interface Query {
+  json: string;
+  atLeast: Height;
+  /** Set when it is sent: the child applies the blocks up to this one first. */
+  behind: Height;
+  /** Only the first call counts. */
+  resolve(outcome: QueryOutcome): void;
+}
+
+export class Queries {
+  private readonly waiting = new Set<Query>();
+  /** By id, the oldest first. */
+  private readonly sent = new Map<number, Query>();
+  private readonly suspects = new Map<string, { why: string; asideUntil: number }>();
+  private lastId = 0;
+  private window = 1;
+  /** When the child could begin with the oldest query. */
+  private beganAt = 0;
+  private cancelDeadline = (): void => {};
+
+  constructor(private readonly options: QueriesOptions) {}
+
+  ask(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
+    const { clock } = this.options;
+    const suspect = this.suspects.size === 0 ? undefined : this.suspects.get(nameOf(json));
+    if (suspect !== undefined && clock.now() < suspect.asideUntil)
+      return Promise.resolve({ outcome: 'failed', why: `the child has failed at it twice: ${suspect.why}` });
+    return new Promise((resolve) => {
+      const cancel = clock.after(limitMs, () => this.giveUp(query, limitMs));
+      const query: Query = { json, atLeast, behind: 0, resolve: (outcome) => (cancel(), resolve(outcome)) };
+      this.waiting.add(query);
+      this.sendNext();
+    });
+  }
+
+  /** The child has applied more blocks. `before`: the last one that it had applied until now. */
+  applied(before: Height): void {
+    const [oldest] = this.sent.values();
+    if (oldest !== undefined && before < oldest.behind) this.watch();
+    this.sendNext();
+  }
+
+  /** False when no query has this id. `json` is null for a line that was too long to be read. */
+  answered(id: number, json: string | null): boolean {
+    const query = this.sent.get(id);
+    if (query === undefined) return false;
+    this.sent.delete(id);
+    if (this.suspects.size > 0) this.suspects.delete(nameOf(query.json));
+    query.resolve(
+      json === null || Buffer.byteLength(json) > MAX_ANSWER_BYTES
+        ? { outcome: 'too-large', why: `at most ${MAX_ANSWER_BYTES} bytes are passed on` }
+        : { outcome: 'answered', height: this.options.applied(), json },
+    );
+    const isSlow = this.options.clock.now() - this.beganAt > SLOW_MS;
+    this.window = isSlow ? 1 : Math.min(MOST_SENT, this.window + 1);
+    this.watch();
+    this.sendNext();
+    return true;
+  }
+
+  /** The child has failed. The query that it was working on is blamed, unless it was killed from outside. */
+  failed(why: string): void {
+    const culprit = /ended by SIG(KILL|TERM)/.test(why) ? undefined : this.inWork();
+    if (culprit !== undefined) {
+      const name = nameOf(culprit.json);
+      const asideUntil = this.suspects.delete(name) ? this.options.clock.now() + SET_ASIDE_MS : -Infinity;
+      this.suspects.set(name, { why, asideUntil });
+      if (this.suspects.size > MOST_SUSPECTS) this.suspects.delete(this.suspects.keys().next().value!);
+      culprit.resolve({ outcome: 'failed', why });
+    }
+    this.refuseAll(`its child failed: ${why}`);
+    this.sent.clear();
+    this.window = 1;
+    this.cancelDeadline();
+  }
+
+  /** Answers that the child still owes are dropped when they come. */
+  refuseAll(why: string): void {
+    for (const query of [...this.sent.values(), ...this.waiting]) query.resolve({ outcome: 'down', why });
+    this.waiting.clear();
+  }
+
+  close(): void {
+    this.refuseAll('it is stopping');
+    this.cancelDeadline();
+  }
+
+  private sendNext(): void {
+    const { applied, told, send } = this.options;
+    for (const query of this.waiting) {
+      if (this.sent.size >= this.window) return;
+      if (query.atLeast > applied()) continue;
+      this.waiting.delete(query);
+      query.behind = told();
+      this.sent.set(++this.lastId, query);
+      send(this.lastId, query.json);
+      if (this.sent.size === 1) this.watch();
+    }
+  }
+
+  /** The query that nothing else is ahead of. */
+  private inWork(): Query | undefined {
+    const [[id, oldest] = []] = this.sent;
+    if (id === undefined || oldest === undefined) return undefined;
+    return oldest.behind <= this.options.applied() && !this.options.isBehindOthers(id) ? oldest : undefined;
+  }
+
+  private watch(): void {
+    const { clock, answerMs, hung } = this.options;
+    this.cancelDeadline();
+    if (this.sent.size === 0) return;
+    this.beganAt = clock.now();
+    const overdue = (): void =>
+      this.inWork() === undefined ? this.watch() : hung(`it did not answer a query within ${answerMs} ms`);
+    this.cancelDeadline = clock.after(answerMs, () => (this.cancelDeadline = clock.after(LAST_LOOK_MS, overdue)));
+  }
+
+  private giveUp(query: Query, limitMs: number): void {
+    // Its own deadline decides. A passing error now would send a query that hangs children on to the next one.
+    if (query === this.inWork()) return;
+    const applied = this.options.applied();
+    const within = `within ${Math.round(limitMs)} ms`;
+    query.resolve(
+      this.waiting.delete(query) && applied < query.atLeast
+        ? { outcome: 'behind', why: `its state is at block ${applied}, and did not reach ${query.atLeast} ${within}` }
+        : { outcome: 'busy', why: `its child did not get to this query ${within}` },
+    );
+  }
+}
+
+function nameOf(json: string): string {
+  return createHash('sha256').update(json).digest('base64');
+}

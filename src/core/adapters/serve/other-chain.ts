@@ -1,0 +1,20 @@
+// A caller that keeps an address does not see when a sequencer of another cluster or generation is started there. So it
+// may name its chain in `?chain=CLUSTER/LANE`.
+import type { FastifyRequest } from 'fastify';
+import type { SequencerApi } from '../../base/ports.js';
+import { HttpError } from './envelope.js';
+
+export function refuseOtherChain(request: FastifyRequest, api: SequencerApi): void {
+  const wanted = (request.query as { chain?: unknown }).chain;
+  if (wanted === undefined) return;
+  const { id, cluster, lane } = api.status();
+  if (wanted === `${cluster}/${lane}`) return;
+  throw new HttpError({
+    status: 421,
+    code: 'WRONG_CLUSTER',
+    message: `${id} is of cluster ${cluster}, lane ${JSON.stringify(lane)}`,
+    why: 'the request names another chain',
+    next: ['GET /v1/status'],
+    retryable: false,
+  });
+}

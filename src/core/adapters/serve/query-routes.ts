@@ -1,0 +1,144 @@
+// Reads of an application's state: `POST /v1/query` and `GET /v1/sync` (docs/APPLICATIONS.md). Every sequencer answers
+// from its own child. Queries have bounds of their own, so a flood of them takes no memory from submissions.
+import { isUtf8 } from 'node:buffer';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { SequencerApi } from '../../base/ports.js';
+import type { QueryOutcome } from '../../base/state-machine.js';
+import type { Height } from '../../protocol/types.js';
+import { BodyReader } from './body.js';
+import { HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
+import { refuseOtherChain } from './other-chain.js';
+import { ReadIndex, type ReadIndexOptions } from './read-index.js';
+import { heightOf } from './read-routes.js';
+import { withoutByteOrderMark } from './submission.js';
+
+export interface QueryRouteOptions extends ReadIndexOptions {
+  /** Who answers this request. Throws for a lane that does not run here. */
+  apiOf(request: FastifyRequest): SequencerApi;
+  /** In front of every path. */
+  prefix: string;
+}
+
+interface LaneReads {
+  id: string;
+  lane: string;
+  index: ReadIndex;
+  /** Reads that wait for their answer. */
+  open: number;
+}
+
+const BODY_LIMITS = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
+const MOST_OPEN = 1024;
+const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer, or try again'] };
+
+const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
+  behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
+  down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no state to answer from' },
+  busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child answers' },
+  unsupported: {
+    status: 501,
+    code: 'NO_STATE_MACHINE',
+    message: 'answers no queries',
+    retryable: false,
+    next: ['run the sequencers with --apply -- CMD, where CMD says hello with "features":["query"]'],
+  },
+  'too-large': {
+    status: 422,
+    code: 'ANSWER_TOO_LARGE',
+    message: 'got an answer from its child that is too large',
+    retryable: false,
+    next: ['ask for a part of it'],
+  },
+  failed: {
+    status: 422,
+    code: 'QUERY_FAILED',
+    message: 'lost its child at this query; the child is started again',
+    retryable: false,
+    next: ['change the query, or let the child answer a bad query with a value that says so'],
+  },
+};
+
+export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): void {
+  const { apiOf, prefix, readMs } = options;
+  const lanes = new WeakMap<SequencerApi, LaneReads>();
+  const bodies = new BodyReader();
+
+  async function counted<T>(request: FastifyRequest, read: (api: SequencerApi, lane: LaneReads) => Promise<T>) {
+    const api = apiOf(request);
+    refuseOtherChain(request, api);
+    if (!lanes.has(api)) {
+      const { id, lane } = api.status();
+      lanes.set(api, { id, lane, index: new ReadIndex(api, options), open: 0 });
+    }
+    const lane = lanes.get(api)!;
+    if (lane.open >= MOST_OPEN) throw failure(lane, { outcome: 'busy', why: `${lane.open} reads wait already` });
+    lane.open += 1;
+    try {
+      return await read(api, lane);
+    } finally {
+      lane.open -= 1;
+    }
+  }
+
+  app.get(`${prefix}/sync`, (request, reply) =>
+    counted(request, async ({ machine }, lane) => {
+      const head = await lane.index.sync();
+      // Its callers read what the child has written.
+      const why = (await machine?.includes(head.height, readMs)) ?? '';
+      if (why !== '') throw failure(lane, { outcome: 'behind', why });
+      reply.header('cache-control', 'no-store');
+      return head;
+    }),
+  );
+
+  app.post(`${prefix}/query`, (request, reply) =>
+    counted(request, ({ machine }, lane) =>
+      bodies
+        .hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
+          const json = queryOf(body);
+          if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
+          const outcome = await machine.query(json, await leastHeight(request, lane.index), readMs);
+          if (outcome.outcome !== 'answered') throw failure(lane, outcome);
+          reply.type('application/json');
+          return `{"height":${outcome.height},"answer":${outcome.json}}`;
+        })
+        .catch(inWordsOfQueries),
+    ),
+  );
+}
+
+/** The block that the answering state must include. */
+async function leastHeight(request: FastifyRequest, index: ReadIndex): Promise<Height> {
+  const { after } = request.query as { after?: unknown };
+  if (after === undefined) return (await index.sync()).height;
+  return after === '0' ? 0 : heightOf(after, 'after');
+}
+
+/** The body as one line. It is not written anew, so that its numbers keep their digits. */
+function queryOf(body: Buffer): string {
+  if (!isUtf8(body)) throw malformed('the query is not UTF-8', 'a query is one JSON value');
+  const text = withoutByteOrderMark(body).toString('utf8');
+  try {
+    JSON.parse(text);
+  } catch (error) {
+    throw malformed('the query is not JSON', (error as Error).message.slice(0, 200), [
+      'send one JSON value; a text needs its quotes: "book"',
+    ]);
+  }
+  // In valid JSON, a line end is only space between values, and a line separator is only inside a string.
+  return text.replace(/[\r\n]/g, ' ').replace(/[\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16)}`);
+}
+
+function failure({ id }: LaneReads, { outcome, why }: Exclude<QueryOutcome, { outcome: 'answered' }>): HttpError {
+  return new HttpError({ ...FAILURES[outcome], message: `${id} ${FAILURES[outcome].message}`, why });
+}
+
+/** The reader of bodies speaks of submissions. */
+function inWordsOfQueries(error: unknown): never {
+  const { failure: told } = error as Partial<HttpError>;
+  if (told?.code === 'BODY_TOO_LARGE')
+    throw new HttpError({ ...told, why: 'a query is held in memory until it is answered', next: ['ask for less'] });
+  if (told?.code === 'BUSY' && told.message.includes('submissions'))
+    throw unavailable('BUSY', 'too many queries are being held', `they may take ${BODY_LIMITS.maxHeldBytes} bytes`);
+  throw error;
+}

@@ -1,0 +1,129 @@
+// From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
+// (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
+// confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
+import { errorWord, inBetween, parseObject } from '../../base/http-answer.js';
+import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
+import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { unavailable } from './envelope.js';
+import { HOP_HEADER } from './forward.js';
+
+export interface ReadIndexOptions {
+  /** How long a read waits for a leader, and then for this store. */
+  readMs: number;
+  connectMs: number;
+  agents: Agents;
+  outgoingToken?: () => string | undefined;
+  outgoingTls?: () => ClientTls;
+}
+
+export interface Head {
+  height: Height;
+  hash: Hash;
+}
+
+/** After a failed confirmation, unless another leader is seen sooner. */
+const PAUSE_MS = 100;
+const MAX_REPLY_BYTES = 64 * 1024;
+
+export class ReadIndex {
+  /** The round that has not begun. A read may join only that one: an earlier one may miss a later receipt. */
+  private next: Promise<Head | string> | undefined;
+  private running: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly api: SequencerApi,
+    private readonly options: ReadIndexOptions,
+  ) {}
+
+  /** Resolves when this store has everything that was committed before the call. Throws 503. */
+  async sync(): Promise<Head> {
+    const until = performance.now() + this.options.readMs;
+    for (;;) {
+      const head = await (this.next ??= this.round());
+      if (typeof head !== 'string') return head;
+      const { id, role } = this.api.status();
+      if (role === 'stopping') throw unavailable('STOPPING', `${id} is stopping`, 'ask another sequencer');
+      if (performance.now() >= until) throw unavailable('NOT_CONFIRMED', 'the committed head is not confirmed', head);
+    }
+  }
+
+  /** The hash of a block, once this store has it. Throws 503 when it does not come in time. */
+  async hashAt(height: Height): Promise<Hash> {
+    const { api } = this;
+    const { readMs } = this.options;
+    const status = api.status();
+    if (status.height === height) return status.hash;
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), readMs);
+    try {
+      for await (const { hash } of api.follow(height, late.signal)) return hash;
+    } finally {
+      clearTimeout(timer);
+    }
+    const why = `its store ends at block ${api.status().height}, and did not reach ${height} within ${readMs} ms`;
+    throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
+  }
+
+  private round(): Promise<Head | string> {
+    const confirmed = this.running.then(async () => {
+      this.next = undefined;
+      const head = await this.confirm();
+      if (typeof head === 'string') await this.pause();
+      return head;
+    });
+    this.running = confirmed.catch(() => undefined);
+    return confirmed.then(async (head) => {
+      if (typeof head === 'string' || (await this.hashAt(head.height)) === head.hash) return head;
+      return `the leader's block ${head.height} is not the one in this store`;
+    });
+  }
+
+  /** The head, or why it is not confirmed. */
+  private async confirm(): Promise<Head | string> {
+    const status = this.api.status();
+    const { id, role, leader, why } = status;
+    if (role === 'leader') {
+      const head = await this.api.confirmHead();
+      return head.confirmed ? { height: head.height, hash: head.hash } : head.why;
+    }
+    if (leader === null || leader.id === id) return `no sequencer leads right now${why === '' ? '' : `: ${why}`}`;
+    if (leader.url === '') return `the leader ${leader.id} has no address to ask: it runs without --http`;
+    return this.askLeader(status, leader);
+  }
+
+  private async askLeader({ cluster, lane }: SequencerStatus, leader: { id: string; url: string }) {
+    const { readMs, connectMs, agents, outgoingToken, outgoingTls } = this.options;
+    const succeeded = new AbortController();
+    const stop = this.api.onLeadership((status) => {
+      if (status.leader?.id !== leader.id) succeeded.abort('it no longer leads');
+    });
+    const answer = await httpCall({
+      url: leader.url,
+      path: `/v1/head?chain=${encodeURIComponent(`${cluster}/${lane}`)}`,
+      headers: { [HOP_HEADER]: '1' },
+      ...{ token: outgoingToken?.(), tls: outgoingTls?.(), agents, signal: succeeded.signal },
+      ...{ limitMs: readMs, connectMs, maxReplyBytes: MAX_REPLY_BYTES },
+    });
+    stop();
+    if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;
+    const said = parseObject(answer.body);
+    const { height, hash } = said ?? {};
+    if (answer.status === 200 && Number.isSafeInteger(height) && typeof hash === 'string')
+      return { height: height as Height, hash };
+    const error = errorWord(said);
+    return `the leader ${leader.id} was asked: ${error ? `${error.message} (${error.why})` : inBetween(answer)}`;
+  }
+
+  private pause(): Promise<void> {
+    return new Promise((resolve) => {
+      const done = (): void => {
+        stop();
+        clearTimeout(timer);
+        resolve();
+      };
+      const stop = this.api.onLeadership(done);
+      const timer = setTimeout(done, PAUSE_MS);
+    });
+  }
+}
