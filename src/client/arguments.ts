@@ -2,6 +2,7 @@
 // here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { createSecureContext } from 'node:tls';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
+import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import type { CommittedBlock } from '../core/base/ports.js';
@@ -25,6 +26,8 @@ export interface Range {
   after: { height: Height; hash: Hash | null };
   /** The highest block that the caller says it has seen. 0 for none. */
   seen: Height;
+  /** Names the first block, when the caller gave one. */
+  cursor?: Cursor;
   /** Infinity for a live feed. */
   to: Height;
   idleMs: number;
@@ -111,7 +114,13 @@ export function blockRangeOf(options: unknown): Range {
 
 /** `skip`: how many items of the first block the caller has already. */
 export function itemRangeOf(options: unknown): Range & { skip: number } {
-  const example = 'after: { height, index } of the last item';
+  const example = 'after: the cursor of the last item';
+  const given = fieldsOf(options, '{ from: 1 }')['after'];
+  if (typeof given === 'string') {
+    const cursor = parseCursor(given);
+    if (typeof cursor === 'string') throw usage(`after ${cursor}`, `${example}; leave it out to begin with the first`);
+    return { ...itemRangeOf({ ...(options as Fields), after: cursor }), cursor };
+  }
   const { after, from, ...range } = rangeOf(options, example);
   if (after === undefined) return { ...range, after: { height: (from ?? 1) - 1, hash: null }, seen: 0, skip: 0 };
   const { height, index } = after;

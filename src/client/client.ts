@@ -104,10 +104,11 @@ export class SequencerClient {
   }
 
   /**
-   * The items of committed blocks in the order of the chain, each once, live. The position (height, index) belongs to
-   * one item for ever: save it with what the item changes, and pass it as `after` at the next start.
+   * The items of committed blocks in the order of the chain, each once, live. Save an item's `cursor` with what the
+   * item changes, and pass it as `after` at the next start.
    *
-   * Rejects as `follow` does, and with BLOCK_UNREADABLE for a block whose data has no format of this version.
+   * Rejects as `follow` does, with CURSOR_LOST when the confirmed chain does not have the cursor's block, and with
+   * BLOCK_UNREADABLE for a block whose data has no format of this version.
    */
   async *followItems(options?: FollowItemsOptions): AsyncGenerator<ChainItem, void, undefined> {
     const { skip, ...range } = itemRangeOf(options);

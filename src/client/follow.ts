@@ -2,6 +2,8 @@
 // hangs costs nothing but the way to another one: the next feed begins behind the last block, and must link to it. So a
 // sequencer of another chain is found at its first block, and its blocks are handed to nobody.
 import { advice } from '../core/base/steps.js';
+import { BlockTrimmed } from '../core/base/trimmed.js';
+import { cursorLost } from '../core/format/cursor.js';
 import { genesisHash } from '../core/format/block.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import { familyOf } from '../core/format/generation.js';
@@ -57,6 +59,8 @@ async function* readFeeds(
   let trouble = '';
   /** The address that failed last: any other one is tried before it. */
   let failed = '';
+  /** Whether a confirmed head was below the cursor once already. */
+  let wasAhead = false;
   while (!signal.aborted && at.height < range.to) {
     const answers = await sequencers.ask(signal);
     const hopeless = sequencers.hopeless(answers);
@@ -68,6 +72,13 @@ async function* readFeeds(
       source && at === range.after && answers.every((one) => !one.answered || one.status.height < needed);
     const head = (mayBeAhead ? (await heads.once(signal))?.head?.height : undefined) ?? Infinity;
     const isAhead = head < needed;
+    if (isAhead && range.cursor) {
+      // A reader of the nodes sees a block before its leader does, so one block is no proof until it is missed twice.
+      if (wasAhead || head < needed - 1) throw cursorLost(range.cursor, { head });
+      wasAhead = true;
+      await patience.wait();
+      continue;
+    }
     if (isAhead && (head < range.seen || needed - head > MOST_AHEAD || patience.isOver)) throw aboveHead(range, head);
     if (source) {
       const { url, status } = source;
@@ -82,6 +93,11 @@ async function* readFeeds(
       const to = range.to === Infinity ? undefined : range.to;
       try {
         for await (const block of fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, onRefusal })) {
+          if (block.height === range.cursor?.height && block.hash !== range.cursor.hash) {
+            // A sequencer that a recovery has left behind proves nothing. One whose generation has a quorum does.
+            await heads.confirmed(signal);
+            throw cursorLost(range.cursor, block);
+          }
           at = { height: block.height, hash: block.hash };
           yield block;
           if (signal.aborted) return;
@@ -94,7 +110,7 @@ async function* readFeeds(
         if (signal.aborted || !(error instanceof SeqError)) throw error;
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
         // After a block of this feed, an error is one of the sequencer's moment: its next feed may go on.
-        if (error.code === 'PEER_LACKS_BLOCKS') {
+        if (error.code === 'PEER_LACKS_BLOCKS' || error instanceof BlockTrimmed) {
           if (at.height === height) lacking.set(url, error);
         } else if (!PASSING.has(error.code)) throw error;
         if (isAhead && patience.isOver) continue;
@@ -106,10 +122,14 @@ async function* readFeeds(
       }
     }
     const none = answers.every(({ url }) => lacking.has(url)) || (patience.isOver && lacking.size > 0);
-    if (none) throw [...lacking.values()][0]!;
+    if (none) throw [...lacking.values()].sort((a, b) => firstHeightOf(a) - firstHeightOf(b))[0]!;
     if (patience.isOver) throw noSequencer(giveUpMs, source ? trouble : whyNobody(answers));
     await patience.wait();
   }
+}
+
+function firstHeightOf(error: SeqError): Height {
+  return error instanceof BlockTrimmed ? error.firstHeight : Number.MAX_SAFE_INTEGER;
 }
 
 function isLedAt({ status }: Up, height: Height): boolean {

@@ -1,5 +1,6 @@
 // What a block holds for a program: its items, or the data of a child process.
 import { advice } from '../core/base/steps.js';
+import { cursorText } from '../core/format/cursor.js';
 import { decodeBlockData, itemDigest } from '../core/format/items.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { CommittedBlock } from '../core/base/ports.js';
@@ -22,7 +23,7 @@ export function itemsOf(block: CommittedBlock): ChainItem[] {
       ],
     });
   if (content.format === 'exec')
-    return content.taken.map(({ key, digest }, index) => ({ height, index, key, data: null, digest, timestamp }));
+    return content.taken.map(({ key, digest }, index) => ({ height, index, key, data: null, digest, timestamp, cursor: cursorText(block, index) }));
   return content.items.map(({ key, data }, index) => ({
     height,
     index,
@@ -30,6 +31,7 @@ export function itemsOf(block: CommittedBlock): ChainItem[] {
     data,
     digest: itemDigest(data),
     timestamp,
+    cursor: cursorText(block, index),
   }));
 }
 

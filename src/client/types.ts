@@ -39,6 +39,8 @@ export interface ItemReceipt {
   index: number;
   /** The epoch of the leader that answered: at least the one under which the item was written. */
   epoch: Epoch;
+  /** The fencing token of that leader, as decimal text. A sequencer of 0.1.0 gives none. */
+  fence?: string;
 }
 
 export interface SubmitEachOptions extends CallOptions {
@@ -70,8 +72,11 @@ export interface FollowOptions extends CallOptions {
 export interface FollowItemsOptions extends CallOptions {
   /** The first height that is wanted, from 1. Default 1. */
   from?: Height;
-  /** The last item that the caller has processed. The items behind it follow. It replaces `from`. */
-  after?: { height: Height; index: number };
+  /**
+   * The `cursor` of the last item that the caller has processed. The items behind it follow. It replaces `from`. A bare
+   * position is taken too, but cannot tell that a recovery has given its place to another item.
+   */
+  after?: string | { height: Height; index: number };
   /** The last height that is wanted. */
   to?: Height;
   /** As in `FollowOptions`. */
@@ -90,6 +95,8 @@ export interface ChainItem {
   digest: string;
   /** The time of its block, ms since the Unix epoch. It never goes back. */
   timestamp: number;
+  /** Opaque text that names this item of this chain. Save it, and pass it as `after` at the next start. */
+  cursor: string;
 }
 
 /** The committed head, confirmed on a quorum after the call began. */

@@ -304,6 +304,64 @@ describe('items', () => {
   });
 });
 
+describe('cursors', () => {
+  /** A sequencer whose blocks hold the items named by these letters. */
+  function chain(blocks: string, id = 'seq-a'): FakeSequencer {
+    const api = new FakeSequencer(id);
+    for (const block of blocks.split(' ')) api.push(encodeItems([...block].map((key) => ({ key, data: Buffer.of(1) }))));
+    return api;
+  }
+  async function cursorOf(key: string): Promise<string> {
+    const client = clientOf([(await serve(chain('ab cde f'))).url]);
+    return (await all(client.followItems({ to: 3 }))).find((item) => item.key === key)!.cursor;
+  }
+
+  test.each([
+    ['d', 'ab cde f', 'ef'],
+    ['e', 'ab cde f', 'f'],
+    ['f', 'ab cde f', ''],
+    ['b', 'ab xy z', 'xyz'],
+    ['d', 'ab xyz f', 'CURSOR_LOST'],
+    ['f', 'ab xyz f', 'CURSOR_LOST'],
+    ['f', 'ab cde', 'CURSOR_LOST'],
+    ['f', 'ab', 'CURSOR_LOST'],
+  ])('cursor: of %s in "ab cde f", and the chain is "%s" → %s', async (key, blocks, expected) => {
+    const client = clientOf([(await serve(chain(blocks))).url]);
+    const outcome = await all(client.followItems({ after: await cursorOf(key), to: 3 })).then(
+      (items) => items.map((item) => item.key).join(''),
+      (error: SeqError) => (error.exit === 76 ? error.code : error),
+    );
+    expect(outcome).toBe(expected);
+  });
+
+  test.each(['ab', 'ab xyz f'])('cursor: the chain is "%s", and no quorum confirms it → not lost', async (blocks) => {
+    const api = chain(blocks);
+    api.head = async () => ({ confirmed: false, why: '1 of 3 nodes answered' });
+    const client = clientOf([(await serve(api)).url], { giveUpMs: 0 });
+    const error = await failure(all(client.followItems({ after: await cursorOf('d'), idleMs: 20 })));
+    expect(error).toMatchObject({ retryable: true, code: expect.stringMatching(/NOT_CONFIRMED|NO_SEQUENCER/) });
+  });
+
+  test('cursor: its block is still on its way to the leader → the block is waited for', async () => {
+    const api = chain('ab');
+    const { head } = api;
+    api.head = () => head().finally(() => api.blocks.push(...chain('ab cde').blocks.slice(api.height)));
+    const client = clientOf([(await serve(api)).url]);
+    expect(await all(client.followItems({ after: await cursorOf('d'), to: 2 }))).toMatchObject([{ key: 'e' }]);
+  });
+
+  test.each([
+    ['', 'is not a cursor'],
+    ['12', 'is not a cursor'],
+    [`c1-0-0-${'a'.repeat(64)}`, 'is not a cursor'],
+    [`c1-3-0-${'a'.repeat(63)}`, 'is not a cursor'],
+    ['c2-anything', 'a newer seq'],
+  ])('cursor: "%s" → USAGE', async (after, message) => {
+    const error = await failure(all(clientOf([NOBODY]).followItems({ after })));
+    expect(error).toMatchObject({ code: 'USAGE', message: expect.stringContaining(message) });
+  });
+});
+
 describe('head and status', () => {
   test('client: the head of the leader, also where only a follower is known', async () => {
     const leader = new FakeSequencer('seq-a');

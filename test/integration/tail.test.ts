@@ -9,7 +9,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { itemText } from '../../src/cli/present/stream/tail-lines.js';
 import { makeBlock } from '../../src/core/format/block.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { tailBlocks, type TailOptions } from '../../src/core/read/tail.js';
+import { tailBlocks, tailFromCursor, type TailOptions } from '../../src/core/read/tail.js';
 import type { Archive } from '../../src/core/read/tail-archive.js';
 import type { SeqError } from '../../src/core/base/errors.js';
 import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
@@ -68,6 +68,31 @@ const archiveOf = (blocks: readonly CommittedBlock[], name = 'an archive'): Arch
   async *read(from, to) {
     yield* blocks.filter((b) => b.height >= from && b.height <= to);
   },
+});
+
+describe('tail: behind a cursor', () => {
+  // Three blocks are committed. Block 4 is on the first node alone.
+  test.each([
+    [2, 'its own', 3, '2,3'],
+    [2, 'another', 3, 'CURSOR_LOST'],
+    [5, 'another', 2, 'CURSOR_LOST'],
+    [4, 'its own', 3, 'CURSOR_LOST'],
+    [4, 'its own', 2, 'NO_QUORUM'],
+  ])('tail: a cursor at height %i with %s hash, %i nodes answer → %s', async (height, hash, answering, expected) => {
+    const { nodes, writer } = await memory();
+    for (let i = 0; i < 3; i++) await writer.write();
+    await writer.write([], [nodes[0]!]);
+    if (answering === 2) nodes[2]!.server.restart('all');
+    const cursor = { height, index: 0, hash: hash === 'another' ? 'a'.repeat(64) : writer.blocks[height - 1]!.hash };
+    const found: (number | string)[] = [];
+    try {
+      for await (const block of tailFromCursor(cursor, { nodes, limitMs: 200, clock: systemClock }))
+        found.push(block.height);
+    } catch (error) {
+      found.push((error as SeqError).code);
+    }
+    expect(found.join()).toBe(expected);
+  });
 });
 
 describe('tail: what is handed out', () => {
@@ -398,6 +423,10 @@ describe('tail: real servers, from the shell', () => {
     const document = JSON.parse((await tail('-o', 'json', '--items', '--limit', '2')).stdout);
     const { schemaProblems } = await import('../support/schema.js');
     expect([document.data.items.length, schemaProblems(document)]).toEqual([2, '']);
+    const { cursor } = document.data.items[0];
+    expect((await tail('--after', cursor, '-o', 'plain')).stdout).toBe('1\t1\tbase64:AP8=\n3\t0\tthird "x"\n');
+    expect((await tail('--after', cursor.replace('-1-', '-9-'))).code).toBe(76);
+    expect((await tail('--after', cursor, '--from', '1')).code).toBe(64);
     expect((await tail('--from', '9')).code).toBe(66);
     expect((await tail('--from', '1e3')).code).toBe(64);
     servers[0]!.pause();

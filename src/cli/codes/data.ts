@@ -136,6 +136,13 @@ export const DATA = {
     causes: ['not committed yet'],
     todo: ['GET /v1/head', 'seq stream tail'],
   },
+  CURSOR_LOST: {
+    meaning:
+      "The confirmed chain does not have the block of a consumer's cursor. Going on would skip new items and " +
+      'keep lost ones.',
+    causes: ['a recovery or a restore that left out blocks', 'a cursor of another cluster or lane'],
+    todo: ['seq history', 'undo what was made of the lost items, and go on from an older cursor'],
+  },
   FEED_BROKEN: {
     meaning: 'A feed of committed blocks ended early.',
     causes: ['the sequencer ended'],

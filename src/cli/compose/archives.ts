@@ -2,6 +2,9 @@
 // announced feeds.
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { advice } from '../../core/base/steps.js';
+import type { Cursor } from '../../core/format/cursor.js';
 import type { Height } from '../../core/protocol/types.js';
 import type { Archive } from '../../core/read/tail-archive.js';
 import { laneAddresses } from '../../core/nodes/sequencer-client.js';
@@ -60,16 +63,30 @@ async function localArchives(options: Local): Promise<(Archive & { head: () => H
 
 /** The blocks of a store or a backup alone. Their hashes are checked, but no node confirms them. */
 export async function* readOffline(
-  options: Local & { from: Height | 'floor' | 'head'; to: Height | undefined },
+  options: Local & { from: Height | 'floor' | 'head'; to: Height | undefined; cursor?: Cursor | undefined },
 ): AsyncGenerator<CommittedBlock> {
-  const { from, to = Infinity } = options;
+  const { from, to = Infinity, cursor } = options;
   const [archive] = (await localArchives(options)).sort((a, b) => b.head() - a.head());
   const head = archive!.head();
   const first = Math.max(1, from === 'floor' ? 1 : from === 'head' ? head : from);
+  if (cursor && cursor.height > head) throw notInArchive(archive!, cursor);
   for await (const block of archive!.read(first, Math.min(to, head), options.signal)) {
+    if (block.height === cursor?.height && block.hash !== cursor.hash) throw notInArchive(archive!, cursor);
     options.signal?.throwIfAborted();
     yield block;
   }
+}
+
+/** No proof that the cursor is lost: the store or backup may be old, or of another chain. */
+function notInArchive({ name }: Archive, { height }: Cursor): SeqError {
+  return new SeqError({
+    code: 'HEIGHT_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: `${name} does not have the block that the cursor names at height ${height}`,
+    why: 'it ends below that height or has another block there, and no node was asked which chain counts',
+    changed: 'nothing',
+    next: [advice('name the cluster and leave out --offline')],
+  });
 }
 
 export async function openArchives(options: ArchiveOptions): Promise<Archive[]> {

@@ -4,6 +4,7 @@ import { csvQuoted } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
+import { cursorText } from '../../core/format/cursor.js';
 import type { OutputFormat } from '../support/flags.js';
 import { pickFields } from '../present/fields.js';
 import {
@@ -65,12 +66,14 @@ export class TailWriter {
     return this.count >= this.options.limit;
   }
 
-  async take(block: CommittedBlock): Promise<void> {
+  /** `skip`: how many items of the block the reader has already. */
+  async take(block: CommittedBlock, skip = 0): Promise<void> {
     if (this.options.items || this.options.raw) {
       for (const item of itemsOf(block)) {
         if (this.full) return;
+        if (item.index < skip) continue;
         this.count += 1;
-        this.takeItem(block.height, item);
+        this.takeItem(block, item);
         if (this.text.length >= PIECE || this.pieceBytes >= PIECE) await this.flush();
       }
     } else if (!this.full) {
@@ -94,13 +97,14 @@ export class TailWriter {
     }
   }
 
-  private takeItem(height: number, item: ShownItem): void {
+  private takeItem(block: CommittedBlock, item: ShownItem): void {
+    const { height } = block;
     const { raw, format, fields } = this.options;
     if (raw) {
       this.pieces.push(item.bytes, NEWLINE);
       this.pieceBytes += item.bytes.length + 1;
-    } else if (this.document) this.collect(itemData(height, item), item.bytes.length);
-    else if (format === 'ndjson') this.text += this.json(itemData(height, item));
+    } else if (this.document) this.collect(itemWithCursor(block, item), item.bytes.length);
+    else if (format === 'ndjson') this.text += this.json(itemWithCursor(block, item));
     else if (format === 'plain' && fields.length === 0) this.text += itemLine(height, item);
     else this.text += this.row({ height, index: item.index, item: itemText(item.bytes) });
   }
@@ -139,6 +143,12 @@ export class TailWriter {
     }
     this.collected.push(data);
   }
+}
+
+function itemWithCursor(block: CommittedBlock, item: ShownItem): Record<string, unknown> {
+  const data = itemData(block.height, item);
+  data['cursor'] = cursorText(block, item.index);
+  return data;
 }
 
 const NEWLINE = Buffer.from('\n');

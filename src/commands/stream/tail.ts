@@ -9,7 +9,8 @@ import type { Result } from '../../cli/present/result.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
-import { tailBlocks } from '../../core/read/tail.js';
+import { parseCursor } from '../../core/format/cursor.js';
+import { tailBlocks, tailFromCursor, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class StreamTail extends SeqCommand {
@@ -21,6 +22,8 @@ export default class StreamTail extends SeqCommand {
     'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, ' +
       'anything else as base64:…. --raw prints the bytes of each item and a line end. Of an exec block ' +
       "the child's own data is the one item.",
+    'In JSON each item has a `cursor`. --after goes on behind it, and ends with 76 CURSOR_LOST when a recovery ' +
+      'has left its block out.',
     'There is no --timeout unless you give one: it may be piped into a pager. Each read is limited all the same.',
   ].join('\n');
   static override examples = [
@@ -32,6 +35,7 @@ export default class StreamTail extends SeqCommand {
   static override flags = {
     ...BUNDLE_FLAG,
     from: Flags.string({ helpValue: 'HEIGHT|floor|head', default: 'floor', description: 'where to start' }),
+    after: Flags.string({ helpValue: 'CURSOR', description: 'the items behind the one with this cursor' }),
     to: heightFlag({ description: 'end after this height' }),
     limit: positiveFlag({ description: 'end after N lines' }),
     follow: Flags.boolean({ char: 'f', description: 'go on with what is committed from now on' }),
@@ -54,9 +58,15 @@ export default class StreamTail extends SeqCommand {
   protected readonly kind = 'stream.tail';
 
   protected async perform(): Promise<Result | null> {
-    const { flags } = await this.parse(StreamTail);
+    const { flags, metadata } = await this.parse(StreamTail);
+    const cursor = flags.after === undefined ? undefined : parseCursor(flags.after);
+    if (typeof cursor === 'string')
+      throw usageError(`--after ${cursor}`, [advice('pass the `cursor` of an item of --items -o ndjson')]);
+    if (cursor && !metadata.flags['from']?.setFromDefault)
+      throw usageError('--after and --from both say where to start', [advice('pass one of the two')]);
+    const items = flags.items || cursor !== undefined;
     const from =
-      flags.from === 'floor' || flags.from === 'head'
+      cursor ? cursor.height : flags.from === 'floor' || flags.from === 'head'
         ? flags.from
         : parseCount(flags.from, '--from', 0, 'floor, head or ');
     const format = await this.format();
@@ -79,17 +89,18 @@ export default class StreamTail extends SeqCommand {
     const writer = new TailWriter({
       write: (text) => this.write(text),
       format,
-      items: flags.items || flags.raw,
+      items: items || flags.raw,
       raw: flags.raw,
       fields: flags.fields ?? [],
       quiet: flags.quiet,
       limit: flags.limit ?? Infinity,
     });
     this.step('reading committed blocks');
+    const tail = (options: TailOptions) => (cursor ? tailFromCursor(cursor, options) : tailBlocks(options));
     const blocks =
       cluster === null
-        ? readOffline({ ...local, from, to: flags.to })
-        : tailBlocks({
+        ? readOffline({ ...local, from, to: flags.to, cursor })
+        : tail({
             nodes: cluster.nodes,
             limitMs: cluster.nodeTimeoutMs,
             clock: cluster.clock,
@@ -110,13 +121,13 @@ export default class StreamTail extends SeqCommand {
               }),
           });
     for await (const block of blocks) {
-      await writer.take(block);
+      await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0);
       if (flags.follow && !asDocument) await writer.flush();
       if (writer.full) break;
     }
     await writer.flush();
     this.signal.throwIfAborted();
     if (!asDocument) return null;
-    return { data: flags.items ? { items: writer.collected } : { blocks: writer.collected } };
+    return { data: items ? { items: writer.collected } : { blocks: writer.collected } };
   }
 }

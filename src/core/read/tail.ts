@@ -1,10 +1,11 @@
 // The committed chain as a stream: every block once, in order. It reads archives below the floor, then the nodes'
 // retained range, then each new head. It never yields an uncommitted block, and never leaves a gap. A block that cannot
 // be proven or read ends the stream with a reason. docs/PROTOCOL.md sections 7 and 9.
-import { seq } from '../base/steps.js';
+import { advice, seq } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
+import { cursorLost, type Cursor } from '../format/cursor.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { inspectWithProbes } from '../inspect/view/inspect.js';
 import type { ClusterView, NodeProbe } from '../inspect/view/cluster-view.js';
@@ -33,6 +34,23 @@ export interface TailOptions extends Omit<TailContext, 'configured' | 'configura
 const RETRY_MS = 200;
 /** A committed block counts as unreadable after this many probes without progress: 10 s while following. */
 const FRUITLESS_PROBES = 50;
+
+/** As `tailBlocks`, from the block that `cursor` names. Throws CURSOR_LOST when the nodes prove that it is gone. */
+export async function* tailFromCursor(
+  cursor: Cursor,
+  options: Omit<TailOptions, 'from'>,
+): AsyncGenerator<CommittedBlock> {
+  const all = { ...options, from: cursor.height };
+  const { nodes, view, committed } = await probeOrThrow(all, new TailNodes(options.nodes, options.open));
+  // The proven head alone would not do: with a node away, the newest committed block may be on one answering node.
+  if (nodes.filter((node) => node.view.head < cursor.height).length >= view.quorum)
+    throw cursorLost(cursor, { head: committed.height });
+  if (cursor.height > committed.height && !options.follow) throw unproven(cursor.height, view);
+  for await (const block of tailBlocks(all)) {
+    if (block.height === cursor.height && block.hash !== cursor.hash) throw cursorLost(cursor, block);
+    yield block;
+  }
+}
 
 export async function* tailBlocks(options: TailOptions): AsyncGenerator<CommittedBlock> {
   const { signal } = options;
@@ -191,6 +209,18 @@ function unreadable(height: Height, view: ClusterView): SeqError {
       .join(', ')}; their copies are damaged, or the payload takes longer than --node-timeout allows`,
     changed: 'nothing',
     next: [seq('stream inspect', { from: height, to: height })],
+    retryable: true,
+  });
+}
+
+function unproven(height: Height, view: ClusterView): SeqError {
+  return new SeqError({
+    code: 'NO_QUORUM',
+    exit: EXIT.noQuorum,
+    message: `whether block ${height} of the cursor is committed cannot be said now`,
+    why: `some of the ${view.answered} nodes that answered have that height, and fewer than ${view.quorum} agree on it`,
+    changed: 'nothing',
+    next: [seq('status'), advice('try again, or wait for it with --follow')],
     retryable: true,
   });
 }

@@ -1,0 +1,44 @@
+// A cursor names one item of one chain: its height, its index, and the hash of its block. The hash is what a position
+// lacks: after a recovery that left out blocks, the same height and index belong to another item. Callers treat the
+// text as opaque. Its first field is the version of the format.
+import { EXIT, SeqError } from '../base/errors.js';
+import { advice } from '../base/steps.js';
+import type { Hash, Height } from '../protocol/types.js';
+
+export interface Cursor {
+  height: Height;
+  index: number;
+  hash: Hash;
+}
+
+const FORM = /^c1-([1-9]\d{0,15})-(0|[1-9]\d{0,9})-([0-9a-f]{64})$/;
+
+export function cursorText(block: { height: Height; hash: Hash }, index: number): string {
+  return `c1-${block.height}-${index}-${block.hash}`;
+}
+
+/** The cursor, or a phrase that says why the text is none. Space around it, as from a file, does not count. */
+export function parseCursor(text: string): Cursor | string {
+  const [, height, index, hash] = FORM.exec(text.trim()) ?? [];
+  if (hash !== undefined && Number.isSafeInteger(Number(height)))
+    return { height: Number(height), index: Number(index), hash };
+  const version = /^\s*c(\d{1,4})-/.exec(text)?.[1];
+  return Number(version) > 1 ? `is a cursor of format ${version}, which a newer seq wrote` : 'is not a cursor';
+}
+
+/** `found`: what the confirmed chain has in place of the cursor's block. Only proof may lead here, never a lag. */
+export function cursorLost(cursor: Pick<Cursor, 'height' | 'hash'>, found: { hash: Hash } | { head: Height }): SeqError {
+  const instead =
+    'head' in found ? `ends at block ${found.head}` : `has block ${found.hash.slice(0, 12)}… at that height`;
+  return new SeqError({
+    code: 'CURSOR_LOST',
+    exit: EXIT.precondition,
+    message: `the cursor names block ${cursor.height} (${cursor.hash.slice(0, 12)}…), and the confirmed chain ${instead}`,
+    why: 'a recovery or a restore has left that block out, or the cursor belongs to another cluster or lane',
+    changed: 'nothing',
+    next: [
+      advice('check that the cluster and the lane are the ones that the cursor came from'),
+      advice('undo what was made of the lost items, then go on from an older cursor or from the first block'),
+    ],
+  });
+}
