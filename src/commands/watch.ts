@@ -6,10 +6,10 @@ import { usageError } from '../cli/support/failure.js';
 import { asDuration, asLane } from '../cli/config/settings.js';
 import { Interrupted } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
-import { everyNamed, startCommands } from '../cli/compose/target.js';
+import { watchedLane, type WatchedLane as Lane } from '../cli/compose/watched-lane.js';
 import type { Cluster } from '../cli/compose/open-cluster.js';
 import { EXIT } from '../core/base/errors.js';
-import type { Clock, NodePort } from '../core/base/ports.js';
+import type { Clock } from '../core/base/ports.js';
 import type { SessionEnd } from '../tui/components/live-terminal.js';
 import { aimAt } from '../cli/compose/aim.js';
 import type { FleetWatch } from '../tui/fleet/readings.js';
@@ -18,9 +18,6 @@ import { systemClock } from '../core/nodes/system-clock.js';
 
 /** What is the same for all lanes, whatever the output. */
 type Common = Pick<OnceOptions, 'limitMs' | 'clock' | 'theme'> & { still: boolean };
-type Lane = Pick<OnceOptions, 'title' | 'nodes' | 'rediscover' | 'identified' | 'fixed' | 'summarize'> & {
-  name: string;
-};
 type Way = 'data' | 'once' | 'lines' | 'screen';
 type RunSession = Awaited<ReturnType<typeof loadSession>>;
 
@@ -143,23 +140,8 @@ export default class Watch extends SeqCommand {
   }
 
   private laneOf(cluster: Cluster, still: boolean): Lane {
-    const { settings, identity } = cluster;
-    const name = settings.context ?? (identity.cluster || 'nodes');
-    return {
-      name: settings.lane,
-      title: [name, ...(settings.lane === '' ? [] : [settings.lane])].join(':'),
-      nodes: everyNamed(cluster),
-      rediscover: still ? undefined : this.rediscovery(cluster),
-      identified: identity.cluster !== '',
-      // A name that the settings fix is the operator's own: the watch does not go on to another generation by itself.
-      fixed: settings.cluster !== '',
-      summarize: {
-        expectedCluster: settings.cluster,
-        lane: settings.lane,
-        aim: aimAt(cluster),
-        ...startCommands(settings),
-      },
-    };
+    const reopening = { signal: this.signal, surroundings: this.surroundings.bind(this), onClose: this.onClose.bind(this) };
+    return watchedLane(cluster, still ? undefined : reopening);
   }
 
   /** One frame of each lane. */
@@ -211,28 +193,6 @@ export default class Watch extends SeqCommand {
     const { reason } = this.signal as { reason: unknown };
     process.exitCode =
       end === 'interrupt' ? EXIT.sigint : end === 'signal' && reason instanceof Interrupted ? reason.exit : EXIT.ok;
-  }
-
-  /** Opens the nodes of the lane anew: who are they now? Null while that is not known, or less is known than before. */
-  private rediscovery(first: Cluster): () => Promise<NodePort[] | null> {
-    let present = first;
-    return async () => {
-      const [{ openCluster }, around] = await Promise.all([
-        import('../cli/compose/open-cluster.js'),
-        this.surroundings(first.settings.lane),
-      ]);
-      const cluster = await openCluster(around, { signal: this.signal });
-      const { identity, configuration } = cluster;
-      if (identity.cluster === '' || (configuration === null && present.configuration !== null)) {
-        await cluster.close();
-        return null;
-      }
-      this.onClose(() => cluster.close());
-      const former = present;
-      present = cluster;
-      await former.close();
-      return everyNamed(cluster);
-    };
   }
 
   /** Writes a file in the current directory. Never overwrites a file. */

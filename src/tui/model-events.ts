@@ -6,7 +6,7 @@ import type { ClusterView, NodeRow } from '../core/inspect/view/cluster-view.js'
 import { age } from './text.js';
 
 type EventLevel = 'ok' | 'info' | 'warn' | 'crit';
-type EventKind = 'verdict' | 'leader' | 'fence' | 'node' | 'admission' | 'chain' | 'sequencer' | 'hold';
+type EventKind = 'verdict' | 'leader' | 'fence' | 'node' | 'admission' | 'chain' | 'sequencer' | 'hold' | 'membership';
 
 export interface WatchEvent {
   /** Counts from 1; the newest event has the highest number. */
@@ -50,8 +50,12 @@ export function changes(
   ];
 }
 
+export function levelOf(verdict: ClusterView['verdict']): EventLevel {
+  return verdict === 'OK' ? 'ok' : verdict === 'CRIT' ? 'crit' : 'warn';
+}
+
 function opening(view: ClusterView): Change[] {
-  const level = view.verdict === 'OK' ? 'ok' : view.verdict === 'CRIT' ? 'crit' : 'warn';
+  const level = levelOf(view.verdict);
   return [{ level, kind: 'verdict', subject: '', text: `watch begins: ${view.verdict}, ${view.reason}` }];
 }
 
@@ -235,7 +239,7 @@ function holds(before: ClusterView, after: ClusterView): Change[] {
 
 function verdict(before: ClusterView, after: ClusterView): Change[] {
   if (before.verdict === after.verdict) return [];
-  const level = after.verdict === 'OK' ? 'ok' : after.verdict === 'CRIT' ? 'crit' : 'warn';
+  const level = levelOf(after.verdict);
   return [
     { level, kind: 'verdict', subject: '', text: `verdict ${after.verdict}, was ${before.verdict}: ${after.reason}` },
   ];

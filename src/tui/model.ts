@@ -130,7 +130,7 @@ function renamed(state: WatchState, input: Extract<WatchInput, { type: 'nodes' }
       ? `the members have changed${added.length > 0 ? `, new: ${added.join(', ')}` : ''}` +
         (gone.length > 0 ? `, removed: ${gone.join(', ')}` : '')
       : `the cluster was recovered: following ${later}`;
-  const event = { level: later === '' ? 'info' : 'warn', kind: 'verdict', subject: '', text } as const;
+  const event = { level: later === '' ? 'info' : 'warn', kind: 'membership', subject: '', text } as const;
   return {
     ...state,
     options: later === '' ? state.options : { ...state.options, expectedCluster: '' },

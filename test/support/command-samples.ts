@@ -25,6 +25,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['node:list', { args: LAB, probe: true }],
   ['watch', { args: [...LAB, '--once'], probe: true }],
   ['epoch:show', { args: LAB, probe: true }],
+  ['events', { args: LAB, probe: true }],
   ['history', { args: LAB, probe: true }],
   ['doctor', { args: LAB, probe: true }],
   ['stream:inspect', { args: LAB, probe: true }],

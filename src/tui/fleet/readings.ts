@@ -11,11 +11,14 @@ import type { Theme } from '../theme.js';
 import { fleetFrame, fleetWords } from './frame.js';
 import { initialFleet, nextReading, type Reading } from './model.js';
 
-export interface FleetWatch {
-  reader: LaneReader;
-  aim: Aim;
+export interface FleetWatch extends FleetReading {
   title: string;
   theme: Theme;
+}
+
+export interface FleetReading {
+  reader: LaneReader;
+  aim: Aim;
   /** Undefined: it follows the number of lanes. */
   intervalMs: number | undefined;
   bell: boolean;
@@ -32,7 +35,7 @@ export class Readings {
   private taken = 0;
   private entries: LaneEntry[] = [];
 
-  constructor(private readonly watch: FleetWatch) {}
+  constructor(private readonly watch: FleetReading) {}
 
   get intervalMs(): number {
     return this.watch.intervalMs ?? Math.max(1000, PAUSE_MS_A_LANE * this.entries.length);

@@ -1,0 +1,64 @@
+// A lane as `seq watch` and `seq events` follow it: its nodes, and the way to open them again when the members or the
+// generation have changed.
+import type { NodePort } from '../../core/base/ports.js';
+import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
+import type { Aim } from '../../core/base/step-lines.js';
+import type { Surroundings } from '../cluster/settings.js';
+import { aimAt } from './aim.js';
+import { openCluster, type Cluster } from './open-cluster.js';
+import { everyNamed, startCommands } from './target.js';
+
+export interface WatchedLane {
+  name: string;
+  title: string;
+  nodes: NodePort[];
+  /** Opens the nodes anew. Null while it is not known whose they are, or less is known than before. */
+  rediscover: (() => Promise<NodePort[] | null>) | undefined;
+  identified: boolean;
+  fixed: boolean;
+  summarize: SummarizeOptions & { aim: Aim };
+}
+
+export interface Reopening {
+  surroundings(lane: string): Promise<Surroundings>;
+  onClose(close: () => Promise<void>): void;
+  signal: AbortSignal;
+}
+
+/** Without `reopening` the nodes stay the same, as those of a bundle do. */
+export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLane {
+  const { settings, identity } = cluster;
+  const name = settings.context ?? (identity.cluster || 'nodes');
+  return {
+    name: settings.lane,
+    title: [name, ...(settings.lane === '' ? [] : [settings.lane])].join(':'),
+    nodes: everyNamed(cluster),
+    rediscover: reopening && rediscovery(cluster, reopening),
+    identified: identity.cluster !== '',
+    // A name that the settings fix is the operator's own: the watch does not go on to another generation by itself.
+    fixed: settings.cluster !== '',
+    summarize: {
+      expectedCluster: settings.cluster,
+      lane: settings.lane,
+      aim: aimAt(cluster),
+      ...startCommands(settings),
+    },
+  };
+}
+
+function rediscovery(first: Cluster, { surroundings, onClose, signal }: Reopening): () => Promise<NodePort[] | null> {
+  let present = first;
+  onClose(() => present.close());
+  return async () => {
+    const cluster = await openCluster(await surroundings(first.settings.lane), { signal });
+    const { identity, configuration } = cluster;
+    if (identity.cluster === '' || (configuration === null && present.configuration !== null)) {
+      await cluster.close();
+      return null;
+    }
+    const former = present;
+    present = cluster;
+    await former.close();
+    return everyNamed(cluster);
+  };
+}

@@ -1,0 +1,67 @@
+import { Flags } from '@oclif/core';
+import { SeqCommand } from '../cli/command/base-command.js';
+import { aimAt } from '../cli/compose/aim.js';
+import { watchedLane } from '../cli/compose/watched-lane.js';
+import { asDuration } from '../cli/config/settings.js';
+import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
+import type { Result } from '../cli/present/result.js';
+import { usageError } from '../cli/support/failure.js';
+import { durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js';
+import { advice } from '../core/base/steps.js';
+import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js';
+
+export default class Events extends SeqCommand {
+  static override summary = 'One line for each change of leader, node, verdict or membership, for scripts';
+  static override description = [
+    'The first lines tell the present verdict and leader. With --follow, the events of `seq watch` come after them. ' +
+      'An event is a difference between two probes, so a state that is shorter than --interval may be missed. ' +
+      '`seq history` has every term of the past.',
+    'With --follow it waits for nodes that do not answer. A line has time, lane, kind, level, subject and text, ' +
+      'separated by tabs; -o ndjson adds the verdict, leader and epoch after the event.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> events -c lab --follow',
+    "<%= config.bin %> events --follow --lanes 'tile-*' -o ndjson",
+  ];
+  static override deadline = false;
+  static override flags = {
+    ...LANES_FLAG,
+    follow: Flags.boolean({ char: 'f', description: 'go on with each change from now on' }),
+    interval: durationFlag({ description: 'pause between two probes (1s; 250ms to 60s)' }),
+    count: positiveFlag({ dependsOn: ['follow'], description: 'end after N probes' }),
+  };
+  protected readonly kind = 'events';
+
+  protected async perform(): Promise<Result | null> {
+    const { flags } = await this.parse(Events);
+    const format = await this.format();
+    if (flags.follow && (format === 'json' || format === 'yaml' || format === 'csv'))
+      throw usageError(`-o ${format} is one document and never ends with --follow`, [advice('-o ndjson')]);
+    const interval = await this.setting('interval', asDuration, 1000);
+    if (interval.value < 250 || interval.value > 60_000)
+      throw usageError(`--interval ${interval.value} ms is outside 250ms to 60s`, [advice('--interval 1s')]);
+    const present: ClusterEvent[] = [];
+    const emit = async (events: ClusterEvent[]): Promise<void> => {
+      if (!flags.follow) for (const event of events) present.push(event);
+      else if (events.length > 0)
+        await this.write(events.map((event) => eventLine(event, format === 'ndjson', flags.fields ?? [])).join(''));
+    };
+    const count = flags.follow ? flags.count : 1;
+    const fleet = await this.namedLanes(flags.lanes);
+    const cluster = fleet?.cluster ?? (await this.cluster());
+    this.step('asking every node');
+    if (fleet === null) {
+      const { signal } = this;
+      const lane = watchedLane(cluster, { signal, surroundings: this.surroundings.bind(this), onClose: this.onClose.bind(this) });
+      const pace = { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock, intervalMs: interval.value, count, signal };
+      await laneEvents({ ...lane, ...pace, check: flags.follow ? () => undefined : refuseNoAnswer }, emit);
+    } else {
+      await (flags.follow ? fleet.refuseMistakes('closed too') : fleet.list('closed too'));
+      const intervalMs = interval.from === 'default' ? undefined : interval.value;
+      await fleetEvents({ reader: fleet.reader, aim: aimAt(cluster), intervalMs, count, bell: false }, emit);
+    }
+    this.signal.throwIfAborted();
+    return flags.follow ? null : eventsResult(present);
+  }
+}

@@ -1,0 +1,108 @@
+// The events of `seq watch` as data for scripts (`seq events`). The first ones tell the present state, and each later
+// one is a difference between two probes. So a state that begins and ends between two probes is not seen.
+import type { ClusterView, Verdict } from '../core/inspect/view/cluster-view.js';
+import type { FleetSurvey, LaneRow, NodeShare } from '../core/inspect/fleet/survey.js';
+import { pause } from '../core/nodes/pause.js';
+import { Readings, type FleetReading } from './fleet/readings.js';
+import { watchLoop, type LoopOptions } from './loop.js';
+import { levelOf, type Change } from './model-events.js';
+
+export interface ClusterEvent extends Change {
+  /** When it was seen, in ISO 8601. */
+  at: string;
+  /** Null for an event of all lanes. */
+  lane: string | null;
+  /** The state of that lane after the event. */
+  verdict: Verdict;
+  leader: string | null;
+  epoch: number | null;
+}
+
+type Undated = Omit<ClusterEvent, 'at'>;
+type Emit = (events: ClusterEvent[]) => Promise<void>;
+
+/** Resolves when aborted, or after `count` probes. `check` sees the first probe, and may throw. */
+export async function laneEvents(
+  options: LoopOptions & { name: string; check(view: ClusterView): void },
+  emit: Emit,
+): Promise<void> {
+  let told = -1;
+  await watchLoop(options, async ({ data: { view, events }, wall }) => {
+    if (view === null) return;
+    const { verdict, leader } = view;
+    const state = { lane: options.name, verdict, leader: leader?.id ?? null, epoch: leader?.epoch ?? null };
+    if (told < 0) options.check(view);
+    const found =
+      told < 0
+        ? [verdictChange(view), leaderChange(state, view.leaderKnown)]
+        : events.filter(({ seq }) => seq > told).reverse();
+    told = events[0]?.seq ?? 0;
+    const undated = found.map(({ kind, level, subject, text }) => ({ kind, level, subject, text, ...state }));
+    await emit(dated(undated, wall));
+  });
+}
+
+/** As `laneEvents`, for the lanes that fit a pattern. */
+export async function fleetEvents(watch: FleetReading, emit: Emit): Promise<void> {
+  const { clock, signal } = watch.reader.options;
+  const readings = new Readings(watch);
+  while (!signal.aborted) {
+    const before = readings.last?.survey;
+    const { reading } = await readings.take();
+    await emit(dated(fleetChanges(before, reading.survey), clock.wall()));
+    if (readings.areEnough) return;
+    await pause(clock, readings.intervalMs, signal);
+  }
+}
+
+/** One lost node changes the verdict of every lane, so nodes and the verdict are told once for the whole fleet. */
+export function fleetChanges(before: FleetSurvey | undefined, after: FleetSurvey): Undated[] {
+  const { whole } = after;
+  const ofAll = { lane: null, verdict: whole.verdict, leader: null, epoch: null };
+  const former = new Map(before?.lanes.map((row) => [row.name, row]));
+  return [
+    ...(before?.whole.verdict === whole.verdict ? [] : [{ ...verdictChange(whole), ...ofAll }]),
+    ...(before ? nodeChanges(before.nodes, after.nodes) : []).map((change) => ({ ...change, ...ofAll })),
+    ...after.lanes.flatMap((row) => laneChanges(former.get(row.name), row, before === undefined)),
+  ];
+}
+
+function laneChanges(was: LaneRow | undefined, row: LaneRow, isFirst: boolean): Undated[] {
+  const { name, verdict, leader, epoch } = row;
+  const state = { lane: name, verdict, leader, epoch };
+  const found: Change[] = [];
+  if (!isFirst && was?.state !== row.state)
+    found.push({ kind: 'membership', level: 'info', subject: name, text: `the lane is ${row.state}` });
+  if (row.state === 'open' && (was?.leader !== leader || (leader !== null && was.epoch !== epoch)))
+    found.push(leaderChange(state, verdict !== 'UNKNOWN'));
+  return found.map((change) => ({ ...change, ...state }));
+}
+
+function nodeChanges(before: readonly NodeShare[], after: readonly NodeShare[]): Change[] {
+  const statesOf = (nodes: readonly NodeShare[], id: string): string =>
+    Object.keys(nodes.find((node) => node.id === id)?.states ?? {})
+      .sort()
+      .join(' or ');
+  return [...new Set([...before, ...after].map(({ id }) => id))].flatMap((id): Change[] => {
+    const [was, is] = [statesOf(before, id), statesOf(after, id)];
+    if (was === is) return [];
+    if (was === '' || is === '')
+      return [{ kind: 'membership', level: 'info', subject: id, text: `${id} is ${is ? 'a' : 'no longer a'} member` }];
+    return [{ kind: 'node', level: is === 'OK' ? 'ok' : 'warn', subject: id, text: `${id} is ${is}, was ${was}` }];
+  });
+}
+
+function verdictChange({ verdict, reason }: { verdict: Verdict; reason: string }): Change {
+  return { kind: 'verdict', level: levelOf(verdict), subject: '', text: `verdict ${verdict}: ${reason}` };
+}
+
+function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {
+  if (leader !== null) return { kind: 'leader', level: 'ok', subject: leader, text: `${leader} leads under epoch ${epoch}` };
+  if (isKnown) return { kind: 'leader', level: 'crit', subject: '', text: 'nobody leads' };
+  return { kind: 'leader', level: 'warn', subject: '', text: 'who leads cannot be said' };
+}
+
+function dated(events: readonly Undated[], wall: number): ClusterEvent[] {
+  const at = new Date(wall).toISOString();
+  return events.map((event) => ({ at, ...event }));
+}
