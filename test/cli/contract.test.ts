@@ -212,6 +212,7 @@ describe('config file', () => {
     ['unknown setting', 'settings:\n  tmeout: 5s\n', /no such setting/],
     ['plain password', 'contexts:\n  a:\n    nodes:\n      - url: redis://h\n        password: hunter2\n', /password/],
     ['a list', '- 1\n', /BAD_CONFIG/],
+    ['a later version', 'version: 2\nclusters: {}\n', /FORMAT_NEWER/],
   ];
   test.each(broken)('config: %s → 78, named, and no secret printed', async (_, content, says) => {
     const own = newHome();

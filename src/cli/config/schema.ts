@@ -4,6 +4,7 @@ import { blank, seq } from '../../core/base/steps.js';
 import { parseDocument, stringify } from './yaml.js';
 import { z } from 'zod';
 import { SeqError } from '../../core/base/errors.js';
+import { formatNewer } from '../../core/format/newer.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 import { SETTING_READERS } from './settings.js';
@@ -56,7 +57,10 @@ const context = z.strictObject({
   sequencers: z.array(z.url()).optional(),
   settings: settings.optional(),
 });
+/** A file without `version` is of this one. It is never written, because the releases 0.1.0 refuse the key. */
+const VERSION = 1;
 const file = z.strictObject({
+  version: z.literal(VERSION).optional(),
   current: z.string().optional(),
   contexts: z.record(z.string().regex(NAME), context).default({}),
   settings: settings.optional(),
@@ -117,7 +121,11 @@ function wrongForm(issue: z.core.$ZodIssue | undefined): string {
 }
 
 export function parseConfig(text: string, path: string): ConfigFile {
-  const result = file.safeParse(readYaml(text, path) ?? {});
+  const content = readYaml(text, path) ?? {};
+  const { version } = content as { version?: unknown };
+  if (typeof version === 'number' && version > VERSION)
+    throw formatNewer(`${path} is a config file of version ${version}, and this release reads version ${VERSION}`);
+  const result = file.safeParse(content);
   if (!result.success) {
     throw badConfig(path, wrongForm(result.error.issues[0]));
   }
