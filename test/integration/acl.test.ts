@@ -2,12 +2,12 @@
 // nobody else: none is denied anything, and whatever right is missing is named with user and command, before anything
 // is done (docs/PROTOCOL.md section 8).
 import { spawn, type ChildProcess } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { bin, environment, newHome, runSeq, type Ran } from '../support/spawn-seq.js';
+import { bin, environment, newHome, root, runSeq, type Ran } from '../support/spawn-seq.js';
 
 const home = newHome();
 const env = { SEQ_PASSWORD: 'secret', SEQ_USERNAME: 'seq' };
@@ -101,6 +101,8 @@ const COMMANDS: [args: string[], exits?: number[]][] = [
   [['stepdown', '--yes', '--timeout', '30s']],
   [['cluster', 'init'], [76]],
   [['cluster', 'recover']],
+  [['cluster', 'upgrade', '--yes']],
+  [['events']],
   [['node', 'admit', '--on', 'r1', '--timeout', '30s']],
   [['wait', '--for', 'healthy', '--timeout', '30s']],
 ];
@@ -147,6 +149,19 @@ describe('acl: exactly the rule that doctor prints', () => {
     },
     300_000,
   );
+
+  it('acl: the default user of UPGRADING.md in an ACL file → a restart loads what scripts have written', async () => {
+    const page = readFileSync(join(root, 'docs/UPGRADING.md'), 'utf8');
+    const file = join(home, 'users.acl');
+    writeFileSync(file, `${/`(user default off [^`]+)`/.exec(page)![1]}\nuser ${rule.slice(1).join(' ')}\n`);
+    const server = await startRedis({ persist: 'always', args: ['--aclfile', file] });
+    onTestFinished(() => server.stop());
+    const alone = ['--node', `r1=${server.url}`, '--node-timeout', '5s'];
+    expect((await runSeq(home, ['cluster', 'init', ...alone], { env })).code).toBe(0);
+    await server.restart();
+    const { stdout } = await runSeq(home, ['node', 'list', '-o', 'json', ...alone], { env });
+    expect(JSON.parse(stdout).data.nodes).toMatchObject([{ admission: 'restarted' }]);
+  });
 
   it.each([
     ['a command', ['-xrevrange'], /xrevrange/],

@@ -29,9 +29,12 @@ describe.skipIf(process.platform !== 'linux')('a server that cannot be a node', 
     ['SERVER_UNSUPPORTED r1 .* not allow INFO in a script', () => ({ args: ['--rename-command', 'INFO', ''] })],
     ['SERVER_UNSUPPORTED r1 .* no command EVALSHA', () => ({ args: ['--rename-command', 'EVALSHA', ''] })],
     ['REDIS_CLUSTER r1 .* part of a Redis Cluster', () => ({ args: ['--cluster-enabled', 'yes'] })],
-  ])('cluster init → %s, and nothing is written', async (expected, options) => {
+  ])('cluster init and status → %s, and nothing is written', async (expected, options) => {
     const server = await start(options());
     expect(await refusalOf('cluster', 'init', '--node', `r1=${server.url}`)).toMatch(new RegExp(`^78 ${expected}`));
+    const status = await runSeq(home, ['status', '--node', `r1=${server.url}`, ...PATIENT]);
+    expect(status.stdout + status.stderr).toMatch(new RegExp(expected.replace(/^.*\.\* /, '').replaceAll(' ', '\\s+')));
+    expect(status.stdout + status.stderr).not.toMatch(/NODE_UNREACHABLE|try again|ping/);
     const redis = new Redis(server.url, { protocol: 2, enableReadyCheck: false });
     expect(await redis.dbsize().finally(() => redis.disconnect())).toBe(0);
   });
@@ -76,4 +79,18 @@ describe.skipIf(process.platform !== 'linux')('a server that cannot be a node', 
       );
     });
   });
+});
+
+test('servers without CONFIG → doctor --exit-code ends with 0, and no advice needs CONFIG', async () => {
+  const servers = await Promise.all([1, 2, 3].map(() => start({ args: ['--rename-command', 'CONFIG', ''] })));
+  const nodes = [...servers.flatMap(({ url }, at) => ['--node', `r${at + 1}=${url}`]), ...PATIENT];
+  expect((await runSeq(home, ['cluster', 'init', ...nodes])).code).toBe(0);
+  for (const id of ['a', 'b']) {
+    const { child } = startSequencer(home, [...nodes, '--id', id, '--ttl', '12s', '--http', '127.0.0.1:0']);
+    onTestFinished(() => void child.kill('SIGKILL'));
+  }
+  await runSeq(home, ['wait', '--for', 'healthy', '--timeout', '2m', ...nodes]);
+  const doctor = () => runSeq(home, ['doctor', '--exit-code', ...nodes]);
+  await expect.poll(doctor).toMatchObject({ code: 0, stdout: expect.stringContaining('appendonly') });
+  expect((await doctor()).stdout).not.toMatch(/config set/i);
 });
