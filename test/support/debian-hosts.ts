@@ -69,7 +69,7 @@ export class DebianHosts {
   /** Runs lines of the page there as root, one after the other, and returns what they wrote. The first failure is told. */
   run(name: string, lines: string, env: Record<string, string> = {}): Promise<string> {
     const line = this.located(lines)
-      .replaceAll(/^(npm install -g .*) seqctl$/gm, `$1 ${PACKAGE}`)
+      .replaceAll(/^(npm install -g .*) \S+\.tgz$/gm, `$1 ${PACKAGE}`)
       .replace(' nodejs npm ', NPM_INSIDE ? ' nodejs ' : ' nodejs npm ');
     const script = `cd /root/seq-files 2>/dev/null || cd /root\n${line}`;
     return output('nsenter', [...this.inside(name, env), 'bash', '-ec', script]);
