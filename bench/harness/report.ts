@@ -92,6 +92,9 @@ const markdown = (cells: string[][]): string => {
   ].join('\n');
 };
 
+/** The benches whose own times a user meets. Of the others the page has the ratios and figures alone. */
+const WITH_TABLES = new Set(['client', 'submit', 'failover']);
+
 /** The page has the median, the tail and the rate. The other columns are in bench/latest.json. */
 function pageCells({ unit, rows }: Table): string[][] {
   const hasRates = rows.some(({ perSecond }) => perSecond !== null);
@@ -136,7 +139,7 @@ export function markdownOf(outcomes: readonly Outcome[], machine: Machine): stri
     );
     if (outcome.ratios.length > 0) parts.push(markdown(ratioCells(outcome.ratios, null)), '');
     if (outcome.figures.length > 0) parts.push(markdown(figureCells(outcome.figures)), '');
-    for (const table of outcome.tables) parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
+    for (const table of WITH_TABLES.has(name) ? outcome.tables : []) parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
     for (const note of outcome.notes) parts.push(`- ${note}`);
     for (const why of outcome.skipped) parts.push(`- Not measured: ${why}`);
     if (outcome.failure !== null) parts.push(`- The bench broke: ${outcome.failure.split('\n')[0]}`);
