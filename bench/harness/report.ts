@@ -139,7 +139,8 @@ export function markdownOf(outcomes: readonly Outcome[], machine: Machine): stri
     );
     if (outcome.ratios.length > 0) parts.push(markdown(ratioCells(outcome.ratios, null)), '');
     if (outcome.figures.length > 0) parts.push(markdown(figureCells(outcome.figures)), '');
-    for (const table of WITH_TABLES.has(name) ? outcome.tables : []) parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
+    for (const table of WITH_TABLES.has(name) ? outcome.tables : [])
+      parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
     for (const note of outcome.notes) parts.push(`- ${note}`);
     for (const why of outcome.skipped) parts.push(`- Not measured: ${why}`);
     if (outcome.failure !== null) parts.push(`- The bench broke: ${outcome.failure.split('\n')[0]}`);

@@ -3,6 +3,7 @@
 import { advice } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
+import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
 const SAME_KEYS = 'submit the same items again under the same keys: none is sequenced twice';
@@ -23,6 +24,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
   BODY_TOO_LARGE: ['raise the limit of request bodies of the proxy', 'or name the sequencers themselves in `urls`'],
   NOT_CONFIRMED: ['call head() again', 'ask the cluster what it lacks: status()'],
   PEER_LACKS_BLOCKS: ['name a sequencer that has the whole chain in `urls`', 'or begin at a higher height: `from`'],
+  BLOCK_TRIMMED: ['read the older blocks from a backup with seq stream tail', 'or begin at `firstHeight`: `from`'],
   CHAIN_MISMATCH: ['compare the sequencers: seq stream verify', 'use none of these blocks before that is understood'],
 };
 
@@ -32,7 +34,7 @@ export function told(error: unknown): unknown {
   const next = NEXT[error.code]?.map(advice);
   if (next === undefined) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
-  return new SeqError({
+  const reworded = new SeqError({
     code,
     exit,
     message,
@@ -43,6 +45,7 @@ export function told(error: unknown): unknown {
     retryable,
     cause: error.cause,
   });
+  return error instanceof BlockTrimmed ? Object.assign(reworded, { firstHeight: error.firstHeight }) : reworded;
 }
 
 /** A reason that names the client's option in place of a command's flag. */

@@ -23,7 +23,15 @@ export function itemsOf(block: CommittedBlock): ChainItem[] {
       ],
     });
   if (content.format === 'exec')
-    return content.taken.map(({ key, digest }, index) => ({ height, index, key, data: null, digest, timestamp, cursor: cursorText(block, index) }));
+    return content.taken.map(({ key, digest }, index) => ({
+      height,
+      index,
+      key,
+      data: null,
+      digest,
+      timestamp,
+      cursor: cursorText(block, index),
+    }));
   return content.items.map(({ key, data }, index) => ({
     height,
     index,

@@ -53,7 +53,11 @@ export default class Events extends SeqCommand {
     this.step('asking every node');
     if (fleet === null) {
       const { signal } = this;
-      const lane = watchedLane(cluster, { signal, surroundings: this.surroundings.bind(this), onClose: this.onClose.bind(this) });
+      const lane = watchedLane(cluster, {
+        signal,
+        surroundings: this.surroundings.bind(this),
+        onClose: this.onClose.bind(this),
+      });
       const pace = { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock, intervalMs: interval.value, count, signal };
       await laneEvents({ ...lane, ...pace, check: flags.follow ? () => undefined : refuseNoAnswer }, emit);
     } else {

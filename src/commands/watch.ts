@@ -140,7 +140,11 @@ export default class Watch extends SeqCommand {
   }
 
   private laneOf(cluster: Cluster, still: boolean): Lane {
-    const reopening = { signal: this.signal, surroundings: this.surroundings.bind(this), onClose: this.onClose.bind(this) };
+    const reopening = {
+      signal: this.signal,
+      surroundings: this.surroundings.bind(this),
+      onClose: this.onClose.bind(this),
+    };
     return watchedLane(cluster, still ? undefined : reopening);
   }
 

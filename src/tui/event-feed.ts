@@ -97,7 +97,8 @@ function verdictChange({ verdict, reason }: { verdict: Verdict; reason: string }
 }
 
 function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {
-  if (leader !== null) return { kind: 'leader', level: 'ok', subject: leader, text: `${leader} leads under epoch ${epoch}` };
+  if (leader !== null)
+    return { kind: 'leader', level: 'ok', subject: leader, text: `${leader} leads under epoch ${epoch}` };
   if (isKnown) return { kind: 'leader', level: 'crit', subject: '', text: 'nobody leads' };
   return { kind: 'leader', level: 'warn', subject: '', text: 'who leads cannot be said' };
 }

@@ -241,14 +241,14 @@ describe('follow', () => {
       expect(await failure(all(client.follow(wrong)))).toMatchObject({ code: 'USAGE' });
   });
 
-  test('client: nobody has the block any more → PEER_LACKS_BLOCKS; one that has it is found', async () => {
+  test('client: nobody has the block any more → BLOCK_TRIMMED; one that has it is found', async () => {
     const [one, other] = pair(4);
     one.floor = 2;
     one.blocks.splice(0, 2);
     const [first, second] = [await serve(one), await serve(other)];
     expect(heights(await all(clientOf([first.url, second.url]).follow({ to: 4 })))).toEqual([1, 2, 3, 4]);
     const error = await failure(all(clientOf([first.url]).follow({ to: 4 })));
-    expect(error).toMatchObject({ code: 'PEER_LACKS_BLOCKS', changed: 'nothing' });
+    expect(error).toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 3, changed: 'nothing' });
   });
 
   test('client: a feed that sends nothing any more → left for another one', async () => {
@@ -308,7 +308,8 @@ describe('cursors', () => {
   /** A sequencer whose blocks hold the items named by these letters. */
   function chain(blocks: string, id = 'seq-a'): FakeSequencer {
     const api = new FakeSequencer(id);
-    for (const block of blocks.split(' ')) api.push(encodeItems([...block].map((key) => ({ key, data: Buffer.of(1) }))));
+    for (const block of blocks.split(' '))
+      api.push(encodeItems([...block].map((key) => ({ key, data: Buffer.of(1) }))));
     return api;
   }
   async function cursorOf(key: string): Promise<string> {

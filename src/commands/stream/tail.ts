@@ -65,8 +65,9 @@ export default class StreamTail extends SeqCommand {
     if (cursor && !metadata.flags['from']?.setFromDefault)
       throw usageError('--after and --from both say where to start', [advice('pass one of the two')]);
     const items = flags.items || cursor !== undefined;
-    const from =
-      cursor ? cursor.height : flags.from === 'floor' || flags.from === 'head'
+    const from = cursor
+      ? cursor.height
+      : flags.from === 'floor' || flags.from === 'head'
         ? flags.from
         : parseCount(flags.from, '--from', 0, 'floor, head or ');
     const format = await this.format();

@@ -27,13 +27,16 @@ export function parseCursor(text: string): Cursor | string {
 }
 
 /** `found`: what the confirmed chain has in place of the cursor's block. Only proof may lead here, never a lag. */
-export function cursorLost(cursor: Pick<Cursor, 'height' | 'hash'>, found: { hash: Hash } | { head: Height }): SeqError {
+export function cursorLost(
+  cursor: Pick<Cursor, 'height' | 'hash'>,
+  found: { hash: Hash } | { head: Height },
+): SeqError {
   const instead =
     'head' in found ? `ends at block ${found.head}` : `has block ${found.hash.slice(0, 12)}… at that height`;
   return new SeqError({
     code: 'CURSOR_LOST',
     exit: EXIT.precondition,
-    message: `the cursor names block ${cursor.height} (${cursor.hash.slice(0, 12)}…), and the confirmed chain ${instead}`,
+    message: `the cursor names block ${cursor.height} (${cursor.hash.slice(0, 12)}…), and the chain ${instead}`,
     why: 'a recovery or a restore has left that block out, or the cursor belongs to another cluster or lane',
     changed: 'nothing',
     next: [
