@@ -3,20 +3,18 @@ import { distinct, isSeq, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/base/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags.js';
-import { judgeOtherLanes, onlyDefaultLane } from '../cli/compose/fleet/other-lanes.js';
-import type { Fleet } from '../cli/compose/fleet/read-lanes.js';
-import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
+import { onlyDefaultLane, type Scope } from '../cli/compose/scope.js';
+import { checkNode, rulesWithoutNodes } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import type { Result } from '../cli/present/result.js';
 import { asDuration, asSize } from '../cli/config/settings.js';
-import { everyNamed, startCommands } from '../cli/compose/target.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../core/base/config.js';
+import { diagnoseLanes, ofLanes } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
-import type { Judgement } from '../core/inspect/fleet/whole.js';
 import type { NodePort } from '../core/base/ports.js';
-import { inspectWithProbes } from '../core/inspect/view/inspect.js';
+import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
 
@@ -42,10 +40,10 @@ export default class Doctor extends SeqCommand {
   };
   protected readonly kind = 'doctor';
 
-  /** null: neither flags nor settings name a cluster. */
-  private async clusterIfNamed(): Promise<Cluster | null> {
+  /** Null: neither flags nor settings name a cluster. */
+  private async scopeIfNamed(): Promise<Scope | null> {
     try {
-      return await this.cluster();
+      return await this.scope(undefined);
     } catch (error) {
       if (error instanceof SeqError && error.code === 'NO_CLUSTER') return null;
       throw error;
@@ -54,23 +52,17 @@ export default class Doctor extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Doctor);
-    const fleet = flags.acl ? null : await this.namedLanes(flags.lanes);
-    const cluster = fleet?.cluster ?? (flags.acl ? await this.clusterIfNamed() : await this.cluster());
-    if (cluster === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? ''));
+    const scope = await (flags.acl ? this.scopeIfNamed() : this.scope(flags.lanes));
+    if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? ''));
+    const { cluster, listed } = scope;
     this.step('checking every node');
     // A node gets two tries and a checkup, one after the other. One that hangs must leave time for the report.
     const limitMs = Math.min(
       Math.max(2000, 10 * cluster.nodeTimeoutMs),
       0.25 * (await this.setting('timeout', asDuration, 10_000)).value,
     );
-    const { view: judged, probes } = await inspectWithProbes({
-      nodes: everyNamed(cluster),
-      limitMs,
-      clock: cluster.clock,
-      expectedCluster: cluster.settings.cluster,
-      twice: true,
-      ...startCommands(cluster.settings),
-    });
+    const reading = { limitMs, twice: true, expectedCluster: cluster.settings.cluster };
+    const { view: judged, probes } = await readLane(scope.options(reading));
     // A bundle describes another time and perhaps another machine.
     const here = flags['from-bundle'] === undefined;
     const checked = await Promise.all(cluster.asked.map((node) => withCheckup(node, probes, { limitMs, here })));
@@ -79,14 +71,15 @@ export default class Doctor extends SeqCommand {
     ];
     const { settings } = cluster;
     const aclRules = flags.acl && rules.length === 0 ? await rulesWithoutNodes(settings.nodes, settings.lane) : rules;
-    const others = fleet === null && judged.verdict === 'OK' ? await judgeOtherLanes(cluster, this.signal) : null;
+    const others = listed === null && judged.verdict === 'OK' ? await scope.judgeOthers() : null;
     const said = others?.finding ?? judged;
     const found = diagnose(checked, {
       nodeTimeoutMs: cluster.settings.nodeTimeoutMs,
       ttlMs: (await this.setting('ttl', asDuration, DEFAULT_TIMING.ttlMs)).value,
       lane: cluster.settings.lane,
       judged: judged.findings,
-      ofLanes: fleet === null ? ofOtherLanes(others?.finding ?? null) : await laneFindings(fleet, checked),
+      // A list that cannot be read is a finding: the findings about the servers tell why.
+      ofLanes: listed ? await diagnoseLanes(listed.lanes('with doubt'), factsOf(checked)) : ofLanes(others?.finding),
       retainBytes: (await this.setting('retain-bytes', asSize, DEFAULT_LIMITS.retainBytes)).value,
       maxBlockBytes: (await this.setting('max-block-bytes', asSize, DEFAULT_LIMITS.maxBlockBytes)).value,
     });
@@ -121,20 +114,6 @@ export default class Doctor extends SeqCommand {
       ...(flags.acl ? { texts: aclResult(aclRules).texts ?? {} } : {}),
     };
   }
-}
-
-function ofOtherLanes(finding: Judgement | null): DoctorFinding[] {
-  if (finding === null || finding.verdict === 'OK') return [];
-  return [{ severity: finding.verdict, check: 'lanes', node: '', what: finding.reason, fix: finding.next[0] ?? null }];
-}
-
-/** A list that cannot be read is a finding: the findings about the servers tell why. */
-async function laneFindings(fleet: Fleet, checked: readonly CheckedNode[]): Promise<DoctorFinding[]> {
-  const list = await fleet.list().catch((error: unknown) => {
-    if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
-    return { entries: [], silent: [], doubt: error };
-  });
-  return (await import('../core/inspect/fleet/doctor.js')).diagnoseLanes(fleet.reader, list, factsOf(checked));
 }
 
 async function withCheckup(

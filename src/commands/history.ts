@@ -26,12 +26,14 @@ export default class HistoryCommand extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(HistoryCommand);
-    if (flags.lanes !== undefined) return this.performLanes(flags.lanes, flags.limit);
-    const cluster = await this.cluster();
+    const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
+    const cluster = fleet?.cluster ?? (await this.cluster());
+    const list = await fleet?.list();
     this.step('reading the retained blocks and the audit records');
-    const progress = this.longReading('read');
+    const progress = this.longReading('read', fleet === null ? undefined : 'lanes');
     const history = await readHistory({
-      ...askOptions(cluster),
+      ...(fleet?.reader.options ?? askOptions(cluster)),
+      lanes: list && fleet?.reader.over(() => list),
       strangers: cluster.strangers.map(({ port }) => port),
       signal: this.signal,
       limit: flags.limit,
@@ -39,18 +41,6 @@ export default class HistoryCommand extends SeqCommand {
       clean: cleaner(secretsOf(cluster)),
     });
     progress.end();
-    return historyResult(history);
-  }
-
-  private async performLanes(pattern: string, limit: number): Promise<Result> {
-    const [fleet, { readFleetHistory }] = await Promise.all([
-      this.fleet(pattern),
-      import('../core/inspect/fleet/history.js'),
-    ]);
-    const progress = this.longReading('read', 'lanes');
-    const asked = { limit, progress: progress.at, clean: cleaner(secretsOf(fleet.cluster)) };
-    const history = await readFleetHistory(fleet.reader, await fleet.list(), asked);
-    progress.end();
-    return historyResult(history, { byLane: true });
+    return historyResult(history, { byLane: fleet !== null });
   }
 }

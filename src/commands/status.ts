@@ -1,12 +1,10 @@
 import { SeqCommand } from '../cli/command/base-command.js';
-import { judgeOtherLanes } from '../cli/compose/fleet/other-lanes.js';
-import type { Fleet } from '../cli/compose/fleet/read-lanes.js';
+import type { Fleet } from '../cli/compose/listed-lanes.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
 import type { Result } from '../cli/present/result.js';
-import { everyNamed, startCommands } from '../cli/compose/target.js';
-import { inspectCluster } from '../core/inspect/view/inspect.js';
+import { readLane } from '../core/inspect/survey/survey.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
 export default class Status extends SeqCommand {
@@ -34,36 +32,29 @@ export default class Status extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Status);
-    const fleet = await this.namedLanes(flags.lanes);
-    if (fleet !== null) return this.performLanes(fleet);
-    const fuel = await this.fuel();
+    const fuel = flags.lanes === undefined ? await this.fuel() : null;
     if (fuel !== null) return this.performFuel(fuel);
-    const cluster = await this.cluster();
+    const scope = await this.scope(flags.lanes);
+    const { cluster, listed } = scope;
+    if (listed !== null) return this.performLanes(listed);
     this.step('asking every node');
-    const view = await inspectCluster({
-      nodes: everyNamed(cluster),
-      limitMs: cluster.nodeTimeoutMs,
-      clock: cluster.clock,
-      known: cluster.views,
-      twice: true,
-      expectedCluster: cluster.settings.cluster,
-      ...startCommands(cluster.settings),
-    });
+    const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
+    const { view } = await readLane(scope.options(reading));
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
     const result = statusResult(view, shown);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
-    const others = view.verdict === 'OK' ? await judgeOtherLanes(cluster, this.signal) : null;
-    return others === null ? result : (await import('../cli/present/fleet/survey.js')).besideLanes(result, others);
+    const others = view.verdict === 'OK' ? await scope.judgeOthers() : null;
+    return others === null ? result : (await import('../cli/present/cluster/overview.js')).besideLanes(result, others);
   }
 
   private async performLanes(fleet: Fleet): Promise<Result> {
     this.kind = 'lane.ls';
-    const [{ surveyFleet }, { fleetStatusResult }] = await Promise.all([
-      import('../core/inspect/fleet/survey.js'),
-      import('../cli/present/fleet/survey.js'),
+    const [{ overviewOf }, { fleetStatusResult }] = await Promise.all([
+      import('../core/inspect/survey/overview.js'),
+      import('../cli/present/cluster/overview.js'),
     ]);
-    return fleetStatusResult(await surveyFleet(fleet.reader, await fleet.list('closed too')), await this.isBrief());
+    return fleetStatusResult(await overviewOf(fleet.lanes('closed too')), await this.isBrief());
   }
 
   private async performFuel(cluster: FuelCluster): Promise<Result> {

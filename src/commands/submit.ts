@@ -12,7 +12,7 @@ import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { submitItems } from '../core/submit/submit.js';
 import { targetOf } from '../core/base/http-call.js';
-import { requireLane } from '../cli/compose/fleet/require-lane.js';
+import { requireLane } from '../cli/compose/require-lane.js';
 import { CALLER_FLAGS, readCallerFiles } from '../cli/compose/caller.js';
 
 export default class Submit extends SeqCommand {

@@ -4,7 +4,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import { countFlag, heightFlag } from '../cli/support/flags.js';
 import { CALLER_FLAGS } from '../cli/compose/caller.js';
-import { requireLane } from '../cli/compose/fleet/require-lane.js';
+import { requireLane } from '../cli/compose/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { Result } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';

@@ -4,15 +4,11 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
 import { asDuration } from '../cli/config/settings.js';
-import { judgeOtherLanes, otherLanes } from '../cli/compose/fleet/other-lanes.js';
-import type { Fleet } from '../cli/compose/fleet/read-lanes.js';
+import type { Scope } from '../cli/compose/scope.js';
 import { LANES_FLAG } from '../cli/support/flags.js';
-import { everyNamed, startCommands } from '../cli/compose/target.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
-import { parseCondition, roundOf, waitFor, type Condition, type Round } from '../core/inspect/report/wait.js';
-import { inspectCluster } from '../core/inspect/view/inspect.js';
-import type { Cluster } from '../cli/compose/open-cluster.js';
+import { parseCondition, waitFor, type Condition, type Round, readRound } from '../core/inspect/report/wait.js';
 import { EXIT } from '../core/base/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
@@ -52,11 +48,10 @@ export default class Wait extends SeqCommand {
       if (flags.verbose) this.note(text);
     };
     this.step(`waiting for ${flags.for}`);
-    const fleet = await this.namedLanes(flags.lanes);
-    await fleet?.refuseMistakes();
-    const cluster = fleet?.cluster ?? (await this.cluster());
+    const scope = await this.scope(flags.lanes);
+    await scope.listed?.refuseMistakes();
     const { met, now, waitedMs, next, meta } = await waitFor({
-      read: () => (fleet === null ? this.readDefault(cluster, condition) : readLanes(fleet, condition)),
+      read: () => readScope(scope, condition),
       clock: systemClock,
       signal: this.signal,
       timeoutMs,
@@ -74,27 +69,11 @@ export default class Wait extends SeqCommand {
       ...(meta ? { meta } : {}),
     };
   }
-
-  /** The lane of the settings. Health and a restart concern every lane of the servers. */
-  private async readDefault(cluster: Cluster, condition: Condition): Promise<Round> {
-    const view = await inspectCluster({
-      nodes: everyNamed(cluster),
-      limitMs: cluster.nodeTimeoutMs,
-      clock: systemClock,
-      expectedCluster: cluster.settings.cluster,
-      ...startCommands(cluster.settings),
-    });
-    const own = roundOf(view, condition);
-    if (!own.met) return own;
-    if (condition.is === 'healthy') {
-      const finding = (await judgeOtherLanes(cluster, this.signal))?.finding ?? null;
-      return finding === null ? own : { ...own, met: false, now: finding.reason, next: finding.next };
-    }
-    const others = condition.is === 'restart-safe' ? await otherLanes(cluster, this.signal) : null;
-    return others === null ? own : { ...own, ...(await readLanes(others, condition)) };
-  }
 }
 
-async function readLanes({ reader }: Fleet, condition: Condition): Promise<Round> {
-  return (await import('../core/inspect/fleet/wait.js')).roundOfLanes(reader, condition);
+/** A restart concerns every lane of the servers. */
+async function readScope(scope: Scope, condition: Condition): Promise<Round> {
+  const own = await readRound(scope.lanes('as shown', { expectedCluster: scope.cluster.settings.cluster }), condition);
+  const others = own.met && condition.is === 'restart-safe' && scope.listed === null ? await scope.others() : null;
+  return others === null ? own : { ...own, ...(await readRound(others.lanes('as shown'), condition)) };
 }

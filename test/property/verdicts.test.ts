@@ -7,6 +7,8 @@ import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
 import type { NodePort } from '../../src/core/base/ports.js';
+import type { Verdict } from '../../src/core/base/verdicts.js';
+import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { blockedBy, probe, votesOf } from '../../src/core/nodes/probe.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
@@ -16,7 +18,7 @@ import { diagnose } from '../../src/core/inspect/report/doctor.js';
 import { meets } from '../../src/core/inspect/report/wait.js';
 import { Eligibility } from '../../src/core/lane/follow/eligibility.js';
 import { CHECKS, type CheckName, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
-import type { ClusterView, NodeProbe, Verdict } from '../../src/core/inspect/view/cluster-view.js';
+import type { ClusterView, NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
 import { epochsOf } from '../../src/core/inspect/view/epochs.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
@@ -273,7 +275,12 @@ async function ofStreams(nodes: readonly NodePort[]) {
   const summary = new MatrixSummary();
   for await (const piece of matrix.pieces) for (const row of piece) summary.add(row);
   const shown = { withData: false, only: new Set<string>(), asText: false, runs: false };
-  const { view, answers } = await runChecks({ ...asked, checks: CHECKS, limits: LIMITS, depth: 20 });
+  const { only, answers } = await runChecks(oneLane({ ...asked, twice: true }), {
+    checks: CHECKS,
+    limits: LIMITS,
+    depth: 20,
+  });
+  const { view } = only!;
   return {
     history: historyResult(await readHistory({ ...asked, limit: 20, clean: (value) => value })),
     check: checkResult('all', view, answers),

@@ -2,7 +2,7 @@
 // default timing, in virtual time.
 import { expect, it } from 'vitest';
 import { placementOrder } from '../../src/core/fleet/placement.js';
-import { LaneReader } from '../../src/core/inspect/fleet/reader.js';
+import { LaneReader } from '../../src/core/inspect/survey/reader.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY } from '../support/virtual-cluster.js';
 import { VirtualFleet, type VirtualProcess } from '../support/virtual-fleet.js';

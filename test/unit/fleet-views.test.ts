@@ -2,14 +2,14 @@
 import { describe, expect, test } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';
 import { stepTexts } from '../../src/core/base/step-lines.js';
-import { eachLaneResult } from '../../src/cli/present/fleet/each-lane.js';
+import { eachLaneResult } from '../../src/cli/present/cluster/each-lane.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import { HangingServers } from '../../src/core/inspect/fleet/hanging.js';
-import type { FleetSurvey, LaneRow } from '../../src/core/inspect/fleet/survey.js';
-import { judgeDrains, judgeWhole, withDrains } from '../../src/core/inspect/fleet/whole.js';
+import type { Verdict } from '../../src/core/base/verdicts.js';
+import { HangingServers } from '../../src/core/inspect/survey/hanging.js';
+import type { Overview, LaneRow } from '../../src/core/inspect/survey/overview.js';
+import { judgeDrains, judgeWhole, withDrains } from '../../src/core/inspect/survey/whole.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import type { NodePort } from '../../src/core/base/ports.js';
-import type { Verdict } from '../../src/core/inspect/view/cluster-view.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { fleetFrame } from '../../src/tui/fleet/frame.js';
 import { initialFleet, nextReading, pressFleet, type FleetState } from '../../src/tui/fleet/model.js';
@@ -33,7 +33,7 @@ const as = (verdict: Verdict): Partial<LaneRow> => ({
 });
 
 /** `changes`: by index. */
-function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): FleetSurvey {
+function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): Overview {
   const lanes = laneNames(count).map((name, at): LaneRow => ({
     ...{ name, state: 'open', by: '', atMs: 0, verdict: 'OK', reasonCode: 'OK', reason: '', next: [] },
     ...{ leader: 'seq-a', epoch: 1, height: 5, rate: null, lag: 0, sequencers: 2, ...changes[at] },
@@ -44,7 +44,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): F
     nodes: [1, 2, 3, 4, 5].map((at) => ({ id: `r${at}`, states: at < 5 ? { OK: count } : { OK: count, OUT: 1 } })),
   };
 }
-const shown = (survey: FleetSurvey, columns = 80, rows = 24): FleetState => ({
+const shown = (survey: Overview, columns = 80, rows = 24): FleetState => ({
   ...initialFleet({ title: 'prod', size: { columns, rows }, now: 0, wall: 0, intervalMs: 1000 }),
   reading: nextReading(null, survey, 0),
 });

@@ -1,11 +1,11 @@
 // The catalogue of `seq explain`: every error code, refusal word, reason code and verdict. The compiler compares it
 // with the lists of codes: errors (core/base/error-codes.ts), alarms, ends of terms, verdicts. A test compares it with
 // the codes that only the sources name.
-import type { FindingCode } from '../../core/fuel/probe.js';
 import type { ViolationCode } from '../../core/fuel/verify.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
 import type { AlarmCode } from '../../core/base/events.js';
 import { OLD_CODES } from '../../core/format/old-names.js';
+import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 import type { Code } from './code.js';

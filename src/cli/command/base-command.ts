@@ -24,9 +24,10 @@ import { printable } from '../../core/base/printable.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { Surroundings } from '../cluster/settings.js';
-import type { Fleet } from '../compose/fleet/read-lanes.js';
+import type { Fleet, Listing } from '../compose/listed-lanes.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Cluster } from '../compose/open-cluster.js';
+import type { Scope } from '../compose/scope.js';
 import { asChoice, asDuration, asText, setting, type Setting } from '../config/settings.js';
 import { unknownVariables } from '../config/variables.js';
 import type { Meta, Result } from '../present/result.js';
@@ -144,10 +145,7 @@ export abstract class SeqCommand extends Command {
   /** The lanes of `--lanes`. */
   protected async fleet(pattern: string): Promise<Fleet> {
     (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
-    const [{ Fleet }, cluster] = await Promise.all([
-      import('../compose/fleet/read-lanes.js'),
-      this.cluster({ lane: '' }),
-    ]);
+    const [{ Fleet }, cluster] = await Promise.all([import('../compose/listed-lanes.js'), this.cluster({ lane: '' })]);
     this.step('asking every node about its lanes');
     return Fleet.open(cluster, pattern, this.signal);
   }
@@ -159,16 +157,23 @@ export abstract class SeqCommand extends Command {
     return (await fleet.isDefaultAlone()) ? null : fleet;
   }
 
+  /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
+  protected async scope(pattern: string | undefined): Promise<Scope> {
+    const listed = await this.namedLanes(pattern);
+    const [{ Scope }, cluster] = await Promise.all([import('../compose/scope.js'), listed?.cluster ?? this.cluster()]);
+    return new Scope(cluster, listed, this.signal);
+  }
+
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
   protected async eachLane(
     pattern: string,
     work: (lane: Cluster) => Promise<Result>,
-    which?: 'closed too',
+    listing: Listing = 'open',
   ): Promise<Result> {
     const fleet = await this.fleet(pattern);
     const progress = this.longReading('read', 'lanes');
     const shown = { progress: progress.at, brief: await this.isBrief() };
-    return fleet.runEach(await fleet.list(which), work, shown).finally(() => progress.end());
+    return fleet.runEach(listing, work, shown).finally(() => progress.end());
   }
 
   /** A person reads the answer, and did not ask for its rows alone: a long list may be cut. */

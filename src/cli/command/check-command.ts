@@ -3,8 +3,10 @@
 // an answer.
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
-import { runChecks, type CheckOptions } from '../../core/inspect/report/check-read.js';
+import { runChecks, type CheckRequest } from '../../core/inspect/report/check-read.js';
+import type { LaneSet } from '../../core/inspect/survey/survey.js';
 import { CHECKS, type CheckName, type Thresholds } from '../../core/inspect/view/check-answer.js';
+import { verdictTable } from '../present/cluster/each-lane.js';
 import { SeqCommand } from './base-command.js';
 import { toSeqError, usageError } from '../support/failure.js';
 import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
@@ -12,10 +14,7 @@ import { Interrupted } from '../support/interrupt.js';
 import { writeOut } from '../support/output.js';
 import { checkResult, nagiosFailure } from '../present/cluster/check.js';
 import type { Result } from '../present/result.js';
-import { judgeOtherLanes, onlyDefaultLane } from '../compose/fleet/other-lanes.js';
-import type { Fleet } from '../compose/fleet/read-lanes.js';
-import type { Cluster } from '../compose/open-cluster.js';
-import { askOptions } from '../compose/target.js';
+import { onlyDefaultLane, type Scope } from '../compose/scope.js';
 
 export const CHECK_FLAGS = {
   ...READ_FLAGS,
@@ -48,8 +47,6 @@ type Given = Partial<
   >
 > & { lanes?: string };
 
-type Asked = Pick<CheckOptions, 'checks' | 'limits' | 'depth'>;
-
 export abstract class CheckCommand extends SeqCommand {
   static override readsFuel = true;
   protected readonly kind = 'check';
@@ -60,62 +57,36 @@ export abstract class CheckCommand extends SeqCommand {
     const given = flags as unknown as Given;
     const checks = this.what === 'all' ? CHECKS : [this.what];
     const asked = { checks, limits: thresholds(given), depth: given.depth ?? 20 };
-    const fleet = await this.namedLanes(given.lanes);
-    if (fleet !== null) return this.checkLanes(fleet, asked);
-    const fuel = await this.fuel();
+    const fuel = given.lanes === undefined ? await this.fuel() : null;
     if (fuel !== null) {
       this.step(`checking ${this.what}`);
       const { checkFuel } = await import('../../core/fuel/check.js');
       const { view, answers } = await checkFuel({ ...fuel, signal: this.signal }, checks, asked.limits, asked.depth);
       return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers);
     }
-    return this.checkOne(await this.cluster(), asked);
-  }
-
-  private async checkOne(cluster: Cluster, asked: Asked): Promise<Result> {
+    const scope = await this.scope(given.lanes);
     this.step(`checking ${this.what}`);
-    const { view, answers } = await runChecks({
-      ...askOptions(cluster),
-      ...asked,
-      strangers: cluster.strangers.map(({ port }) => port),
-      signal: this.signal,
-    });
-    const result = checkResult(this.what, view, answers);
-    if (this.what !== 'all' || result.exit !== EXIT.ok) return result;
-    const others = await judgeOtherLanes(cluster, this.signal);
-    const finding = others?.finding ?? null;
-    if (finding === null) return { ...result, warnings: onlyDefaultLane(others) };
-    // Whatever stops another lane, nobody leads it to a commit.
-    const told = answers.map((answer) => (answer.check === 'leader' ? { ...answer, ...finding } : answer));
-    return checkResult(this.what, view, told);
-  }
-
-  private async checkLanes(fleet: Fleet, asked: Asked): Promise<Result> {
-    const [{ checkLanes }, { verdictTable }] = await Promise.all([
-      import('../../core/inspect/fleet/check.js'),
-      import('../present/fleet/each-lane.js'),
-    ]);
-    const { cluster } = fleet;
-    let list;
     try {
-      list = await fleet.list();
+      return await this.check(scope, scope.lanes('open', { twice: true }), asked);
     } catch (error) {
       // Nodes that cannot even show their lanes are CRITICAL, as they are without --lanes.
-      if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
-      const own = await this.checkOne(cluster, asked);
+      if (scope.listed === null || !(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
+      this.signal.throwIfAborted();
+      const own = await this.check(scope, scope.ownLane({ twice: true }), asked);
       if (own.exit !== EXIT.critical) throw error;
       return own;
     }
-    const { answers, whole, lanes } = await checkLanes(fleet.reader, list, asked);
-    const nodes = {
-      configured: cluster.nodes.length,
-      answered: cluster.nodes.length - list.silent.length,
-      quorum: cluster.quorum,
-    };
-    const of = { ...nodes, cluster: cluster.identity.cluster, reasonCode: whole.reasonCode };
+  }
+
+  private async check({ cluster }: Scope, lanes: LaneSet, asked: CheckRequest): Promise<Result> {
+    const { only, silent, answers, whole, troubled, outside } = await runChecks(lanes, asked);
+    if (only !== null) return { ...checkResult(this.what, only.view, answers), warnings: onlyDefaultLane(outside) };
+    const { nodes, quorum, identity } = cluster;
+    const counts = { configured: nodes.length, answered: nodes.length - silent.length, quorum };
+    const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode };
     const { data, tables = [], ...result } = checkResult(this.what, of, answers);
-    if (lanes.length > 0) tables.push(verdictTable(lanes, await this.isBrief()));
-    return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes } };
+    if (troubled.length > 0) tables.push(verdictTable(troubled, await this.isBrief()));
+    return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes: troubled } };
   }
 
   override async catch(thrown: Error & { exitCode?: number }): Promise<void> {

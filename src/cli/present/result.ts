@@ -2,8 +2,8 @@
 // values, no printing.
 import type { NextStep } from '../../core/base/steps.js';
 import type { ExitCode } from '../../core/base/errors.js';
+import type { Judgement } from '../../core/base/verdicts.js';
 
-export type Verdict = 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
 export type Cell = string | number | bigint | boolean | null | undefined;
 
 export interface Column {
@@ -34,7 +34,7 @@ export interface Result {
    */
   data: unknown;
   /** First line. */
-  verdict?: { verdict: Verdict; reason: string; reasonCode: string };
+  verdict?: Omit<Judgement, 'next'>;
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */

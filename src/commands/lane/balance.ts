@@ -1,6 +1,6 @@
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { balancedResult } from '../../cli/present/fleet/steer.js';
+import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneBalance extends SteerCommand {

@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { drainedResult, drainEffect } from '../../cli/present/fleet/steer.js';
+import { drainedResult, drainEffect } from '../../cli/present/cluster/steer.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
 

@@ -2,9 +2,9 @@ import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { refuseLaneFlag } from '../../cli/compose/lanes.js';
 import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
-import { listResult } from '../../cli/present/fleet/survey.js';
+import { listResult } from '../../cli/present/cluster/overview.js';
 import type { Result } from '../../cli/present/result.js';
-import { surveyFleet, type LaneOrder } from '../../core/inspect/fleet/survey.js';
+import { overviewOf, type LaneOrder } from '../../core/inspect/survey/overview.js';
 
 const RATE_MS = 250;
 const SORTED_RATE_MS = 2000;
@@ -39,7 +39,10 @@ export default class LaneLs extends SeqCommand {
     const list = await (flags.lanes === undefined ? fleet.reader.list() : fleet.list('closed too'));
     await fleet.requireCertain(list);
     const order = (flags.sort ?? 'name') as LaneOrder;
-    const survey = await surveyFleet(fleet.reader, list, order === 'rate' ? SORTED_RATE_MS : RATE_MS);
+    const survey = await overviewOf(
+      fleet.reader.over(() => list),
+      order === 'rate' ? SORTED_RATE_MS : RATE_MS,
+    );
     return listResult(survey, order, flags.leader);
   }
 }

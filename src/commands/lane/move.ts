@@ -3,7 +3,7 @@ import { seq } from '../../core/base/steps.js';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/compose/lanes.js';
-import { placedResult } from '../../cli/present/fleet/steer.js';
+import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneMove extends SteerCommand {

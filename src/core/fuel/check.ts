@@ -2,13 +2,26 @@
 // own protocol (inspect/report/check.ts), but follow the dialect's rules (docs/FUEL.md). Pure, except for the reading
 // at the top.
 import { seq } from '../base/steps.js';
-import type { CheckAnswer, CheckName, Metric, Thresholds } from '../inspect/view/check-answer.js';
+import { ok, type Judgement } from '../base/verdicts.js';
+import {
+  type CheckAnswer,
+  type CheckName,
+  type Thresholds,
+  findingOf,
+  graded,
+  leaderMetrics,
+  marginAnswer,
+  metric,
+  nodesAnswer,
+  worstLag,
+  type Answer,
+} from '../inspect/view/check-answer.js';
 import { FuelSummary, openFuelMatrix, type FuelRow } from './matrix.js';
-import { viewFuel, type FuelProbe, type FuelOptions, type FuelView } from './probe.js';
+import { viewFuel, type FuelOptions } from './probe.js';
+import type { FuelView } from './view.js';
 
 interface FuelSeen {
   view: FuelView;
-  probes: readonly FuelProbe[];
   rows: readonly FuelRow[];
 }
 
@@ -18,77 +31,36 @@ export async function checkFuel(
   limits: Thresholds,
   depth: number,
 ): Promise<{ view: FuelView; answers: CheckAnswer[] }> {
-  const { view, probes } = await viewFuel(options);
+  const { view } = await viewFuel(options);
   const rows: FuelRow[] = [];
   if (checks.includes('stream') && view.answered > 0) {
     const matrix = await openFuelMatrix(options, { limit: depth });
     for await (const row of matrix.rows) rows.push(row);
     options.signal?.throwIfAborted();
   }
-  return {
-    view,
-    answers: checks.map((check) => judgeFuel(check, { view, probes, rows }, limits)),
-  };
+  const judges = { leader, quorum, epoch, stream, lag, nodes };
+  return { view, answers: checks.map((check) => ({ check, ...judges[check]({ view, rows }, limits) })) };
 }
 
-type Answer = Omit<CheckAnswer, 'check'>;
-const metric = (name: string, value: number, more: Partial<Metric> = {}): Metric => ({
-  name,
-  value,
-  of: '',
-  unit: '',
-  warn: null,
-  crit: null,
-  ...more,
-});
-
-function judgeFuel(check: CheckName, seen: FuelSeen, limits: Thresholds): CheckAnswer {
-  return { check, ...{ leader, quorum, epoch, stream, lag, nodes }[check](seen, limits) };
-}
-
-function finding(view: FuelView, codes: readonly string[]): Answer | null {
-  const found = view.findings.find((one) => codes.includes(one.code));
-  return found === undefined
-    ? null
-    : { verdict: found.verdict, reason: found.reason, reasonCode: found.code, metrics: [], next: found.next };
+/** Too few nodes answer, or none has these keys: then no question about the keys has an answer of its own. */
+function nothingToJudge(view: FuelView): Judgement | undefined {
+  return findingOf(view, 'NO_QUORUM', 'NO_SUCH_KEYS');
 }
 
 function leader({ view }: FuelSeen): Answer {
   const held = view.leader;
-  const metrics =
-    held === null
-      ? [metric('leader', 0)]
-      : [metric('leader', 1), metric('epoch', Number(held.epoch ?? 0n)), metric('lease', held.ttlMs, { unit: 'ms' })];
-  const bad = finding(view, ['NO_QUORUM', 'NO_SUCH_KEYS', 'NO_LEADER', 'LEADER_UNKNOWN']);
-  if (bad !== null) return { ...bad, metrics };
-  return {
-    verdict: 'OK',
-    reason: `${held?.owner ?? ''} holds the lease on ${held?.nodes.length ?? 0} of ${view.configured} nodes`,
-    reasonCode: 'OK',
-    metrics,
-    next: [],
-  };
+  const own = ok(`${held?.owner ?? ''} holds the lease on ${held?.nodes.length ?? 0} of ${view.configured} nodes`);
+  const judged = nothingToJudge(view) ?? findingOf(view, 'NO_LEADER', 'LEADER_UNKNOWN') ?? own;
+  return { ...judged, metrics: leaderMetrics(held) };
 }
 
 function quorum({ view }: FuelSeen, limits: Thresholds): Answer {
-  const metrics = [
-    metric('margin', view.margin, { warn: limits.marginWarn, crit: limits.marginCrit }),
-    metric('answered', view.answered),
-    metric('configured', view.configured),
-  ];
-  const bad = finding(view, ['NO_QUORUM']);
-  if (bad !== null) return { ...bad, metrics };
-  const verdict = view.margin < limits.marginCrit ? 'CRIT' : view.margin < limits.marginWarn ? 'WARN' : 'OK';
   const reason =
     `${view.answered} of ${view.configured} nodes answer, ${view.quorum} are needed: ` +
     `${view.margin <= 0 ? 'no node may be lost' : `${view.margin} more may be lost`}`;
-  return {
-    verdict,
-    reason,
-    reasonCode: verdict === 'OK' ? 'OK' : 'MARGIN_LOW',
-    metrics,
-    next: verdict === 'OK' ? [] : view.next,
-  };
+  const answer = marginAnswer(view, limits, reason);
+  answer.metrics.push(metric('answered', view.answered), metric('configured', view.configured));
+  return { ...answer, ...findingOf(view, 'NO_QUORUM') };
 }
 
 /** Counters differ between nodes in normal operation. A node whose counter is above the leader's refuses the leader. */
@@ -97,29 +69,14 @@ function epoch({ view }: FuelSeen): Answer {
   const above =
     own === null ? [] : view.nodes.filter((row) => row.epoch !== null && row.epoch > own).map((row) => row.id);
   const metrics = [metric('epoch', Number(own ?? 0n)), metric('above', above.length)];
-  const bad = finding(view, ['NO_QUORUM', 'NO_SUCH_KEYS']);
-  if (bad !== null) return { ...bad, metrics };
-  if (above.length > 0) {
-    return {
-      verdict: above.length > view.configured - view.quorum ? 'CRIT' : 'WARN',
-      reasonCode: 'NODE_FENCED',
-      metrics,
-      next: view.next,
-      reason:
-        `${above.join(', ')}: the counter is above ${own}, the leader's epoch: ` +
-        `${above.length > view.configured - view.quorum ? 'a quorum refuses it' : 'writes are refused there'}`,
-    };
-  }
-  return {
-    verdict: 'OK',
-    reason:
-      own === null
-        ? 'nobody holds the lease, so no epoch is in force'
-        : `no counter is above ${own}, the leader's epoch`,
-    reasonCode: 'OK',
-    metrics,
-    next: [],
-  };
+  const lost = nothingToJudge(view);
+  if (lost !== undefined) return { ...lost, metrics };
+  if (own === null) return { ...ok('nobody holds the lease, so no epoch is in force'), metrics };
+  if (above.length === 0) return { ...ok(`no counter is above ${own}, the leader's epoch`), metrics };
+  const isRefused = above.length > view.configured - view.quorum;
+  const effect = isRefused ? 'a quorum refuses it' : 'writes are refused there';
+  const reason = `${above.join(', ')}: the counter is above ${own}, the leader's epoch: ${effect}`;
+  return { verdict: isRefused ? 'CRIT' : 'WARN', reason, reasonCode: 'NODE_FENCED', next: view.next, metrics };
 }
 
 function stream({ view, rows }: FuelSeen): Answer {
@@ -133,73 +90,28 @@ function stream({ view, rows }: FuelSeen): Answer {
     metric('repairable', classes['repairable'] ?? 0),
     metric('shadowed', classes['shadowed'] ?? 0),
   ];
-  const bad = finding(view, ['NO_QUORUM', 'NO_SUCH_KEYS']);
-  if (bad !== null) return { ...bad, metrics };
-  const { next, ...told } = summary.verdict();
+  const told = nothingToJudge(view) ?? summary.verdict();
+  const committed = `height ${view.committed?.height ?? 'none'} is committed`;
   // The view keeps only what both probes found. A block that is being written is not in it.
-  const open = finding(view, ['UNWINNABLE_CONFLICT', 'WINNABLE_CONFLICT', 'REPAIRABLE', 'UNDETERMINED']);
-  if (told.verdict === 'WARN' && told.reasonCode === 'REPAIRABLE' && open === null)
-    return {
-      verdict: 'OK',
-      reason:
-        `height ${view.committed?.height ?? 'none'} is committed; one block is on its way, or was left ` +
-        'behind below it',
-      reasonCode: 'OK',
-      metrics,
-      next: [],
-    };
-  if (told.verdict !== 'OK') return { ...told, metrics, next };
-  return {
-    verdict: 'OK',
-    reason:
-      `height ${view.committed?.height ?? 'none'} is committed; in the newest ${rows.length} heights ` +
-      'no bytes stand against each other',
-    reasonCode: 'OK',
-    metrics,
-    next: [],
-  };
+  const open = findingOf(view, 'UNWINNABLE_CONFLICT', 'WINNABLE_CONFLICT', 'REPAIRABLE', 'UNDETERMINED');
+  if (told.verdict === 'WARN' && told.reasonCode === 'REPAIRABLE' && open === undefined)
+    return { ...ok(`${committed}; one block is on its way, or was left behind below it`), metrics };
+  if (told.verdict !== 'OK') return { ...told, metrics };
+  return { ...ok(`${committed}; in the newest ${rows.length} heights no bytes stand against each other`), metrics };
 }
 
-function lag({ view }: FuelSeen, { lagWarn: warn, lagCrit: crit }: Thresholds): Answer {
+function lag({ view }: FuelSeen, limits: Thresholds): Answer {
   const lags = view.nodes.flatMap((row) => (row.lag === null ? [] : [{ id: row.id, lag: row.lag }]));
-  const metrics = lags.map((one) => metric('node_lag', one.lag, { of: one.id, warn, crit }));
-  const bad = finding(view, ['NO_QUORUM', 'NO_SUCH_KEYS']);
-  if (bad !== null) return { ...bad, metrics };
-  const worst = lags.reduce<{ id: string; lag: number }>((a, b) => (b.lag > a.lag ? b : a), { id: '', lag: 0 });
-  const verdict = worst.lag >= crit ? 'CRIT' : worst.lag >= warn ? 'WARN' : 'OK';
-  const reason =
-    worst.lag === 0
-      ? 'nobody is behind'
-      : `the newest entries of ${worst.id} end ${worst.lag} below the committed height`;
-  return {
-    verdict,
-    reason,
-    reasonCode: verdict === 'OK' ? 'OK' : 'NODE_LAGGING',
-    metrics,
-    next: verdict === 'OK' ? [] : [seq('stream diff', { on: worst.id })],
-  };
+  const bounds = { warn: limits.lagWarn, crit: limits.lagCrit };
+  const metrics = lags.map((one) => metric('node_lag', one.lag, { of: one.id, ...bounds }));
+  const { id, lag: most, verdict } = worstLag(lags, limits);
+  const reason = most === 0 ? 'nobody is behind' : `the newest entries of ${id} end ${most} below the committed height`;
+  const own = graded(verdict, { reason, reasonCode: 'NODE_LAGGING', next: [seq('stream diff', { on: id })] });
+  return { ...(nothingToJudge(view) ?? own), metrics };
 }
 
 function nodes({ view }: FuelSeen, limits: Thresholds): Answer {
-  const bad = view.nodes.filter((row) => row.state !== 'OK');
-  const metrics = [
-    metric('nodes_not_ok', bad.length, {
-      warn: limits.nodesWarn,
-      crit: limits.nodesCrit === Number.MAX_SAFE_INTEGER ? null : limits.nodesCrit,
-    }),
-    ...view.nodes.flatMap((row) => (row.rttMs === null ? [] : [metric('rtt', row.rttMs, { of: row.id, unit: 'ms' })])),
-  ];
-  const lost = finding(view, ['NO_QUORUM']);
-  if (lost !== null) return { ...lost, metrics };
-  if (bad.length === 0)
-    return { verdict: 'OK', reason: `all ${view.configured} nodes are in order`, reasonCode: 'OK', metrics, next: [] };
-  const verdict = bad.length >= limits.nodesCrit ? 'CRIT' : bad.length >= limits.nodesWarn ? 'WARN' : 'OK';
-  const found = view.findings.find((one) => one.nodes.includes(bad[0]?.id ?? ''));
-  return {
-    verdict,
-    reason: bad.map((row) => `${row.id} ${row.state}: ${row.note}`).join('; '),
-    reasonCode: verdict === 'OK' ? 'OK' : (bad[0]?.noteCode ?? 'NODE_DOWN'),
-    metrics,
-    next: verdict === 'OK' ? [] : (found?.next ?? []),
-  };
+  const { verdict, metrics, reason, next } = nodesAnswer(view, limits, `all ${view.configured} nodes are in order`);
+  const reasonCode = view.nodes.find(({ state }) => state !== 'OK')?.noteCode ?? 'OK';
+  return { ...(findingOf(view, 'NO_QUORUM') ?? graded(verdict, { reason, reasonCode, next })), metrics };
 }

@@ -1,6 +1,7 @@
 // Which verdicts are reported, and which are normal in the fuel dialect (docs/FUEL.md)? Holes,
 // disorder, the same bytes twice, heights that older scripts did not index, and minority orphans below the committed
 // head are normal. Pure.
+import type { Finding } from '../base/verdicts.js';
 import type { FuelVerdict } from './classify.js';
 
 export type ConcernCode =
@@ -12,10 +13,7 @@ export type ConcernCode =
   | 'UNWINNABLE_CONFLICT'
   | 'WINNABLE_CONFLICT';
 
-export interface Concern {
-  code: ConcernCode;
-  verdict: 'WARN' | 'CRIT' | 'UNKNOWN';
-}
+export type Concern = Pick<Finding<ConcernCode>, 'code' | 'verdict'>;
 
 /** Every concern, worst first. `above`: no higher height is known to be committed, so this height blocks the chain. */
 export function concernsOf(

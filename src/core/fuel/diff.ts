@@ -1,6 +1,7 @@
 // Where does a node of the fuel dialect differ from the committed blocks, or from another node (docs/FUEL.md)? Holes
 // are normal there, but still a difference: `lacks` and `other` tell them apart. Trimmed entries of either side are not
 // compared.
+import { pause } from '../nodes/pause.js';
 import { openFuelMatrix, type FuelCell, type FuelRow, type MatrixWish } from './matrix.js';
 import type { FuelProbe, FuelOptions } from './probe.js';
 import type { FuelHeight } from './types.js';
@@ -37,9 +38,7 @@ export async function diffFuel(
 ): Promise<FuelDiff> {
   const first = await diffOnce(options, on, listed, wish);
   if (first.total === 0) return first;
-  await new Promise<void>((resolve) => {
-    options.clock.after(SECOND_PROBE_MS, resolve);
-  });
+  await pause(options.clock, SECOND_PROBE_MS);
   options.signal?.throwIfAborted();
   // A difference may be a block on its way, or a stream that was trimmed meanwhile. A difference that stays is real.
   const again = await diffOnce(options, on, listed, {

@@ -1,19 +1,14 @@
 // Height × node for the fuel dialect, newest first (docs/FUEL.md). The same letter means the same bytes. A height is a
 // row only when some node has it, because holes are normal.
-import { seq, type NextStep } from '../base/steps.js';
+import { seq } from '../base/steps.js';
+import { isWorse, ok, type Judgement } from '../base/verdicts.js';
 import type { FuelClass, FuelVerdict } from './classify.js';
 import { concernsOf, type Concern } from './concern.js';
 import { describeFuel } from './describe.js';
 import { gather, type GatherOptions, type HeightPicture, type ScannedNode } from './gather.js';
-import {
-  firstProbe,
-  refuseFuelSilence,
-  summarizeFuel,
-  type FuelProbe,
-  type FuelNodeRow,
-  type FuelOptions,
-} from './probe.js';
+import { firstProbe, refuseFuelSilence, summarizeFuel, type FuelProbe, type FuelOptions } from './probe.js';
 import type { FuelHeight } from './types.js';
+import type { FuelNodeRow } from './view.js';
 
 export interface FuelCell {
   node: string;
@@ -120,14 +115,6 @@ function isSame(v: FuelVerdict): boolean {
   );
 }
 
-export interface FuelSummaryVerdict {
-  verdict: 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
-  reason: string;
-  reasonCode: string;
-  next: readonly NextStep[];
-}
-const RANK = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
-
 /** Sums up the rows while they pass, newest first. */
 export class FuelSummary {
   readonly classes: Record<string, number> = {};
@@ -142,20 +129,14 @@ export class FuelSummary {
     const concerns = concernsOf(row, this.committed === null);
     if (row.committed === true) this.committed ??= row;
     const [concern] = concerns;
-    if (concern !== undefined && (this.worst === null || RANK[concern.verdict] > RANK[this.worst.concern.verdict]))
+    if (concern !== undefined && (this.worst === null || isWorse(concern, this.worst.concern)))
       this.worst = { row, concern };
     return concerns;
   }
 
-  verdict(): FuelSummaryVerdict {
+  verdict(): Judgement {
     const { worst } = this;
-    if (this.rows === 0)
-      return {
-        verdict: 'OK',
-        reason: 'no node that answered holds an entry in this range',
-        reasonCode: 'EMPTY',
-        next: [],
-      };
+    if (this.rows === 0) return { ...ok('no node that answered holds an entry in this range'), reasonCode: 'EMPTY' };
     if (worst !== null)
       return {
         verdict: worst.concern.verdict,
@@ -164,14 +145,10 @@ export class FuelSummary {
         next: [seq('stream inspect', { height: worst.row.height })],
       };
     const { committed = 0, trimmed = 0 } = this.classes;
-    return {
-      verdict: 'OK',
-      reason:
-        `nothing stands in the way: of ${this.rows} ${this.rows === 1 ? 'height' : 'heights'} ` +
+    return ok(
+      `nothing stands in the way: of ${this.rows} ${this.rows === 1 ? 'height' : 'heights'} ` +
         `${committed} ${committed === 1 ? 'is' : 'are'} committed everywhere or with ` +
         `holes${trimmed === 0 ? '' : `, ${trimmed} partly trimmed`}`,
-      reasonCode: 'OK',
-      next: [],
-    };
+    );
   }
 }

@@ -1,17 +1,18 @@
 // Sums up the nodes of the fuel dialect (docs/FUEL.md): who holds the lease, what is committed at the top, what blocks
 // the next block. `summarizeFuel` is pure. A node that did not answer is shown and counts as missing, never as a "no"
 // and never as "empty".
-import { advice, seq, type NextStep } from '../base/steps.js';
-import { reachCommand } from '../inspect/view/reach-command.js';
+import { advice, seq } from '../base/steps.js';
+import { judgeFindings } from '../base/verdicts.js';
 import { bounded } from '../nodes/ask-all.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { Clock } from '../base/ports.js';
-import type { NodeReply, RefusalReason } from '../protocol/types.js';
+import { pause } from '../nodes/pause.js';
+import type { NodeReply } from '../protocol/types.js';
 import type { FuelVerdict } from './classify.js';
-import { concernsOf, type ConcernCode } from './concern.js';
-import { describeFuel } from './describe.js';
+import { findingsOf } from './findings.js';
 import { gatherNewest, type HeightPicture } from './gather.js';
-import type { FuelHeight, FuelProbeResult, FuelPort } from './types.js';
+import type { FuelProbeResult, FuelPort } from './types.js';
+import type { FuelNodeRow, FuelView } from './view.js';
 
 /** Newest entries of each node that a status reads. */
 const NEWEST = 64;
@@ -31,61 +32,6 @@ export interface FuelProbe {
   url: string;
   reply: NodeReply<FuelProbeResult>;
   rttMs: number | null;
-}
-
-type FuelState = 'OK' | 'WARN' | 'EMPTY' | 'REFUSED' | 'DOWN';
-
-export interface FuelNodeRow {
-  id: string;
-  url: string;
-  state: FuelState;
-  /** The lock's owner. Null when the lock is free or unknown (see `state`). */
-  holder: string | null;
-  ttlMs: number | null;
-  epoch: bigint | null;
-  entries: number | null;
-  indexed: number | null;
-  /** The highest height among its newest entries. */
-  head: FuelHeight | null;
-  /** Heights below the newest committed height. Holes do not count. */
-  lag: number | null;
-  rttMs: number | null;
-  error: { code: RefusalReason | 'NO_ANSWER'; message: string } | null;
-  note: string;
-  /** The topic of `note`. */
-  noteCode: 'OK' | 'NODE_DOWN' | 'NODE_REFUSED' | 'EMPTY' | 'WRONG_KEY' | 'NODE_LAGGING' | 'NODE_UNLEASED';
-  runId: string;
-  redisVersion: string;
-}
-
-export type FindingCode =
-  FuelNodeRow['noteCode'] | ConcernCode | 'NO_QUORUM' | 'NO_SUCH_KEYS' | 'NO_LEADER' | 'LEADER_UNKNOWN';
-
-interface FuelFinding {
-  verdict: 'WARN' | 'CRIT' | 'UNKNOWN';
-  code: FindingCode;
-  reason: string;
-  nodes: string[];
-  next: readonly NextStep[];
-}
-
-export interface FuelView {
-  verdict: 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
-  reason: string;
-  reasonCode: string;
-  next: readonly NextStep[];
-  findings: FuelFinding[];
-  leaseKey: string;
-  configured: number;
-  answered: number;
-  quorum: number;
-  margin: number;
-  leader: { owner: string; epoch: bigint | null; ttlMs: number; nodes: string[] } | null;
-  leaderKnown: boolean;
-  committed: { height: FuelHeight; digest: string; epoch: bigint; nodes: string[] } | null;
-  /** Above the newest committed height, newest first. */
-  open: FuelVerdict[];
-  nodes: FuelNodeRow[];
 }
 
 export async function probeAll(
@@ -122,9 +68,7 @@ export async function viewFuel(options: FuelOptions): Promise<{ view: FuelView; 
   const view = summarizeFuel(probes, heights, options);
   // A block on its way is normal, so open heights are probed twice.
   if (view.open.length === 0 || view.leader === null) return { view, probes };
-  await new Promise<void>((resolve) => {
-    options.clock.after(SECOND_PROBE_MS, resolve);
-  });
+  await pause(options.clock, SECOND_PROBE_MS);
   const again = summarizeFuel(probes, await newest(options, probes), options);
   const still = (one: FuelVerdict): boolean =>
     view.open.some((before) => before.height === one.height && before.class === one.class);
@@ -309,28 +253,11 @@ export function summarizeFuel(
   const shadowed = pictures
     .map(({ verdict }) => verdict)
     .find((verdict) => verdict.class === 'shadowed' && verdict.height === committed?.height);
-  const findings = findingsOf(facts, shadowed, options);
-  const worst = findings[0];
-  if (worst !== undefined)
-    return {
-      verdict: worst.verdict,
-      reason: worst.reason,
-      reasonCode: worst.code,
-      next: worst.next,
-      findings,
-      ...facts,
-    };
   const epoch = leader?.epoch === null || leader === null ? '' : ` under epoch ${leader.epoch}`;
-  return {
-    verdict: 'OK',
-    reason:
-      `${leader?.owner ?? 'nobody'} holds the lease${epoch}, height ${committed?.height ?? 'none'} is ` +
-      `committed, ${answered} of ${configured} nodes answer`,
-    reasonCode: 'OK',
-    next: [],
-    findings,
-    ...facts,
-  };
+  const allIsWell =
+    `${leader?.owner ?? 'nobody'} holds the lease${epoch}, height ${committed?.height ?? 'none'} is ` +
+    `committed, ${answered} of ${configured} nodes answer`;
+  return { ...judgeFindings(findingsOf(facts, shadowed), allIsWell), ...facts };
 }
 
 function leaderOf(probes: readonly FuelProbe[], quorum: number): { leader: FuelView['leader']; known: boolean } {
@@ -355,100 +282,4 @@ function leaderOf(probes: readonly FuelProbe[], quorum: number): { leader: FuelV
   }
   const most = Math.max(0, ...[...byOwner.values()].map((held) => held.length));
   return { leader: null, known: !(unanswered > 0 && most + unanswered >= quorum) };
-}
-
-type Facts = Omit<FuelView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'>;
-
-function findingsOf(
-  facts: Facts,
-  shadowed: FuelVerdict | undefined,
-  { leaseKey }: Pick<FuelOptions, 'leaseKey'>,
-): FuelFinding[] {
-  const { nodes, answered, configured, quorum, leader, leaderKnown, open } = facts;
-  const silent = nodes.filter((row) => row.state === 'DOWN' || row.state === 'REFUSED');
-  const reach = silent.map((row) => reachCommand(row.url, row.note));
-  const found: FuelFinding[] = [];
-  const add = (
-    verdict: FuelFinding['verdict'],
-    code: FindingCode,
-    reason: string,
-    ids: string[],
-    next: readonly NextStep[],
-  ): void => {
-    found.push({ verdict, code, reason, nodes: ids, next });
-  };
-  if (answered < quorum) {
-    add(
-      'CRIT',
-      'NO_QUORUM',
-      `${answered} of ${configured} nodes answer, ${quorum} are needed: ` +
-        `${silent.map((row) => row.id).join(', ')} did not`,
-      silent.map((row) => row.id),
-      reach,
-    );
-    return found;
-  }
-  if (nodes.every((row) => row.state === 'EMPTY' || row.state === 'DOWN' || row.state === 'REFUSED')) {
-    add(
-      'UNKNOWN',
-      'NO_SUCH_KEYS',
-      `no node that answered holds a key under ${leaseKey}`,
-      nodes.map((row) => row.id),
-      [advice('check --lease-key, and the database number in the addresses')],
-    );
-    return found;
-  }
-  for (const verdict of open) {
-    const [worst] = concernsOf(verdict, true);
-    if (worst !== undefined)
-      add(
-        worst.verdict,
-        worst.code,
-        describeFuel(verdict),
-        verdict.blocks.flatMap((block) => block.nodes),
-        [seq('stream inspect', { height: verdict.height })],
-      );
-  }
-  if (leader === null && leaderKnown) {
-    const holders = [...new Set(nodes.flatMap((row) => (row.holder === null ? [] : [row.holder])))];
-    add(
-      'CRIT',
-      'NO_LEADER',
-      holders.length === 0
-        ? 'nobody holds the lease: every lock is free'
-        : `nobody holds the lease on ${quorum} nodes: ${holders.join(', ')} ` +
-            `${holders.length === 1 ? 'has' : 'have'} fewer`,
-      [],
-      [seq('status', { watch: true })],
-    );
-  } else if (leader === null) {
-    add(
-      'UNKNOWN',
-      'LEADER_UNKNOWN',
-      'too few nodes answered to say whether somebody holds the lease: ' +
-        `${silent.map((row) => row.id).join(', ')} may hold a lock`,
-      silent.map((row) => row.id),
-      reach,
-    );
-  }
-  if (shadowed !== undefined)
-    add(
-      'WARN',
-      'SHADOWED',
-      describeFuel(shadowed),
-      shadowed.blocks.flatMap((block) => block.nodes),
-      [seq('stream inspect', { height: shadowed.height })],
-    );
-  for (const row of nodes) {
-    if (row.noteCode === 'OK') continue;
-    const next =
-      row.noteCode === 'NODE_DOWN' || row.noteCode === 'NODE_REFUSED'
-        ? reachCommand(row.url, row.note)
-        : row.noteCode === 'NODE_LAGGING' || row.noteCode === 'EMPTY'
-          ? seq('stream diff', { on: row.id })
-          : seq('status', { watch: true });
-    add('WARN', row.noteCode, `${row.id}: ${row.note}`, [row.id], [next]);
-  }
-  const order = { CRIT: 0, UNKNOWN: 1, WARN: 2 };
-  return found.sort((a, b) => order[a.verdict] - order[b.verdict]);
 }

@@ -1,8 +1,9 @@
 // Height × node: which block does every node hold at every height, and what does that add up to (docs/PROTOCOL.md
 // section 9)? Newest first. The same letter is the same block. A is the committed block, or else the one with the most
 // copies. Verdicts come from the ledger and are never guesses.
-import { seq, type NextStep } from '../base/steps.js';
+import { seq } from '../base/steps.js';
 import type { Clock, NodePort } from '../base/ports.js';
+import { ok, type Judgement } from '../base/verdicts.js';
 import { describeVerdict } from '../protocol/describe.js';
 import { readLedger, type HeightVerdict, type VerdictKind } from '../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../protocol/types.js';
@@ -201,13 +202,6 @@ function rowOf(
 
 type MatrixCode = 'OK' | 'NODE_DOWN' | 'STRAY' | 'UNDER_REPLICATED' | Uppercase<MatrixRow['class']>;
 
-export interface MatrixVerdict {
-  verdict: 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
-  reason: string;
-  reasonCode: MatrixCode | 'EMPTY';
-  next: readonly NextStep[];
-}
-
 /** Collects the summary of the rows while they pass. */
 export class MatrixSummary {
   readonly classes: Record<string, number> = {};
@@ -222,19 +216,13 @@ export class MatrixSummary {
     if (rank > 0 && rank > (this.worst?.rank ?? 0)) this.worst = { rank, row, code };
   }
 
-  verdict(view: ClusterView, strays: readonly Stray[]): MatrixVerdict {
+  verdict(view: ClusterView, strays: readonly Stray[]): Judgement<MatrixCode | 'EMPTY'> {
     const { worst } = this;
     if (strays.length > 0 && (worst?.rank ?? 0) <= 3)
       return { verdict: 'WARN', reason: straysText(strays), reasonCode: 'STRAY', next: [seq('stream verify')] };
     if (this.rows === 0)
       return { verdict: 'OK', reason: 'no node holds a block in this range', reasonCode: 'EMPTY', next: [] };
-    if (worst === null)
-      return {
-        verdict: 'OK',
-        reason: `${this.rows} ${this.rows === 1 ? 'height' : 'heights'}, all nodes hold the same`,
-        reasonCode: 'OK',
-        next: [],
-      };
+    if (worst === null) return ok(`${this.rows} ${this.rows === 1 ? 'height' : 'heights'}, all nodes hold the same`);
     const verdict = worst.rank >= 5 ? 'CRIT' : worst.rank === 4 ? 'UNKNOWN' : 'WARN';
     const next =
       worst.rank >= 3

@@ -1,6 +1,6 @@
 // The screen of a fleet as rows of text: verdict and worst reason, the map of all lanes, who leads how many, the worst
 // lanes, the next command. Pure. A frame has one row less than the terminal. A small one keeps what matters most.
-import { countsText, whichLanes } from '../../core/inspect/fleet/whole.js';
+import { countsText, whichLanes } from '../../core/inspect/survey/whole.js';
 import { stepLines, type StepLine } from '../../core/base/step-lines.js';
 import { badgeTone } from '../panels/banner.js';
 import { beside, box, ends, line, type Span } from '../panels/box.js';

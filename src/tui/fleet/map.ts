@@ -1,7 +1,7 @@
 // All lanes at a glance, in the order of their names. A cell stands for as few lanes as the room allows and shows the
 // worst of them, so one bad lane among ten thousand is seen. Each state has its own character, with or without colour.
-import type { LaneRow } from '../../core/inspect/fleet/survey.js';
-import { worstFirst } from '../../core/inspect/fleet/whole.js';
+import type { LaneRow } from '../../core/inspect/survey/overview.js';
+import { worstFirst } from '../../core/inspect/survey/whole.js';
 import { badgeTone } from '../panels/banner.js';
 import { ends, type Span } from '../panels/box.js';
 import { fit } from '../text.js';

@@ -2,16 +2,16 @@
 import {
   LANE_ORDERS,
   rateOf,
-  type FleetSurvey,
+  type Overview,
   type LaneOrder,
   type LaneRow,
-} from '../../core/inspect/fleet/survey.js';
+} from '../../core/inspect/survey/overview.js';
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import type { Key } from '../model-ui.js';
 import type { Size } from '../size.js';
 
 export interface Reading {
-  survey: FleetSurvey;
+  survey: Overview;
   /** How its next steps name the cluster. */
   aim: Aim;
   /** When it ended, on the monotonic clock. */
@@ -59,7 +59,7 @@ export function initialFleet(given: Pick<FleetState, 'title' | 'size' | 'now' | 
 }
 
 /** Rates and changes of leader come from the comparison with the reading before. */
-export function nextReading(before: Reading | null, survey: FleetSurvey, at: number, aim: Aim = {}): Reading {
+export function nextReading(before: Reading | null, survey: Overview, at: number, aim: Aim = {}): Reading {
   const heights = new Map(before?.survey.lanes.map(({ name, height }) => [name, height]));
   const leaders = new Map<string, string>();
   let moves = before?.moves ?? 0;

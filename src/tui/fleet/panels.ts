@@ -1,6 +1,6 @@
 // The lists on the screen of a fleet: sequencers, nodes, lanes, keys. Pure. What is in trouble comes first, so it is
 // never what has no room.
-import { statesText, type LaneRow } from '../../core/inspect/fleet/survey.js';
+import { statesText, type LaneRow } from '../../core/inspect/survey/overview.js';
 import { box, line, table, type Column, type Span } from '../panels/box.js';
 import { fit } from '../text.js';
 import { bar, type Theme, type Tone } from '../theme.js';

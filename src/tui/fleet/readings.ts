@@ -1,8 +1,8 @@
 // Reads a fleet again and again, and shows it where there is no live screen: as one frame, or as appended lines.
 import type { Aim } from '../../core/base/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
-import type { LaneReader } from '../../core/inspect/fleet/reader.js';
-import { surveyFleet } from '../../core/inspect/fleet/survey.js';
+import type { LaneReader } from '../../core/inspect/survey/reader.js';
+import { overviewOf } from '../../core/inspect/survey/overview.js';
 import { pause } from '../../core/nodes/pause.js';
 import { isWorse } from '../model-since.js';
 import type { Size } from '../size.js';
@@ -50,7 +50,10 @@ export class Readings {
     const { reader, bell } = this.watch;
     const list = await reader.list();
     if (list.doubt === null || list.entries.length > this.entries.length) this.entries = list.entries;
-    const survey = await surveyFleet(reader, { ...list, entries: this.entries }, rateMs);
+    const survey = await overviewOf(
+      reader.over(() => ({ ...list, entries: this.entries })),
+      rateMs,
+    );
     const rings = bell && isWorse(this.last?.survey.whole.verdict ?? '', survey.whole.verdict);
     this.last = nextReading(this.last, survey, reader.options.clock.now(), this.watch.aim);
     this.taken += 1;

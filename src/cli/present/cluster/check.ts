@@ -1,9 +1,10 @@
 // Checks → Result, a Nagios line, Prometheus text. Pure. The names in `data` are a contract (schemas/check.json).
 import { blanked, printableLines } from '../../../core/base/printable.js';
 import { distinct } from '../../../core/base/steps.js';
+import type { Verdict } from '../../../core/base/verdicts.js';
 import { worstOf } from '../../../core/inspect/report/check.js';
 import type { CheckAnswer, Metric } from '../../../core/inspect/view/check-answer.js';
-import type { ClusterView, Verdict } from '../../../core/inspect/view/cluster-view.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { Result } from '../result.js';
 

@@ -2,10 +2,11 @@
 // (schemas/fuel.*.json).
 import { seq } from '../../../core/base/steps.js';
 import type { FuelDiff } from '../../../core/fuel/diff.js';
-import type { FuelProbe, FuelOptions, FuelView } from '../../../core/fuel/probe.js';
+import type { FuelProbe, FuelOptions } from '../../../core/fuel/probe.js';
 import type { FuelMatrix, FuelRow, FuelSummary } from '../../../core/fuel/matrix.js';
 import type { FuelVerified } from '../../../core/fuel/verify.js';
 import { short } from '../../../core/fuel/describe.js';
+import type { FuelView } from '../../../core/fuel/view.js';
 import { marginText, seconds } from '../cluster/cluster-view.js';
 import type { Cell, Column, Result } from '../result.js';
 import { rangeData } from '../range.js';

@@ -2,11 +2,12 @@
 // The names in `data` are a contract (schemas/repair.plan.json, repair.apply.json, repair.json, repair.verify.json).
 import { advice, distinct, seq, shellLine } from '../../../core/base/steps.js';
 import { EXIT } from '../../../core/base/errors.js';
+import { type Verdict, VERDICT_RANK } from '../../../core/base/verdicts.js';
 import type { RepairPlan, Undecidable } from '../../../core/change/repair/plan.js';
 import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
-import { andYet, VERDICT_RANK } from '../../../core/inspect/view/standstill.js';
-import type { Result, Verdict } from '../result.js';
+import { andYet } from '../../../core/inspect/view/standstill.js';
+import type { Result } from '../result.js';
 
 const SHORT = 8;
 

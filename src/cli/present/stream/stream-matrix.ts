@@ -1,12 +1,13 @@
 // The matrix, its verification and its differences → Result. Pure. The names in `data` are a contract
 // (schemas/stream.inspect.json, stream.verify.json, stream.diff.json).
 import { distinct, seq, type NextStep } from '../../../core/base/steps.js';
+import { VERDICT_RANK } from '../../../core/base/verdicts.js';
 import { decodeBlockData } from '../../../core/format/items.js';
 import type { Matrix, MatrixRow, MatrixSummary } from '../../../core/read/matrix.js';
 import { straysText, type Stray } from '../../../core/read/strays.js';
 import type { Diff } from '../../../core/read/matrix-diff.js';
 import type { Verified } from '../../../core/read/verify.js';
-import { andYet, saidByAll, VERDICT_RANK } from '../../../core/inspect/view/standstill.js';
+import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
 import { wire } from '../envelope.js';
 import type { Column, Result, Table } from '../result.js';
 import { rangeData } from '../range.js';

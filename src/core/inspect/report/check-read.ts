@@ -1,46 +1,66 @@
-// What the checks read: every node once (twice when heads are between two writes), and the newest heights when the
-// streams are checked.
-import type { NodePort } from '../../base/ports.js';
-import { judgeCheck } from './check.js';
-import type { CheckAnswer, CheckName, Thresholds } from '../view/check-answer.js';
-import { inspectWithProbes } from '../view/inspect.js';
-import type { ClusterView, NodeProbe, StartCommands } from '../view/cluster-view.js';
+// Runs the checks over a set of lanes. They read every node, and the newest heights when the streams are checked. Each
+// check has one answer: that of its worst lane.
 import { heldRange, readChunks } from '../../read/chunks.js';
-import { readStrays, type Stray } from '../../read/strays.js';
-import { rowsOf, type MatrixOptions, type MatrixRow } from '../../read/matrix.js';
+import { rowsOf, type MatrixRow } from '../../read/matrix.js';
+import { readStrays } from '../../read/strays.js';
+import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
+import { judgeWhole, laneVerdict, withDrains, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
+import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
+import { judgeCheck, worstOf } from './check.js';
 
-export interface CheckOptions extends MatrixOptions, StartCommands {
+export interface CheckRequest {
   checks: readonly CheckName[];
-  /** Named nodes that are no members. They are judged, and their streams are not read. */
-  strangers: readonly NodePort[];
   limits: Thresholds;
   /** How many of the newest heights to read in the streams. */
   depth: number;
 }
 
-export async function runChecks(options: CheckOptions): Promise<{ view: ClusterView; answers: CheckAnswer[] }> {
-  const { nodes, strangers } = options;
-  const { view, probes: all } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers], twice: true });
-  const probes = all.filter(({ id }) => nodes.some((node) => node.id === id));
-  return { view, answers: await checksOf(options, view, probes) };
+export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
+  answers: CheckAnswer[];
+  whole: Whole;
+  /** The lanes that are not OK, worst first. */
+  troubled: LaneVerdict[];
+  outside: Outside | null;
 }
 
-/** The same for a cluster whose members were just probed. */
-export async function checksOf(
-  options: Omit<CheckOptions, 'strangers'>,
-  view: ClusterView,
-  probes: NodeProbe[],
-): Promise<CheckAnswer[]> {
+/** The check of a stream reads blocks with their content, so fewer lanes are in memory at once. */
+const AT_ONCE = 16;
+
+export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Checked> {
+  const { checks } = request;
+  const { lanes, only, silent, doubt } = await set.survey(async (lane) => {
+    const answers = await checkLane(set, lane, request);
+    return { answers, worst: laneVerdict(lane.name, worstOf(answers, lane.view.reasonCode)) };
+  }, AT_ONCE);
+  const verdicts = lanes.map(({ worst }) => worst).sort(worstFirst);
+  const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
+  // Other lanes are read only before all checks say OK of one lane. Processes are cheap to ask.
+  const looksOutside = only === null ? checks.includes('leader') : checks.length > 1 && troubled.length === 0;
+  const outside = looksOutside ? await set.outside() : null;
+  const answers = checks.map((check, at): CheckAnswer => {
+    // Whatever is wrong outside, its effect is that some lane has no leader who commits.
+    const finding = check === 'leader' ? (outside?.finding ?? null) : null;
+    if (only !== null) return { ...lanes[0]!.answers[at]!, ...finding };
+    const each = lanes.map(({ worst, answers: own }) => laneVerdict(worst.name, own[at]!));
+    const { verdict, reason, reasonCode, next, counts } = withDrains(judgeWhole(each, doubt), finding);
+    const metrics = Object.entries(counts).map(([word, count]) => metric(`lanes_${word.toLowerCase()}`, count));
+    return { check, verdict, reason, reasonCode, next, metrics };
+  });
+  return { only, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside };
+}
+
+async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): Promise<CheckAnswer[]> {
+  const { nodes, view, probes } = lane;
+  const { checks, depth, limits } = request;
+  const reading = { ...set.options, nodes, probes };
   const rows: MatrixRow[] = [];
-  let strays: Stray[] = [];
   const held = heldRange(probes);
-  if (options.checks.includes('stream') && held !== null) {
-    const from = Math.max(held.from, held.to - options.depth + 1);
-    for await (const chunk of readChunks({ ...options, probes, from, to: held.to, newestFirst: false }))
-      rows.push(...rowsOf(chunk, options.nodes, view.configured));
-    options.signal?.throwIfAborted();
+  if (checks.includes('stream') && held !== null) {
+    const from = Math.max(held.from, held.to - depth + 1);
+    for await (const chunk of readChunks({ ...reading, from, to: held.to, newestFirst: false }))
+      rows.push(...rowsOf(chunk, nodes, view.configured));
+    reading.signal?.throwIfAborted();
   }
-  if (options.checks.includes('stream')) strays = (await readStrays({ ...options, probes })).found;
-  const seen = { view, probes, rows, strays };
-  return options.checks.map((check) => judgeCheck(check, seen, options.limits));
+  const strays = checks.includes('stream') ? (await readStrays(reading)).found : [];
+  return checks.map((check) => judgeCheck(check, { view, probes, rows, strays }, limits));
 }

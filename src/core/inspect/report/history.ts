@@ -2,15 +2,15 @@
 // (docs/PROTOCOL.md section 2). A block that a later leader had to propose again counts for the term that committed it.
 // Who led is read from what only a leader writes (terms.ts).
 // What nobody recorded is not guessed.
-import type { NodePort } from '../../base/ports.js';
 import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
-import { inspectWithProbes } from '../view/inspect.js';
+import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
+import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { heldRange, readChunks } from '../../read/chunks.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
-import { rowsOf, type MatrixOptions, type MatrixRow } from '../../read/matrix.js';
+import { rowsOf, type MatrixRow } from '../../read/matrix.js';
 
 export interface Term {
   /** Only in the history of many lanes. */
@@ -52,35 +52,55 @@ export interface History {
   changes: AuditRecord[];
 }
 
-export interface HistoryOptions extends MatrixOptions {
-  /** Named nodes that are no members. They are judged, and their streams are not read. */
-  strangers: readonly NodePort[];
+export interface HistoryOptions extends LaneOptions {
+  /** The lanes whose terms are wanted, besides the changes of the default lane. Absent: the lane of `nodes`. */
+  lanes?: LaneSet | undefined;
   limit: number;
   /** Removes secrets from the text of operators' records. */
   clean: <T>(value: T) => T;
   progress: (done: number, total: number) => void;
 }
 
+/** Whole streams are read. */
+const LANES_AT_ONCE = 8;
+
+/** Of many lanes, the newest terms and changes are kept. A change without `lane` is one of the default lane or list. */
 export async function readHistory(options: HistoryOptions): Promise<History> {
-  const { nodes, strangers } = options;
-  const { view, probes: all } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers] });
-  refuseNoAnswer(view);
-  const probes = all.filter(({ id }) => nodes.some((node) => node.id === id));
+  const { lanes: set, limit, progress } = options;
+  const home = await readLane(options);
+  refuseNoAnswer(home.view);
+  if (set === undefined) return historyOf(home, options);
+  let changes = await readChanges(home, options);
+  let terms: Term[] = [];
+  let done = 0;
+  const { lanes, doubt } = await set.survey(async (lane, total) => {
+    const own = await historyOf(lane, { ...options, progress: () => undefined });
+    const named = <T>(one: T) => ({ lane: lane.name, ...one });
+    terms = [...terms, ...own.terms.map(named)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
+    changes = [...changes, ...own.changes.map(named)].sort(newestFirst).slice(0, limit);
+    progress((done += 1), total);
+    return laneVerdict(lane.name, lane.view);
+  }, LANES_AT_ONCE);
+  const { verdict, reason, reasonCode, next } = judgeWhole(lanes, doubt);
+  return { view: { ...home.view, verdict, reason, reasonCode, next }, range: null, terms, changes };
+}
+
+async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<History> {
+  const { nodes, view, probes } = lane;
   const range = heldRange(probes);
   const terms: Term[] = [];
   const owners = new TermOwners(probes, view.configured);
   if (range !== null) {
-    for await (const chunk of readChunks({ ...options, probes, ...range, newestFirst: false })) {
+    for await (const chunk of readChunks({ ...options, nodes, probes, ...range, newestFirst: false })) {
       owners.take(chunk.entries);
       const held = byHash(chunk.entries);
-      for (const row of rowsOf(chunk, options.nodes, view.configured))
+      for (const row of rowsOf(chunk, nodes, view.configured))
         addBlock(terms, { ...row, ...epochOfBlock(held.get(row.hash ?? '') ?? [], view.quorum) });
       options.progress(chunk.to - range.from + 1, range.to - range.from + 1);
     }
     options.signal?.throwIfAborted();
   }
-  const answering = probes.filter((o) => o.reply.outcome === 'accepted').map((o) => o.id);
-  const changes = options.clean(await readChanges(options, answering));
+  const changes = await readChanges(lane, options);
   const current = view.leader?.epoch;
   for (const term of terms) if (!term.copied) term.leader = owners.leader(term.epoch);
   const [oldest] = terms;
@@ -153,8 +173,9 @@ function whyEnded(term: Term, next: Term | undefined, changes: readonly AuditRec
 }
 
 /** The records of all nodes, newest first. Each record appears once. */
-async function readChanges(options: HistoryOptions, answering: readonly string[]): Promise<AuditRecord[]> {
-  const { nodes, limitMs, clock } = options;
+async function readChanges({ nodes, probes }: ReadLane, options: HistoryOptions): Promise<AuditRecord[]> {
+  const { limitMs, clock } = options;
+  const answering = probes.filter(({ reply }) => reply.outcome === 'accepted').map(({ id }) => id);
   const reads = await askAll(
     nodes.filter((node) => answering.includes(node.id) && node.readAudit !== undefined),
     (node) => node.readAudit!(Math.max(200, options.limit), limitMs),
@@ -165,5 +186,9 @@ async function readChanges(options: HistoryOptions, answering: readonly string[]
     if (read.outcome !== 'accepted') continue;
     for (const record of read.value) byText.set(JSON.stringify(Object.entries(record).sort()), record);
   }
-  return [...byText.values()].sort((a, b) => Number(b['at'] ?? 0) - Number(a['at'] ?? 0));
+  return options.clean([...byText.values()].sort(newestFirst));
+}
+
+function newestFirst(a: AuditRecord, b: AuditRecord): number {
+  return Number(b['at'] ?? 0) - Number(a['at'] ?? 0);
 }

@@ -1,11 +1,13 @@
 // Waits until a condition is met. A condition that is already met is a success. One that is not met yet means waiting.
 // A reached deadline is an answer, not an error. Each round judges a new probe of all nodes (docs/PROTOCOL.md section
 // 9). An unknown state counts as not met yet.
-import type { NextStep } from '../../base/steps.js';
+import { type NextStep, seq } from '../../base/steps.js';
 import { pause } from '../../nodes/pause.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
+import type { LaneSet, Survey } from '../survey/survey.js';
+import { laneVerdict, worstFirst, type LaneVerdict } from '../survey/whole.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { restartSafety } from '../view/restart-safety.js';
 import { whyUnable } from '../view/why-unable.js';
@@ -114,8 +116,29 @@ export async function waitFor({
   }
 }
 
-/** The round of one lane. Throws when every node denies us. */
-export function roundOf(view: ClusterView, condition: Condition): Round {
+/** Reads the lanes once. The condition must be met in each of them. Throws when every node denies us. */
+export async function readRound(set: LaneSet, condition: Condition): Promise<Round> {
+  const survey = await set.survey(({ name, view }) => ({ ...laneVerdict(name, view), ...meets(view, condition) }));
+  const round = survey.only === null ? roundOfMany(survey, condition) : roundOfOne(survey.only.view, condition);
+  const finding = round.met && condition.is === 'healthy' ? (await set.outside())?.finding : null;
+  return finding ? { ...round, met: false, now: finding.reason, next: finding.next } : round;
+}
+
+/** While the list of lanes is not certain, the condition is not met. */
+function roundOfMany({ lanes, doubt, silent }: Survey<LaneVerdict & Round>, condition: Condition): Round {
+  if (doubt !== null) return { met: false, now: doubt.message, next: doubt.steps };
+  if (lanes.length === 0) return { met: false, now: 'no open lane fits', next: [seq('lane ls')] };
+  const unmet = lanes.filter(({ met }) => !met).sort(worstFirst);
+  const count = `met in ${lanes.length - unmet.length} of ${lanes.length} lanes`;
+  const [worst] = unmet;
+  if (worst !== undefined) return { met: false, now: `${count}; ${worst.name}: ${worst.now}`, next: worst.next };
+  // The list of lanes lives in the memory of the nodes, too.
+  const [lacks] = condition.is === 'restart-safe' ? silent : [];
+  if (lacks === undefined) return { met: true, now: count, next: [] };
+  return { met: false, now: `${lacks.node} does not show the list of lanes: ${lacks.why}`, next: [seq('status')] };
+}
+
+function roundOfOne(view: ClusterView, condition: Condition): Round {
   if (view.answered === 0 && view.nodes.some((n) => n.state === 'REFUSED')) refuseDenied(view);
   const { met, now } = meets(view, condition);
   const meta = { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum };

@@ -1,7 +1,6 @@
-// The form of a check: its name, its limits and its answer. Checks over this project's nodes (check.ts) and over nodes
-// of the fuel dialect (fuel/check.ts) give answers of the same form.
-import type { NextStep } from '../../base/steps.js';
-import type { Verdict } from './cluster-view.js';
+// What the checks of our own protocol (report/check.ts) and of the fuel dialect (fuel/check.ts) share: names, limits,
+// the form of an answer, and the rules that turn a number into a verdict. Pure.
+import { judgementOf, ok, type Finding, type Judgement, type Verdict } from '../../base/verdicts.js';
 
 export type CheckName = 'leader' | 'quorum' | 'epoch' | 'stream' | 'lag' | 'nodes';
 export const CHECKS: readonly CheckName[] = ['leader', 'quorum', 'epoch', 'stream', 'lag', 'nodes'];
@@ -17,13 +16,12 @@ export interface Metric {
   crit: number | null;
 }
 
-export interface CheckAnswer {
-  check: CheckName;
-  verdict: Verdict;
-  reason: string;
-  reasonCode: string;
+export interface Answer extends Judgement {
   metrics: Metric[];
-  next: readonly NextStep[];
+}
+
+export interface CheckAnswer extends Answer {
+  check: CheckName;
 }
 
 export interface Thresholds {
@@ -36,4 +34,63 @@ export interface Thresholds {
   /** The answer is WARN, or CRIT, when this many nodes, or more, are not in order. */
   nodesWarn: number;
   nodesCrit: number;
+}
+
+/** What the shared rules need of a view, in either dialect. */
+interface View extends Pick<Judgement, 'next'> {
+  findings: readonly Finding[];
+  margin: number;
+  nodes: readonly { id: string; state: string; note: string; rttMs: number | null }[];
+}
+
+export function metric(name: string, value: number, more: Partial<Metric> = {}): Metric {
+  return { name, value, of: '', unit: '', warn: null, crit: null, ...more };
+}
+
+/** The worst finding of the view with one of these codes, unchanged. */
+export function findingOf({ findings }: Pick<View, 'findings'>, ...codes: string[]): Judgement | undefined {
+  const found = findings.find(({ code }) => codes.includes(code));
+  return found && judgementOf(found);
+}
+
+export function leaderMetrics(leader: { epoch: number | bigint | null; ttlMs: number } | null): Metric[] {
+  if (leader === null) return [metric('leader', 0)];
+  return [metric('leader', 1), metric('epoch', Number(leader.epoch)), metric('lease', leader.ttlMs, { unit: 'ms' })];
+}
+
+export function marginAnswer({ margin, next }: View, { marginWarn, marginCrit }: Thresholds, reason: string): Answer {
+  const verdict = margin < marginCrit ? 'CRIT' : margin < marginWarn ? 'WARN' : 'OK';
+  const metrics = [metric('margin', margin, { warn: marginWarn, crit: marginCrit })];
+  return { ...graded(verdict, { reason, reasonCode: 'MARGIN_LOW', next }), metrics };
+}
+
+/** The one who is farthest behind, and the verdict on that lag. */
+export function worstLag(lags: readonly { id: string; lag: number }[], { lagWarn, lagCrit }: Thresholds) {
+  const { id, lag } = lags.reduce((a, b) => (b.lag > a.lag ? b : a), { id: '', lag: 0 });
+  return { id, lag, verdict: atLeast(lag, lagWarn, lagCrit) };
+}
+
+/** `allIsWell`: the reason when every node is in order. */
+export function nodesAnswer(view: View, { nodesWarn, nodesCrit }: Thresholds, allIsWell: string): Answer {
+  const bad = view.nodes.filter(({ state }) => state !== 'OK');
+  const crit = nodesCrit === Number.MAX_SAFE_INTEGER ? null : nodesCrit;
+  const metrics = [
+    metric('nodes_not_ok', bad.length, { warn: nodesWarn, crit }),
+    ...view.nodes.flatMap(({ id, rttMs }) => (rttMs === null ? [] : [metric('rtt', rttMs, { of: id, unit: 'ms' })])),
+  ];
+  if (bad.length === 0) return { ...ok(allIsWell), metrics };
+  const verdict = atLeast(bad.length, nodesWarn, nodesCrit);
+  const found = view.findings.find(({ nodes }) => nodes.includes(bad[0]!.id));
+  const reason = bad.map(({ id, state, note }) => `${id} ${state}: ${note}`).join('; ');
+  const reasonCode = verdict === 'OK' ? 'OK' : (found?.code ?? 'NODE_DOWN');
+  return { verdict, reason, reasonCode, next: found?.next ?? [], metrics };
+}
+
+/** An OK keeps the reason, and has neither a code nor a next step. */
+export function graded(verdict: Verdict, otherwise: Omit<Judgement, 'verdict'>): Judgement {
+  return verdict === 'OK' ? ok(otherwise.reason) : { verdict, ...otherwise };
+}
+
+function atLeast(value: number, warn: number, crit: number): Verdict {
+  return value >= crit ? 'CRIT' : value >= warn ? 'WARN' : 'OK';
 }

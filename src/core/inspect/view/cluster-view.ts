@@ -1,6 +1,7 @@
 // What is known of one cluster after its nodes were asked: each node's answer, the row per node, the leader, the
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
 import type { NextStep } from '../../base/steps.js';
+import type { Finding as AnyFinding, Judgement } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
 import type {
   AdmissionState,
@@ -17,7 +18,6 @@ import type {
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Pending } from './proof.js';
 
-export type Verdict = 'OK' | 'WARN' | 'CRIT' | 'UNKNOWN';
 export type ReasonCode =
   | 'OK'
   | 'WRONG_CLUSTER'
@@ -61,14 +61,7 @@ export type ReasonCode =
   | 'BACKUP_BEHIND'
   | 'STORE_DAMAGED';
 
-export interface Finding {
-  verdict: Exclude<Verdict, 'OK'>;
-  code: ReasonCode;
-  reason: string;
-  /** The nodes that it is about. [] for the whole cluster. */
-  nodes: string[];
-  next: readonly NextStep[];
-}
+export type Finding = AnyFinding<ReasonCode>;
 
 /** The answer of one node, or the fact that it did not answer. */
 export interface NodeProbe {
@@ -165,12 +158,7 @@ export interface LeaderRow {
   nodes: string[];
 }
 
-export interface ClusterView {
-  verdict: Verdict;
-  reason: string;
-  reasonCode: ReasonCode;
-  /** Exact commands, best first. */
-  next: readonly NextStep[];
+export interface ClusterView extends Judgement<ReasonCode> {
   /** All findings, worst first. The first one is the verdict's. Empty when the verdict is OK. */
   findings: Finding[];
   /** The `<id>.<generation>` that most answers name. '' when no answer names one. */

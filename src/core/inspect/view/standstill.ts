@@ -1,11 +1,8 @@
 // Why is nothing committed, and why does that not end by itself? Every verb that judges says it, whatever its own
 // question is: a stream, an epoch or a plan that is in order is no good news while nobody can lead. Pure.
-import type { ClusterView, Finding, ReasonCode, Verdict } from './cluster-view.js';
+import type { ClusterView, Finding, ReasonCode } from './cluster-view.js';
 import { canLead } from './why-unable.js';
 import { canVote } from './write-refusal.js';
-
-/** Of two verdicts the higher one is said. */
-export const VERDICT_RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
 
 const LASTING: readonly ReasonCode[] = [
   'WRONG_CLUSTER',

@@ -2,6 +2,7 @@
 // not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
 // Findings are in the order in which they must be repaired. docs/PROTOCOL.md sections 8 and 9.
 import { distinct, isSeq, orExplain } from '../../base/steps.js';
+import { judgeFindings } from '../../base/verdicts.js';
 import type { ClusterView, Finding, SummarizeOptions } from './cluster-view.js';
 import { type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
@@ -25,12 +26,7 @@ export function judge(
   const findings = explained
     ? whole
     : [...whole, ...leaderFirst(facts, whole, nodeFindings(facts, options)), ...softFindings(facts, options)];
-  const order = { CRIT: 0, UNKNOWN: 1, WARN: 2 };
   for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
-  findings.sort((a, b) => order[a.verdict] - order[b.verdict]);
-  const worst = findings[0];
-  if (worst !== undefined)
-    return { verdict: worst.verdict, reason: worst.reason, reasonCode: worst.code, next: worst.next, findings };
   const { leader, committed, margin } = facts;
   const reason = [
     `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, height ` +
@@ -39,13 +35,7 @@ export function judge(
     ...(margin < 1 ? ['no node may be lost'] : []),
     ...(facts.sequencers.length === 1 ? ['no other sequencer is known'] : []),
   ];
-  return {
-    verdict: 'OK',
-    reason: reason.join('; '),
-    reasonCode: 'OK',
-    next: [],
-    findings,
-  };
+  return judgeFindings(findings, reason.join('; '));
 }
 
 /** Only a leader admits. While nobody leads, what stands in the way of a leader comes first. */

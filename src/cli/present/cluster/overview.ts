@@ -1,19 +1,20 @@
 // A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
 // (schemas/lane.ls.json).
 import { seq } from '../../../core/base/steps.js';
+import type { Judgement } from '../../../core/base/verdicts.js';
 import {
   LANE_ORDERS,
   statesText,
-  type FleetSurvey,
+  type Overview,
   type LaneOrder,
   type LaneRow,
-} from '../../../core/inspect/fleet/survey.js';
-import { countsText, worstFirst, type Judgement } from '../../../core/inspect/fleet/whole.js';
+} from '../../../core/inspect/survey/overview.js';
+import { countsText, worstFirst } from '../../../core/inspect/survey/whole.js';
 import type { Result, Table } from '../result.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
-export function listResult(survey: FleetSurvey, order: LaneOrder, leader: string | undefined): Result {
+export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined): Result {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
   const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
   if (survey.lanes.length === 0) return { ...result, next: [seq('lane add', 'tile-1', 'tile-2')] };
@@ -23,7 +24,7 @@ export function listResult(survey: FleetSurvey, order: LaneOrder, leader: string
 }
 
 /** `brief`: for a person, who gets the worst lanes only. */
-export function fleetStatusResult(survey: FleetSurvey, brief: boolean): Result {
+export function fleetStatusResult(survey: Overview, brief: boolean): Result {
   const { whole, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
@@ -50,7 +51,7 @@ export function fleetStatusResult(survey: FleetSurvey, brief: boolean): Result {
 /** The status of the default lane, which is OK, with the other lanes. `finding` takes the place of that OK. */
 export function besideLanes(
   status: Result,
-  { survey, finding }: { survey: FleetSurvey | null; finding: Judgement | null },
+  { survey, finding }: { survey: Overview | null; finding: Judgement | null },
 ): Result {
   const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
@@ -83,7 +84,7 @@ export function besideLanes(
   return { ...status, data: { ...data, reason: but, next }, facts, next, verdict: { ...status.verdict!, reason: but } };
 }
 
-function surveyResult({ whole, sequencers, nodes, margin, silent }: FleetSurvey, lanes: LaneRow[]): Result {
+function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, lanes: LaneRow[]): Result {
   const [worst] = whole.troubles;
   return {
     ...wholeResult(whole, { margin, sequencers, nodes, lanes }),

@@ -1,5 +1,5 @@
-// Reads many lanes for every command that looks at a fleet. Each lane is counted by its own configuration and judged as
-// `seq status --lane` judges it.
+// The lanes of the registry that fit a pattern, as a set for the survey. Each lane is counted by its own configuration
+// and judged as `seq status --lane` judges it.
 import { inLane, isSeq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
@@ -7,7 +7,7 @@ import { bounded } from '../../nodes/ask-all.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { ClusterView, NodeProbe, StartCommands } from '../view/cluster-view.js';
+import type { StartCommands } from '../view/cluster-view.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../view/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
@@ -17,6 +17,8 @@ import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/registry.js';
 import { HangingServers } from './hanging.js';
+import type { LaneSet, ReadLane, Survey } from './survey.js';
+import { judgeDrains } from './whole.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */
@@ -30,21 +32,13 @@ export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   signal: AbortSignal;
 }
 
-export interface LaneList {
+export interface LaneList extends Pick<Survey<unknown>, 'silent' | 'doubt'> {
   /** The lanes that fit, by name. Removed lanes are left out. */
   entries: LaneEntry[];
-  /** Nodes that did not show their lanes. */
-  silent: readonly { node: string; why: string }[];
-  /** Why lanes may be missing: fewer than a quorum showed the list. */
-  doubt: SeqError | null;
 }
 
-export interface ReadLane {
+export interface ListedLane extends ReadLane {
   entry: LaneEntry;
-  /** The members of this lane. */
-  nodes: NodePort[];
-  view: ClusterView;
-  probes: NodeProbe[];
 }
 
 /** Two batches: the servers answer one while the other is judged. */
@@ -62,6 +56,22 @@ export class LaneReader {
     this.hanging = new HangingServers(options.clock);
     this.access = { ...options, openLaneNode: (...args) => options.openLaneNode(...args).then(this.hanging.guard) };
     this.cluster = options.cluster;
+  }
+
+  /** The lanes that `list` names. It is asked at each survey. */
+  over(list: () => LaneList | Promise<LaneList>): LaneSet<ListedLane> {
+    return {
+      options: this.options,
+      survey: async (judge, atOnce) => {
+        const { entries, silent, doubt } = await list();
+        const lanes = await this.each(entries, (lane) => judge(lane, entries.length), atOnce);
+        return { lanes, only: null, silent, doubt };
+      },
+      outside: async () => {
+        const finding = judgeDrains(await this.processes());
+        return finding && { finding };
+      },
+    };
   }
 
   /** Where too few nodes show the list, the cluster may have come up, or been recovered, since it was opened. */
@@ -100,7 +110,7 @@ export class LaneReader {
   }
 
   /** The processes of the fleet, as far as the nodes that answer show them. */
-  async processes(): Promise<FleetMember[]> {
+  private async processes(): Promise<FleetMember[]> {
     const { openLane, limitMs, clock } = this.options;
     const replies = await Promise.all(
       openLane(PROCESS_LANE, '')
@@ -119,7 +129,7 @@ export class LaneReader {
   }
 
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
-  each<R>(entries: readonly LaneEntry[], take: (lane: ReadLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
+  each<R>(entries: readonly LaneEntry[], take: (lane: ListedLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
     this.infos.clear();
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
@@ -130,7 +140,7 @@ export class LaneReader {
     });
   }
 
-  private async read(entry: LaneEntry): Promise<ReadLane> {
+  private async read(entry: LaneEntry): Promise<ListedLane> {
     const { access, cluster, hanging } = this;
     // A lane says itself to which generation of the cluster it belongs.
     const lane = await this.inspect(entry, this.options.openLane(entry.name, '').map(hanging.guard));
@@ -143,17 +153,11 @@ export class LaneReader {
     return members === null ? lane : this.inspect(entry, members);
   }
 
-  private async inspect(entry: LaneEntry, nodes: NodePort[], expectedCluster = ''): Promise<ReadLane> {
+  private async inspect(entry: LaneEntry, nodes: readonly NodePort[], expectedCluster = ''): Promise<ListedLane> {
     const { options, infoOf } = this;
-    const { view, probes } = await inspectWithProbes({
-      expectedCluster,
-      brief: true,
-      infoOf,
-      ...options,
-      nodes,
-    });
+    const { view, probes } = await inspectWithProbes({ expectedCluster, brief: true, infoOf, ...options, nodes });
     for (const judged of [view, ...view.findings]) judged.next = this.stepsOf(entry.name, judged.next);
-    return { entry, nodes, view, probes };
+    return { name: entry.name, entry, nodes, view, probes };
   }
 
   /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */

@@ -1,7 +1,13 @@
 // The answers of one command for many lanes → one Result. Pure. The names in `data` are a contract
 // (schemas/lanes.json).
 import { EXIT, type ExitCode, type SeqError } from '../../../core/base/errors.js';
-import { judgeWhole, whichLanes, worstFirst, type LaneVerdict, type Whole } from '../../../core/inspect/fleet/whole.js';
+import {
+  judgeWhole,
+  whichLanes,
+  worstFirst,
+  type LaneVerdict,
+  type Whole,
+} from '../../../core/inspect/survey/whole.js';
 import type { Result, Table } from '../result.js';
 
 export interface LaneAnswer extends LaneVerdict {

@@ -1,19 +1,16 @@
 // What `seq doctor --lanes` adds to the findings about the servers: every finding of every lane, each kind once.
 import { advice } from '../../base/steps.js';
+import type { Judgement } from '../../base/verdicts.js';
 import { factOf } from '../../format/presence.js';
-import type { CheckedFacts } from '../report/doctor.js';
-import type { DoctorFinding } from '../report/doctor-finding.js';
-import { mib } from '../report/doctor-memory.js';
-import type { LaneList, LaneReader, ReadLane } from './reader.js';
-import { judgeDrains, judgeWhole, troublesOf, whichLanes } from './whole.js';
+import type { LaneSet, ReadLane } from '../survey/survey.js';
+import type { CheckedFacts } from './doctor.js';
+import type { DoctorFinding } from './doctor-finding.js';
+import { mib } from './doctor-memory.js';
+import { judgeWhole, troublesOf, whichLanes } from '../survey/whole.js';
 
-export async function diagnoseLanes(
-  reader: LaneReader,
-  { entries, doubt }: LaneList,
-  servers: readonly CheckedFacts[],
-): Promise<DoctorFinding[]> {
-  const lanes = await reader.each(entries, (lane) => ({
-    findings: lane.view.findings.map((one) => ({ ...one, name: lane.entry.name, reasonCode: one.code })),
+export async function diagnoseLanes(set: LaneSet, servers: readonly CheckedFacts[]): Promise<DoctorFinding[]> {
+  const { lanes, doubt } = await set.survey((lane) => ({
+    findings: lane.view.findings.map((one) => ({ ...one, name: lane.name, reasonCode: one.code })),
     retainBytes: retainBytesOf(lane),
   }));
   const troubles = troublesOf(
@@ -23,17 +20,20 @@ export async function diagnoseLanes(
   const said = [
     ...troubles.map((trouble) => ({ ...trouble, reason: `${whichLanes(trouble)}: ${trouble.reason}` })),
     judgeWhole([], doubt),
-    ...[judgeDrains(await reader.processes())].filter((drains) => drains !== null),
+    (await set.outside())?.finding,
   ];
   return [
-    ...said.flatMap(({ verdict, reason, next }) =>
-      verdict === 'OK' ? [] : [{ severity: verdict, check: 'lanes', node: '', what: reason, fix: next[0] ?? null }],
-    ),
+    ...said.flatMap(ofLanes),
     ...ofRetention(
       lanes.map(({ retainBytes }) => retainBytes),
       servers,
     ),
   ];
+}
+
+export function ofLanes(judged: Judgement | null | undefined): DoctorFinding[] {
+  if (!judged || judged.verdict === 'OK') return [];
+  return [{ severity: judged.verdict, check: 'lanes', node: '', what: judged.reason, fix: judged.next[0] ?? null }];
 }
 
 /** The most that a sequencer of the lane says it retains. 0 when none says it. */

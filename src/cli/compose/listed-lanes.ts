@@ -1,18 +1,26 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant, and how a command for one lane runs for
 // each.
-import { seq } from '../../../core/base/steps.js';
-import { EXIT, SeqError } from '../../../core/base/errors.js';
-import { lanePattern } from '../../../core/fleet/pattern.js';
-import { LaneReader, type LaneList, type ReadLane } from '../../../core/inspect/fleet/reader.js';
-import { whichLanes } from '../../../core/inspect/fleet/whole.js';
-import { eachLaneResult, type LaneAnswer } from '../../present/fleet/each-lane.js';
-import type { Result } from '../../present/result.js';
-import { fleetOf, laneAccess } from '../lanes.js';
-import type { Cluster } from '../open-cluster.js';
-import { startCommands } from '../target.js';
+import { seq } from '../../core/base/steps.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { lanePattern } from '../../core/fleet/pattern.js';
+import { LaneReader, type LaneList, type ListedLane } from '../../core/inspect/survey/reader.js';
+import type { LaneSet } from '../../core/inspect/survey/survey.js';
+import { whichLanes } from '../../core/inspect/survey/whole.js';
+import { eachLaneResult, type LaneAnswer } from '../present/cluster/each-lane.js';
+import type { Result } from '../present/result.js';
+import { fleetOf, laneAccess } from './lanes.js';
+import type { Cluster } from './open-cluster.js';
+import { startCommands } from './target.js';
 
 /** Whole streams are read. */
 const STREAMS_AT_ONCE = 8;
+
+/**
+ * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.
+ * `as shown`: the open lanes that the nodes show now, for a command that waits for more. `with doubt`: as `open`, but
+ * an unreadable list is only reported.
+ */
+export type Listing = 'open' | 'closed too' | 'as shown' | 'with doubt';
 
 /** The lanes of a cluster that fit a pattern. */
 export class Fleet {
@@ -39,6 +47,20 @@ export class Fleet {
       openLane: lanes.open,
     });
     return new Fleet(cluster, reader, pattern);
+  }
+
+  lanes(listing: Listing): LaneSet<ListedLane> {
+    return this.reader.over(async () => {
+      if (listing === 'as shown') {
+        const list = await this.reader.list();
+        return { ...list, entries: list.entries.filter(({ state }) => state === 'open') };
+      }
+      if (listing !== 'with doubt') return this.list(listing);
+      return this.list().catch((error: unknown) => {
+        if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
+        return { entries: [], silent: [], doubt: error };
+      });
+    });
   }
 
   /** At least one lane. Throws LANE_NOT_FOUND when none fits, or the reason why the list cannot be read. */
@@ -79,14 +101,14 @@ export class Fleet {
 
   /** Runs a command's work for each lane. A lane for which it fails is a row with UNKNOWN, and the others go on. */
   async runEach(
-    { entries, doubt }: LaneList,
+    listing: Listing,
     work: (lane: Cluster) => Promise<Result>,
     { progress, brief }: { progress: (done: number, total: number) => void; brief: boolean },
   ): Promise<Result> {
     let done = 0;
     const warned = new Map<string, { name: string; lanes: number }>();
-    const answer = async (lane: ReadLane): Promise<LaneAnswer> => {
-      const { name } = lane.entry;
+    const answer = async (lane: ListedLane, total: number): Promise<LaneAnswer> => {
+      const { name } = lane;
       try {
         const { verdict, next = [], exit = EXIT.ok, warnings = [] } = await work(this.clusterOf(lane));
         for (const text of warnings) {
@@ -101,15 +123,17 @@ export class Fleet {
         const { message: reason, code: reasonCode, steps, exit } = error;
         return { name, verdict: 'UNKNOWN', reason, reasonCode, next: this.reader.stepsOf(name, steps), exit };
       } finally {
-        progress((done += 1), entries.length);
+        progress((done += 1), total);
       }
     };
-    const result = eachLaneResult(await this.reader.each(entries, answer, STREAMS_AT_ONCE), doubt, brief);
+    const { lanes, doubt } = await this.lanes(listing).survey(answer, STREAMS_AT_ONCE);
+    const result = eachLaneResult(lanes, doubt, brief);
     return { ...result, warnings: [...warned].map(([text, lanes]) => `${whichLanes(lanes)}: ${text}`) };
   }
 
   /** One lane as `--lane` would open it, for reading. */
-  private clusterOf({ entry: { name: lane }, nodes, view }: ReadLane): Cluster {
+  private clusterOf({ name: lane, nodes: members, view }: ListedLane): Cluster {
+    const nodes = [...members];
     return {
       ...this.cluster,
       ...{ nodes, asked: nodes, strangers: [], views: new Map(), quorum: view.quorum },

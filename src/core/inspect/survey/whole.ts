@@ -1,16 +1,8 @@
 // What do the verdicts of many lanes add up to? The worst one decides, and lanes with one trouble are told once. Pure.
-import { inLane, seq, type NextStep } from '../../base/steps.js';
+import { inLane, seq } from '../../base/steps.js';
 import type { SeqError } from '../../base/errors.js';
+import { type Verdict, VERDICT_RANK, isWorse, ok, type Judgement } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import type { Verdict } from '../view/cluster-view.js';
-import { VERDICT_RANK } from '../view/standstill.js';
-
-export interface Judgement {
-  verdict: Verdict;
-  reasonCode: string;
-  reason: string;
-  next: readonly NextStep[];
-}
 
 export interface LaneVerdict extends Judgement {
   name: string;
@@ -47,7 +39,7 @@ export function judgeWhole(lanes: readonly LaneVerdict[], doubt: SeqError | null
     const reason = `the list of lanes is not certain: ${doubt.message}`;
     return { verdict: 'UNKNOWN', reasonCode: doubt.code, reason, next: doubt.steps, ...told };
   }
-  if (worst === undefined) return { verdict: 'OK', reasonCode: 'OK', reason: countsText(counts), next: [], ...told };
+  if (worst === undefined) return { ...ok(countsText(counts)), ...told };
   const { verdict, reasonCode, next } = worst;
   return { verdict, reasonCode, reason: `${countsText(counts)}; ${worst.name}: ${worst.reason}`, next, ...told };
 }
@@ -68,8 +60,7 @@ export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draini
 export function withDrains<T extends Judgement>(judged: T, drains: Judgement | null): T {
   if (drains === null) return judged;
   const reason = `${judged.reason}; ${drains.reason}`;
-  const isWorse = VERDICT_RANK[judged.verdict] > VERDICT_RANK[drains.verdict];
-  return { ...judged, ...(isWorse ? {} : drains), reason };
+  return { ...judged, ...(isWorse(judged, drains) ? {} : drains), reason };
 }
 
 /** `kindOf`: what else tells two troubles of one code apart. */

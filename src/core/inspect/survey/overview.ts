@@ -1,5 +1,6 @@
-// The state of a fleet: a row for each lane, each sequencer and each node (`seq status --lanes`, `lane ls`, `watch`).
+// The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { seq } from '../../base/steps.js';
+import { type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
@@ -7,16 +8,9 @@ import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import { restartSafety } from '../view/restart-safety.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../change/members/lane-nodes.js';
-import type { LaneList, LaneReader, ReadLane } from './reader.js';
-import {
-  judgeDrains,
-  judgeWhole,
-  withDrains,
-  worstFirst,
-  type Judgement,
-  type LaneVerdict,
-  type Whole,
-} from './whole.js';
+import type { LaneList, ListedLane } from './reader.js';
+import type { LaneSet } from './survey.js';
+import { judgeWhole, withDrains, worstFirst, type LaneVerdict, type Whole } from './whole.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -46,7 +40,7 @@ export interface NodeShare {
   states: Partial<Record<NodeState, number>>;
 }
 
-export interface FleetSurvey {
+export interface Overview {
   whole: Whole;
   /** By name. */
   lanes: LaneRow[];
@@ -70,21 +64,23 @@ interface Head {
 const HEADS_AT_ONCE = 128;
 
 /** `rateMs`: measures each lane's rate over about this time, or over the time of the reading if that is longer. */
-export async function surveyFleet(reader: LaneReader, list: LaneList, rateMs = 0): Promise<FleetSurvey> {
-  const tally = new Tally(list.silent[0] ? `not now: ${list.silent[0].node} does not show the list of lanes` : '');
+export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<Overview> {
+  const tally = new Tally();
   const heads: Head[] = [];
-  const lanes = await reader.each(list.entries, (lane) => {
+  const { lanes, doubt, silent } = await set.survey((lane) => {
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
-    if (rateMs > 0) heads.push(...headOf(row, lane, reader.options.clock.now()));
+    if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
   });
-  await measureRates(reader, heads, rateMs);
-  const whole = withDrains(judgeWhole(lanes, list.doubt), judgeDrains(await reader.processes()));
-  return { whole, lanes, ...tally.result(), silent: list.silent };
+  await measureRates(set, heads, rateMs);
+  const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside())?.finding ?? null);
+  const overview = { whole, lanes, ...tally.result(), silent };
+  if (silent[0] !== undefined) overview.restartUnsafe = `not now: ${silent[0].node} does not show the list of lanes`;
+  return overview;
 }
 
-function rowOf({ entry: { name, state, by, atMs, place }, view }: ReadLane): LaneRow {
+function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): LaneRow {
   const lags = [...view.nodes, ...view.sequencers.filter(({ alive }) => alive)].map(({ lag }) => lag ?? 0);
   const { verdict, reasonCode, reason, next } =
     state === 'open' ? view : state === 'newer' ? judgeNewer(name) : judgeClosed(view);
@@ -117,25 +113,25 @@ function judgeNewer(lane: string): Judgement {
 }
 
 function judgeClosed({ leader }: ClusterView): Judgement {
-  if (leader === null) return { verdict: 'OK', reasonCode: 'OK', reason: 'closed: nobody is to lead it', next: [] };
+  if (leader === null) return ok('closed: nobody is to lead it');
   const reason = `it is closed, and ${leader.id} still leads it`;
   return { verdict: 'WARN', reasonCode: 'LANE_IN_USE', reason, next: [seq('explain', 'LANE_IN_USE')] };
 }
 
-function headOf(row: LaneRow, { nodes, view }: ReadLane, at: number): Head[] {
+function headOf(row: LaneRow, { nodes, view }: ListedLane, at: number): Head[] {
   const current = view.nodes.find(({ admitted, lag }) => admitted && lag === 0);
   const node = nodes.find(({ id }) => id === current?.id);
   return node === undefined ? [] : [{ row, node, height: current!.head ?? 0, at }];
 }
 
 /** Asks one node of each lane for its head again. */
-async function measureRates({ options }: LaneReader, heads: readonly Head[], rateMs: number): Promise<void> {
+async function measureRates({ options }: LaneSet, heads: readonly Head[], rateMs: number): Promise<void> {
   const { clock, limitMs, signal } = options;
   const last = heads.at(-1);
   if (last === undefined) return;
   await pause(clock, Math.max(0, (heads[0]!.at + last.at) / 2 + rateMs - clock.now()), signal);
   await inTurns(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
-    if (signal.aborted) return;
+    if (signal?.aborted) return;
     const reply = await node.call({ script: 'read_lease' }, limitMs);
     if (reply.outcome === 'accepted') row.rate = rateOf(reply.value.head - height, clock.now() - at);
   });
@@ -158,8 +154,7 @@ class Tally {
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private margin: number | null = null;
-
-  constructor(private restartUnsafe: string) {}
+  private restartUnsafe = '';
 
   add(name: string, view: ClusterView): void {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
@@ -179,7 +174,7 @@ class Tally {
     }
   }
 
-  result(): Pick<FleetSurvey, 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
       sequencers: [...this.sequencers.values()].sort(byId),

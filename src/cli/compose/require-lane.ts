@@ -1,14 +1,14 @@
 // Can any sequencer ever answer for the lane of this command? In a cluster with lanes, a wrong or missing `--lane` is
 // told at once: waiting for a leader would not help. Whatever is not certain is left to the command.
-import { seq } from '../../../core/base/steps.js';
-import { whyNewerEntry } from '../../../core/fleet/entries.js';
-import { formatNewer } from '../../../core/format/newer.js';
-import { EXIT, SeqError } from '../../../core/base/errors.js';
-import { runsManyLanes } from '../../../core/format/presence.js';
-import { readRegistry, type Registry } from '../../../core/fleet/registry.js';
-import { newest } from '../../../core/protocol/configuration.js';
-import type { Surroundings } from '../../cluster/settings.js';
-import { openCluster, type Cluster } from '../open-cluster.js';
+import { seq } from '../../core/base/steps.js';
+import { whyNewerEntry } from '../../core/fleet/entries.js';
+import { formatNewer } from '../../core/format/newer.js';
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { runsManyLanes } from '../../core/format/presence.js';
+import { readRegistry, type Registry } from '../../core/fleet/registry.js';
+import { newest } from '../../core/protocol/configuration.js';
+import type { Surroundings } from '../cluster/settings.js';
+import { openCluster, type Cluster } from './open-cluster.js';
 
 /** Throws LANE_NOT_FOUND (66) or LANE_REMOVED (76). */
 export async function requireLane(

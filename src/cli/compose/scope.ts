@@ -1,0 +1,91 @@
+// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. The default lane is OK only if
+// every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that here.
+import { seq } from '../../core/base/steps.js';
+import type { Judgement } from '../../core/base/verdicts.js';
+import type { Overview } from '../../core/inspect/survey/overview.js';
+import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
+import { tellAll } from '../../core/nodes/ask-all.js';
+import type { Cluster } from './open-cluster.js';
+import type { Fleet, Listing } from './listed-lanes.js';
+import { askOptions } from './target.js';
+
+export interface OtherLanes extends Outside {
+  /** Null: there was no time to read them. */
+  survey: Overview | null;
+}
+
+/** Where a command reads its own lane in another way than others do. */
+type Reading = Partial<Pick<LaneOptions, 'known' | 'twice' | 'limitMs' | 'expectedCluster'>>;
+
+/** The other lanes get this long. */
+const SURVEY_MS = 5000;
+
+const NOT_READ: Judgement = {
+  verdict: 'UNKNOWN',
+  reasonCode: 'DEADLINE',
+  reason: `the default lane is in order; the other lanes were not read within ${SURVEY_MS / 1000} s`,
+  next: [seq('status', { lanes: '*' })],
+};
+
+export class Scope {
+  constructor(
+    /** With `--lanes`, of the default lane. */
+    readonly cluster: Cluster,
+    /** Null: the lane of the settings is meant. */
+    readonly listed: Fleet | null,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  lanes(listing: Listing, reading?: Reading): LaneSet {
+    return this.listed?.lanes(listing) ?? this.ownLane(reading);
+  }
+
+  ownLane(reading?: Reading): LaneSet {
+    return oneLane(this.options(reading), () => this.judgeOthers());
+  }
+
+  options(reading?: Reading): LaneOptions {
+    const { cluster, signal } = this;
+    return { ...askOptions(cluster), strangers: cluster.strangers.map(({ port }) => port), signal, ...reading };
+  }
+
+  /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
+  async others(signal = this.signal): Promise<Fleet | null> {
+    const { identity, nodes, nodeTimeoutMs } = this.cluster;
+    // A bundle holds one lane.
+    if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
+    // Most clusters have no lanes: one round trip says so, and nothing more is loaded.
+    const replies = await tellAll(nodes, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs));
+    const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
+    if (counts.every((count) => count === 0)) return null;
+    const fleet = await (await import('./listed-lanes.js')).Fleet.open(this.cluster, '*', signal);
+    const { entries, doubt } = await fleet.reader.list();
+    const mayHaveLanes = doubt !== null && counts.some(Boolean);
+    return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
+  }
+
+  /** For a command that found the default lane in order. Null where there are no other lanes. */
+  async judgeOthers(): Promise<OtherLanes | null> {
+    const late = AbortSignal.timeout(SURVEY_MS);
+    const reader = (await this.others(AbortSignal.any([this.signal, late])))?.reader;
+    if (reader === undefined) return null;
+    const { overviewOf } = await import('../../core/inspect/survey/overview.js');
+    try {
+      const survey = await overviewOf(reader.over(() => reader.list()));
+      const { verdict, reasonCode, reason, next } = survey.whole;
+      // A lane with a warning commits.
+      if (verdict === 'OK' || (verdict === 'WARN' && reasonCode !== 'DRAINING')) return { survey, finding: null };
+      const why = `the default lane is in order; the other lanes are ${verdict} (${reason})`;
+      return { survey, finding: { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] } };
+    } catch (error) {
+      if (error !== late.reason) throw error;
+      return { survey: null, finding: NOT_READ };
+    }
+  }
+}
+
+/** For `check all` and `doctor`, which look deeper into the default lane than into the others. */
+export function onlyDefaultLane(outside: Outside | null): string[] {
+  if (outside === null || outside.finding !== null) return [];
+  return ["only the default lane was judged in full; --lanes '*' judges the other lanes of this cluster"];
+}

@@ -1,0 +1,67 @@
+// The survey behind `status`, `check`, `doctor`, `wait` and `history`: it reads each lane of a set and keeps what the
+// command makes of it. One named lane is the small case; reader.ts has the lanes of a pattern. Every lane is judged by
+// the same rules (view/verdict.ts), so no command can say better of a lane than another one does.
+import type { SeqError } from '../../base/errors.js';
+import type { NodePort } from '../../base/ports.js';
+import type { Judgement } from '../../base/verdicts.js';
+import type { ClusterView, NodeProbe } from '../view/cluster-view.js';
+import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
+
+export interface ReadLane {
+  /** '' for the default lane. */
+  name: string;
+  /** The members of this lane, and their answers. */
+  nodes: readonly NodePort[];
+  probes: NodeProbe[];
+  view: ClusterView;
+}
+
+export interface Survey<Seen> {
+  /** What the command made of each lane. */
+  lanes: Seen[];
+  /** The lane itself, where one lane was named. The answer then speaks of that lane, and does not count lanes. */
+  only: ReadLane | null;
+  /** Nodes that did not show the list of lanes. */
+  silent: readonly { node: string; why: string }[];
+  /** Why lanes may be missing: fewer than a quorum showed the list. */
+  doubt: SeqError | null;
+}
+
+/** What is known outside the lanes of a set: of the processes that run them, or of the other lanes of the cluster. */
+export interface Outside {
+  /** What forbids an OK. Null: other lanes exist, and a brief look found that they commit. */
+  finding: Judgement | null;
+}
+
+export interface LaneSet<Lane extends ReadLane = ReadLane> {
+  /** For a command that asks the nodes of a lane for more. */
+  options: Pick<InspectOptions, 'limitMs' | 'clock' | 'expectedCluster'> & { signal?: AbortSignal };
+  /** `judge` also gets the number of lanes. At most `atOnce` lanes are in memory. Throws when aborted. */
+  survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
+  /** Null when there is nothing to report. */
+  outside(): Promise<Outside | null>;
+}
+
+export interface LaneOptions extends InspectOptions {
+  /** Named nodes that are no members. They are judged, and nothing else is asked of them. */
+  strangers: readonly NodePort[];
+  signal?: AbortSignal;
+}
+
+export async function readLane(options: LaneOptions): Promise<ReadLane> {
+  const { nodes, strangers } = options;
+  const { view, probes } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers] });
+  const isMember = ({ id }: NodeProbe): boolean => nodes.some((node) => node.id === id);
+  return { name: nodes[0]?.lane ?? '', nodes, probes: probes.filter(isMember), view };
+}
+
+export function oneLane(options: LaneOptions, outside: LaneSet['outside'] = async () => null): LaneSet {
+  return {
+    options,
+    outside,
+    survey: async (judge) => {
+      const only = await readLane(options);
+      return { lanes: [await judge(only, 1)], only, silent: [], doubt: null };
+    },
+  };
+}
