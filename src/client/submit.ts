@@ -43,8 +43,8 @@ export class Submitter {
         limits,
         between: () => handlers.finished(signal),
         onReceipts(items, { receipts }) {
-          for (const [at, { height, index, epoch }] of receipts.entries())
-            handlers.track(onReceipt?.({ key: items[at]!.key, height, index, epoch }));
+          for (const [at, receipt] of receipts.entries())
+            handlers.track(onReceipt?.({ key: items[at]!.key, ...receipt }));
         },
       });
     } catch (error) {
@@ -79,8 +79,7 @@ class Submission implements Caller {
 
   onReceipts({ from, receipts }: Progress): void {
     const all = (this.#receipts ??= new Array<ItemReceipt>(this.items.length));
-    for (const [at, { height, index, epoch }] of receipts.entries())
-      all[from + at] = { key: this.items[from + at]!.key, height, index, epoch };
+    for (const [at, receipt] of receipts.entries()) all[from + at] = { key: this.items[from + at]!.key, ...receipt };
   }
 
   onDone(): void {

@@ -268,6 +268,13 @@ describe('inbox: the same key', () => {
     );
   });
 
+  test('inbox: a repeated key whose stored epoch is from before a recovery → the fence of the term that answers', async () => {
+    await store.append(block(keyed('a'), 9));
+    inbox = make();
+    inbox.open(3, '5003');
+    expect(await inbox.offer(keyed('a'))).toMatchObject([{ receipt: { fence: '5003' }, duplicate: true }]);
+  });
+
   test('inbox: the block of this term was learnt from its successor → the receipt has this epoch at least', async () => {
     inbox.open(4);
     const told = inbox.offer(keyed('a'));

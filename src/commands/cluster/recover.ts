@@ -8,9 +8,11 @@ import { everyLaneResult } from '../../cli/present/cluster/every-lane.js';
 import { recoveryResult } from '../../cli/present/cluster/recover.js';
 import type { Result } from '../../cli/present/result.js';
 import { unconfirmed } from '../../cli/support/confirm.js';
+import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { advice, inLane, isSeq, seq, shellLine, type NextStep } from '../../core/base/steps.js';
 import { requireFinished } from '../../core/change/members/every-lane.js';
+import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import {
   applyRecovery,
@@ -63,6 +65,11 @@ export default class ClusterRecover extends ChangeCommand {
       helpValue: 'DIR',
       description: "a sequencer's store on this machine, also of one that does not run (repeat)",
     }),
+    'fence-above': Flags.string({
+      helpGroup: 'CHANGE',
+      helpValue: 'N',
+      description: "every fence after the recovery is above N; needed only when the nodes' clocks were set back",
+    }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'CHANGE',
       description: 'go on although the evidence does not rule out that an acknowledged block is lost',
@@ -72,6 +79,7 @@ export default class ClusterRecover extends ChangeCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterRecover);
+    const fenceAbove = fenceFlag(flags['fence-above']);
     await this.surroundings();
     const found = await this.lanesCluster(flags);
     const gone = (flags['old-server-is-gone'] ?? []).flatMap((ids) => ids.split(','));
@@ -83,6 +91,7 @@ export default class ClusterRecover extends ChangeCommand {
       ...(await recoveryOf(found, stores, (close) => this.onClose(close))),
       wanted: flags.lanes === undefined ? () => !leavesLanes : lanePattern(flags.lanes),
       leavesLanes,
+      fenceAbove,
       oldGone: chosen(found.nodes, gone).map(({ id }) => id),
       peers: [...new Set([...(flags.peer ?? []), ...found.settings.sequencers])],
       http: await this.callerAccess(),
@@ -95,6 +104,7 @@ export default class ClusterRecover extends ChangeCommand {
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.witnesses.names, flags.lanes);
     else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(plan.lanes, shellLine(command));
+    if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
     if (!dryRun) await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss });
@@ -120,6 +130,16 @@ export default class ClusterRecover extends ChangeCommand {
       next: next.length > 0 ? next : [seq('status')],
     });
   }
+}
+
+const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no fence';
+
+function fenceFlag(text: string | undefined): bigint | undefined {
+  if (text === undefined) return undefined;
+  if (/^\d{1,19}$/.test(text) && BigInt(text) <= MAX_FENCE_BASE) return BigInt(text);
+  throw usageError(`--fence-above needs a whole number from 0 to ${MAX_FENCE_BASE}`, [
+    advice('give the highest fence that your databases have seen'),
+  ]);
 }
 
 const START_SINGLE_LANES = advice(

@@ -152,6 +152,8 @@ export interface Receipt {
   height: Height;
   index: number;
   epoch: Epoch;
+  /** Of the term that answered (protocol/fence.ts). A store has none, and the releases 0.1.0 give none. */
+  fence?: string;
 }
 
 /** A block whose bytes in the store are not the ones that were appended. */
@@ -245,6 +247,8 @@ export interface ProduceRequest {
   height: Height;
   parent: Hash;
   epoch: Epoch;
+  /** The fencing token of this term. */
+  fence?: string;
   /** After this many ms from now, the answer is useless. */
   deadlineMs: number;
   items: Item[];
@@ -330,6 +334,8 @@ export interface SequencerStatus {
   keysFrom?: Height;
   /** Epoch of the term that this process holds. 0 when it holds none. */
   epoch: Epoch;
+  /** The fencing token of that term. Absent when it does not lead. */
+  fence?: string;
   /** The ms of lease validity that are left, as this process counts them. 0 when it does not lead. */
   leaseMs: number;
   /** The leader, as far as this process sees it. */

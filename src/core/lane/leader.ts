@@ -1,6 +1,7 @@
 // What a sequencer does beside its terms while it leads (docs/PROTOCOL.md section 6): it opens the inbox, keeps the
 // lane's agreed settings, watches the nodes' memory, confirms the head, and steps down when its disk hangs.
 import type { SequencerApi } from '../base/ports.js';
+import { fenceOf } from '../protocol/fence.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import type { Commits } from './commits.js';
 import type { DiskWatch } from './disk-watch.js';
@@ -53,7 +54,8 @@ export class Leader {
     if (this.endsOnOtherSettings(true)) return;
     if (first) this.begin();
     clusterState.leadsItself();
-    inbox.open(leadership.driver?.state.epoch ?? 0);
+    const term = leadership.driver?.state;
+    inbox.open(term?.epoch ?? 0, term && fenceOf(term));
     role.tellWaiters();
     // Nobody waits for an empty first block, unless the last leader watches for it.
     if (first && !election.state.named && schedule.isBusy()) blockBuilder.postpone(leadership.driver?.leaseMs() ?? 0);

@@ -2,6 +2,7 @@
 import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { Twin } from '../nodes/twin.js';
 import type { SequencerStatus } from '../base/ports.js';
+import { fenceOf } from '../protocol/fence.js';
 import type { AgreedWindow } from './agreed-window.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Commits } from './commits.js';
@@ -54,6 +55,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     firstHeight: store.first(),
     keysFrom: store.keysFrom(),
     epoch: term?.state.epoch ?? 0,
+    ...(term && { fence: fenceOf(term.state) }),
     leaseMs: term?.leaseMs() ?? 0,
     leader: term ? { id, epoch: term.state.epoch, url } : clusterState.leader,
     seenHeight: Math.max(clusterState.height, store.head().height),

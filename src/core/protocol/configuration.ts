@@ -4,6 +4,7 @@
 // `17.0 dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=ab12@redis://10.0.0.1:6379 r3=-@redis://10.0.0.3`
 // The version (epoch and turn of the term that made it) comes first, then the settings, then the members. A member is
 // `<id>=<memory>@<address>`. A node that was replaced, or that joined, has `#<version>` behind its address.
+import { isFenceBase, type FenceBase } from './fence.js';
 import { quorumOf } from './quorum.js';
 import { MAX_NUMBER, type Epoch } from './types.js';
 
@@ -36,12 +37,14 @@ export interface AgreedSettings {
   open?: readonly CountSetting[];
   /** The format level of the lane (format/level.ts). Absent: level 1. */
   level?: number;
+  /** What is added to an epoch to make a fence (fence.ts). Absent: nothing. Older releases keep it in `other`. */
+  fence?: FenceBase;
   /** Settings that this version does not know. They are kept, so that an older version of the program drops none. */
   other: Readonly<Record<string, string>>;
 }
 
 export type CountSetting = 'dedupMs' | 'dedupItems' | 'maxBlockBytes';
-export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other'>>>;
+export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence'>>>;
 
 export interface Configuration {
   version: Version;
@@ -71,8 +74,8 @@ const COUNTS = [
   { setting: 'maxBlockBytes', name: 'max-block', least: 1024, most: LARGEST_BLOCK_BYTES },
 ] as const;
 export const COUNT_SETTINGS: readonly CountSetting[] = COUNTS.map(({ setting }) => setting);
-const [PRODUCER, OPEN, LEVEL] = ['producer', 'open', 'format'];
-const KNOWN_NAMES: readonly string[] = [...COUNTS.map(({ name }) => name), PRODUCER, OPEN, LEVEL];
+const [PRODUCER, OPEN, LEVEL, FENCE] = ['producer', 'open', 'format', 'fence'];
+const KNOWN_NAMES: readonly string[] = [...COUNTS.map(({ name }) => name), PRODUCER, OPEN, LEVEL, FENCE];
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
 const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,256})$/;
 const MEMBER = /^([^\s=@|]{1,255})=([^\s=@|]{1,512})@([^\s|#]{1,512})(?:#(\d{1,16}\.\d{1,6}))?$/;
@@ -147,10 +150,13 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
   const open = COUNTS.filter(({ name }) => marked.includes(name)).map(({ setting }) => setting);
   const level = values.get(LEVEL);
   if (level !== undefined && !/^[1-9]\d{0,5}$/.test(level)) return null;
+  const fence = values.get(FENCE);
+  if (fence !== undefined && !isFenceBase(fence)) return null;
   return {
     ...{ dedupMs, dedupItems, maxBlockBytes, producer: values.get(PRODUCER) ?? '', other },
     ...(open.length > 0 && { open }),
     ...(level !== undefined && { level: Number(level) }),
+    ...(fence !== undefined && { fence }),
   };
 }
 
@@ -162,6 +168,7 @@ export function settingsText(settings: AgreedSettings): string {
     ...(settings.producer === '' ? [] : [`${PRODUCER}=${settings.producer}`]),
     ...(open.length === 0 ? [] : [`${OPEN}=${open.join(',')}`]),
     ...((settings.level ?? 1) === 1 ? [] : [`${LEVEL}=${settings.level}`]),
+    ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
     ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
   ].join(' ');
 }

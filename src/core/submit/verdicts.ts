@@ -84,12 +84,15 @@ export function faultOf({ problem, code = '', error }: Miss, call: Call, item: O
   return accessFault(code, [{ url }], problem) ?? refusedFault(url, name, code, problem, error?.facts['next']);
 }
 
+const FENCE = /^\d{1,19}$/;
+
 function receiptOf(value: Record<string, unknown> | undefined): Receipt | undefined {
   if (value === undefined) return undefined;
-  const { height, index, epoch } = value;
-  return Number.isSafeInteger(height) && Number.isSafeInteger(index) && Number.isSafeInteger(epoch)
-    ? { height: height as number, index: index as number, epoch: epoch as number }
-    : undefined;
+  const { height, index, epoch, fence } = value;
+  if (!Number.isSafeInteger(height) || !Number.isSafeInteger(index) || !Number.isSafeInteger(epoch)) return undefined;
+  const receipt: Receipt = { height: height as number, index: index as number, epoch: epoch as number };
+  if (typeof fence === 'string' && FENCE.test(fence)) receipt.fence = fence;
+  return receipt;
 }
 
 function missOf(error: ErrorWord | undefined): Miss | undefined {

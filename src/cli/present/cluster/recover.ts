@@ -5,6 +5,7 @@ import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
+import { fenceOf } from '../../../core/protocol/fence.js';
 import type { Result } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
@@ -77,6 +78,7 @@ function recoverResult(
       result: done,
       cluster,
       epoch,
+      fence: fenceOf(plan),
       head: top.height,
       hash: top.hash,
       floor: chain.floor,

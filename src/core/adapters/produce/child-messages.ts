@@ -50,7 +50,7 @@ export type SeqMessage =
   /** `json` is one line. */
   | { type: 'query'; id: number; json: string }
   | ({ type: 'snapshot' } & SnapshotPlace)
-  | { type: 'leading'; epoch: Epoch }
+  | { type: 'leading'; epoch: Epoch; fence?: string | undefined }
   | { type: 'produce'; request: ProduceRequest; items: readonly Item[]; maxBytes: number }
   /** `epoch`: that of the last `leading`. Null when the child was not told of this leadership. */
   | { type: 'revoked'; epoch: Epoch | null; reason: string }
@@ -73,9 +73,9 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
       return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp }), data: base64(message.data) };
     }
     case 'produce': {
-      const { height, parent, epoch, deadlineMs } = message.request;
+      const { height, parent, epoch, fence, deadlineMs } = message.request;
       const items = message.items.map(itemFields);
-      return { height, parent, epoch, deadlineMs: Math.floor(deadlineMs), maxBytes: message.maxBytes, items };
+      return { height, parent, epoch, fence, deadlineMs: Math.floor(deadlineMs), maxBytes: message.maxBytes, items };
     }
     case 'revoked':
       if (protocol === 1) return { reason: message.reason };

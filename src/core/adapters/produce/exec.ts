@@ -109,7 +109,7 @@ class ExecProducer implements Producer {
     build.sent = true;
     const { request, offered: items } = build;
     // Every term makes a block. So the child hears of each, and only when its state holds the whole chain.
-    if (this.leads !== request.epoch) machine.send({ type: 'leading', epoch: request.epoch });
+    if (this.leads !== request.epoch) machine.send({ type: 'leading', epoch: request.epoch, fence: request.fence });
     this.leads = request.epoch;
     machine.send({ type: 'produce', request, items, maxBytes: this.options.maxBlockBytes - execOverhead(items) });
   }

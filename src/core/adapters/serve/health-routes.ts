@@ -34,10 +34,14 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
   });
   app.get('/leader', async (_request, reply) => {
     if (only === undefined) return lanesLed(reply, lanes);
-    const { role, leaseMs, epoch, id, leader } = only.status();
+    const { role, leaseMs, epoch, fence, id, leader } = only.status();
     // A leader whose lease has run out is not a leader, even before it knows.
     const leads = role === 'leader' && leaseMs > 0;
-    return health(reply, leads, leads ? { leader: true, id, epoch, leaseMs } : { leader: false, id, seen: leader });
+    return health(
+      reply,
+      leads,
+      leads ? { leader: true, id, epoch, fence, leaseMs } : { leader: false, id, seen: leader },
+    );
   });
   app.get('/metrics', async (_request, reply) => {
     const { type, text } = await metrics.render(lanes.status(), feeds());

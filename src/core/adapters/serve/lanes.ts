@@ -61,8 +61,8 @@ export function lanesRoute(app: FastifyInstance, directory: LaneDirectory): void
   app.get('/v1/lanes', async () => ({
     wanted: directory.wanted(),
     lanes: directory.list().map(({ name, api }) => {
-      const { role, epoch, height, leader, ready, why } = api.status();
-      return { lane: name, role, epoch, height, leader: leader?.id ?? null, ready, why };
+      const { role, epoch, fence, height, leader, ready, why } = api.status();
+      return { lane: name, role, epoch, fence, height, leader: leader?.id ?? null, ready, why };
     }),
   }));
 }

@@ -1,6 +1,6 @@
 // POST /v1/submit takes one item (the raw body, key in `Idempotency-Key`) or NDJSON lines. It answers only when the
-// outcome of every item is known. One item: 200 `{height,index,epoch}` or one error. NDJSON: one line per item, in
-// order, `{height,index,epoch}` or `{error:{…}}`. Its status is 200 when all items were committed, 207 when some were,
+// outcome of every item is known. One item: 200 `{height,index,epoch,fence}` or one error. NDJSON: one line per item,
+// in order, a receipt or `{error:{…}}`. Its status is 200 when all items were committed, 207 when some were,
 // otherwise the status of the first failure. A malformed or over-long line refuses the whole request before anything is
 // accepted. An item that was sequenced before gets its first receipt; `seq-duplicates` counts such items. A follower
 // forwards the request once, or keeps it until somebody leads (submission-routing.ts). Unknown is answered 504
@@ -155,10 +155,10 @@ function answer(
   let text = '';
   for (const [at, outcome] of outcomes.entries()) {
     if (outcome.outcome === 'committed') {
-      const { height, index, epoch } = outcome.receipt;
+      const { height, index, epoch, fence } = outcome.receipt;
       committed += 1;
       if (outcome.duplicate) duplicates += 1;
-      text += `{"height":${height},"index":${index},"epoch":${epoch}}\n`;
+      text += `{"height":${height},"index":${index},"epoch":${epoch}${fence ? `,"fence":"${fence}"` : ''}}\n`;
       continue;
     }
     const failure = failureOf(outcome, items[at]?.key !== undefined);

@@ -4,10 +4,11 @@
 import { advice, seq, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { generationOf, madeAnew } from '../../format/generation.js';
+import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
 import { bootstrap, laneLost } from '../operate/bootstrap.js';
 import type { Random } from '../../base/ports.js';
 import { memberOf, type AgreedSettings } from '../../protocol/configuration.js';
+import { nextBase } from '../../protocol/fence.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { namesText, whatLaneShows } from './lane-nodes.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './find-lane.js';
@@ -41,7 +42,7 @@ export interface MakeOptions extends LaneAccess {
 const ANEW_LEVEL = 2;
 
 export async function makeLane(name: string, registry: Registry, options: MakeOptions): Promise<MadeLane> {
-  const { limitMs, clock, random, settings, dryRun } = options;
+  const { limitMs, clock, random, dryRun } = options;
   const found = await findLane(options, name);
   const shows = whatLaneShows(found, options.cluster);
   if (shows === 'made') return { how: 'found', isAnew: false, absent: [] };
@@ -55,6 +56,12 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
   if (shows === 'nothing' && !options.anew && hadChain(name, registry, options)) throw laneLost(name);
   const { isAnew, absent } = shows === 'nothing' ? howToBegin(found, registry, options) : howToFinish(found);
   const cluster = isAnew ? madeAnew(options.cluster, random.hex(4)) : found.cluster || options.cluster;
+  // An earlier lane of this name may have given out fences, and the epochs of this one begin again at 1.
+  const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
+  const settings =
+    familyOf(cluster) === clusterIdOf(cluster)
+      ? options.settings
+      : { ...options.settings, fence: nextBase([options.settings.fence], timesMs) };
   const members = found.members.filter(({ id }) => !absent.includes(id));
   const nodes = await openFound(options, { ...found, members }, cluster);
   try {

@@ -11,11 +11,13 @@ import {
   firstConfiguration,
   memoryNamed,
   newest as newestOf,
+  parseConfiguration,
   withSettings,
   type AgreedSettings,
   type Configuration,
   type Member,
 } from '../../protocol/configuration.js';
+import { nextBase, type FenceBase } from '../../protocol/fence.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
 import {
   MAX_EPOCH_LEAP,
@@ -77,6 +79,8 @@ export interface Evidence {
   oldGone?: readonly string[];
   /** Nodes on which a process of the cluster announces itself, outside this lane. */
   announcedOn?: readonly string[] | undefined;
+  /** The operator says that fences up to this one may have been given out. */
+  fenceAbove?: bigint | undefined;
   /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
   emptyChain?: { cluster: string; genesis: Hash; settings: AgreedSettings | undefined } | undefined;
 }
@@ -140,7 +144,7 @@ type Chosen = Pick<RecoveryPlan, 'chain' | 'source' | 'emptyChain'>;
 type Shown = NodeEvidence & { view: NodeView };
 
 /** What the evidence says about one cluster. */
-interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain'> {
+interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove'> {
   /** Its name as it is known so far: of any generation, '' when nobody knows it. */
   cluster: string;
   quorum: number;
@@ -419,7 +423,15 @@ function nextConfiguration(scene: Scene, epoch: Epoch): Configuration {
   const settings = withSettings(lastSettings(scene)?.settings ?? scene.emptyChain?.settings ?? settingsFrom({}), {
     level,
   });
-  return firstConfiguration(membersOf(members, nodes), settings, epoch);
+  return firstConfiguration(membersOf(members, nodes), { ...settings, fence: nextFenceBase(scene) }, epoch);
+}
+
+/** The new epoch is above every known one. So a base that is not below any known base is above every known fence. */
+function nextFenceBase({ ours, stores, fenceAbove }: Scene): FenceBase {
+  const known = [...ours.map(({ view }) => view.config), ...stores.map(({ config }) => config ?? '')];
+  const bases = known.map((text) => parseConfiguration(text)?.settings.fence);
+  const timesMs = ours.map(({ view }) => view.timeMs);
+  return nextBase(bases, timesMs, fenceAbove);
 }
 
 /** The newest configuration anywhere. Nodes that fell back to a snapshot have older settings than a store. */

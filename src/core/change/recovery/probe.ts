@@ -15,7 +15,7 @@ import type { WitnessOptions } from './witnesses.js';
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
 
-export interface ProbeOptions extends Omit<WitnessOptions, 'peers'> {
+export interface ProbeOptions extends Omit<WitnessOptions, 'peers'>, Pick<Evidence, 'fenceAbove'> {
   access: LaneAccess;
   /** Nodes of which the operator says that no other server runs for them than the listed one. */
   oldGone: readonly string[];
@@ -53,7 +53,7 @@ export async function withProbe<T>(
   options: ProbeOptions,
   use: (probe: LaneProbe) => T | Promise<T>,
 ): Promise<T> {
-  const { access, oldGone, stores, http, signal } = options;
+  const { access, oldGone, fenceAbove, stores, http, signal } = options;
   const { limitMs, clock } = access;
   const { lane, peers, emptyChain, announcedOn } = sought;
   const opened: NodePort[] = [];
@@ -79,7 +79,7 @@ export async function withProbe<T>(
     const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
     const nodes = await open(now);
     const evidence = await gather({ nodes, readers, limitMs, clock, peers, lane, http, signal, stores: atHand });
-    const decision = decideRecovery({ ...evidence, oldGone, emptyChain, announcedOn }, now);
+    const decision = decideRecovery({ ...evidence, oldGone, fenceAbove, emptyChain, announcedOn }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

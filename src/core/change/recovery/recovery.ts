@@ -199,7 +199,8 @@ function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSett
   const counts = new Map<string, number>();
   for (const { result } of lanes) {
     if (result?.outcome !== 'plan') continue;
-    const text = settingsText({ ...result.plan.configuration.settings, producer: '' });
+    const { fence: _ownBase, ...settings } = result.plan.configuration.settings;
+    const text = settingsText({ ...settings, producer: '' });
     counts.set(text, (counts.get(text) ?? 0) + 1);
   }
   const [most] = [...counts].sort((a, b) => b[1] - a[1]);

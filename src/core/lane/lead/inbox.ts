@@ -70,6 +70,8 @@ export class Inbox {
   private queueBytes = 0;
   /** The epoch of the term that leads here. 0: none does. */
   private epoch: Epoch = 0;
+  /** The fence of the last term that led here. A receipt that is given after that term's end still has it. */
+  private fence: string | undefined;
   private closed: Closed | null = { reason: 'not-leader', why: 'this sequencer has not led yet' };
   /**
    * How many items at the front of the queue may be in the block that is being built. 0 once the term that asked is
@@ -83,7 +85,8 @@ export class Inbox {
   }
 
   /** A term begins to lead. The inbox accepts items from now on. */
-  open(epoch: Epoch): void {
+  open(epoch: Epoch, fence?: string): void {
+    this.fence = fence;
     this.epoch = epoch;
     this.closed = null;
   }
@@ -382,11 +385,13 @@ export class Inbox {
   }
 
   /**
-   * A receipt names the term that answers, and a term before it answers with an earlier epoch: that is what a consumer
-   * fences on (docs/HTTP.md). The store knows the epoch of a copy, and of a block that it learnt not even that.
+   * A receipt names the term that answers, also for an old key. The fence never comes from the store: a stored epoch
+   * may be of a generation that a recovery has replaced, and above the epoch of the term that leads now.
    */
   private answered({ height, index, epoch }: { height: Height; index: number; epoch: Epoch }): Receipt {
-    return { height, index, epoch: Math.max(epoch, this.epoch) };
+    const { fence } = this;
+    const newest = Math.max(epoch, this.epoch);
+    return fence === undefined ? { height, index, epoch: newest } : { height, index, epoch: newest, fence };
   }
 
   private finish(entry: Entry, outcome: SubmitOutcome): void {
