@@ -62,6 +62,10 @@ export default class Chaos extends SeqCommand {
       options: ['batch', 'exec'] as const,
       description: 'exec: a child of each sequencer makes the blocks (batch)',
     })(),
+    apply: Flags.boolean({
+      exclusive: ['producer'],
+      description: 'a child of each sequencer applies the items; its results and answers are checked, too',
+    }),
     keep: Flags.boolean({ description: 'keep logs, history and stores also when all went well' }),
   };
   static override deadline = false;
@@ -97,6 +101,7 @@ export default class Chaos extends SeqCommand {
         nodeTimeoutMs: flags['node-timeout'] ?? Math.floor(ttlMs * 0.4),
         tls: flags.tls === true,
         producer: flags.producer ?? 'batch',
+        apply: flags.apply === true,
         lanes: flags.lanes ?? 0,
         signal: this.signal,
         report: (line) => this.note(line),

@@ -50,6 +50,8 @@ const MOST_LANES = 10_000;
 export const SELF = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 /** The child of `seq chaos --producer exec`. */
 export const JOURNAL = join(SELF, '../../examples/journal.mjs');
+/** The child of `seq chaos --apply`. */
+export const TALLY = join(SELF, '../../examples/tally.mjs');
 
 export function nodeNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `r${index + 1}`);

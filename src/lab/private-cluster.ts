@@ -552,5 +552,6 @@ function agreedArgs(runArgs: readonly string[]): string[] {
     const at = runArgs.indexOf(flag);
     return at < 0 ? [] : runArgs.slice(at, at + 2);
   });
-  return given.includes('--producer') ? given : [...given, '--producer', runArgs.includes('--') ? 'exec' : 'batch'];
+  const producer = runArgs.includes('--') && !runArgs.includes('--apply') ? 'exec' : 'batch';
+  return given.includes('--producer') ? given : [...given, '--producer', producer];
 }

@@ -23,13 +23,14 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
           reasonCode: 'ANOMALIES',
           reason: `${anomalies.length} anomalies: ${anomalies[0]!.what}`,
         };
+  const application = `${counts.results} results, ${counts.resultsUnknown} unknown, ${counts.answers} answers`;
   const facts: [string, Cell][] = [
     ['seed', report.seed],
     ['ran for', `${(report.durationMs / 1000).toFixed(1)} s`],
     [
       'cluster',
       `${report.nodes} nodes, ${report.sequencers} sequencers, ttl ${report.ttlMs} ms` +
-        `${report.tls ? ', TLS' : ''}${report.exec ? ', exec children' : ''}`,
+        `${report.tls ? ', TLS' : ''}${report.exec ? ', exec children' : ''}${report.apply ? ', state machines' : ''}`,
     ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
@@ -41,6 +42,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
         `(${counts.unknownInChain} of them in the chain), ${counts.attempts} attempts`,
     ],
     ['reads', `${counts.blocksRead} blocks, ${counts.heads} confirmed heads, ${counts.statuses} status`],
+    ...(report.apply ? [['application', application] as [string, Cell]] : []),
     [
       'healing',
       `next commit ${spread(healing.commitMs)}, all sequencers ${spread(healing.followersMs)}, all ` +
@@ -116,6 +118,7 @@ function again(report: ChaosReport): NextStep {
     lanes: report.lanes > 0 && report.lanes,
     tls: report.tls,
     producer: report.exec && 'exec',
+    apply: report.apply,
     faults: faults !== FAULTS.map(({ name }) => name).join(',') && (faults || 'none'),
   });
 }

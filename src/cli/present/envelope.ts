@@ -9,6 +9,11 @@ import { withOldFields } from '../../core/format/old-names.js';
 /** Numbers with these names may exceed 2^53 in other people's parsers (jq, JavaScript), so they are always strings. */
 const WIDE_NUMBER = /^(height|epoch|floor|head)(From|To)?$|(Height|Epoch|Floor|Head)$/;
 
+/** An application's own JSON value. No field of it is converted, whatever its name is. */
+export class Verbatim {
+  constructor(readonly value: unknown) {}
+}
+
 /**
  * Makes a value fit for JSON: wide numbers and bigints → strings, bytes → base64, undefined → left out (null in
  * lists), a list of steps named `next` → its commands, with `advice` beside it.
@@ -20,6 +25,7 @@ export function wire(value: unknown, aim: Aim = {}, name = ''): unknown {
     return isWide(name) ? String(value) : value;
   }
   if (value === null || typeof value !== 'object') return value;
+  if (value instanceof Verbatim) return value.value;
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (value instanceof Date) return value.toISOString();
   if (Array.isArray(value)) return value.map((entry) => wire(entry, aim, name) ?? null);

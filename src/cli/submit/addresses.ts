@@ -1,7 +1,45 @@
-// Where does `seq submit` send? To the addresses named with --http, else to those of the context and those that
-// sequencers announce on the nodes.
+// Where do `seq submit` and `seq query` send? To the addresses named with --http, else to those of the context and
+// those that sequencers announce on the nodes.
 import type { NodePort } from '../../core/base/ports.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
+import { targetOf } from '../../core/base/http-call.js';
+import { advice } from '../../core/base/steps.js';
+import type { SequencersOptions } from '../../core/submit/sequencers.js';
+import { usageError } from '../support/failure.js';
+
+interface AskedCluster {
+  nodes: readonly NodePort[];
+  nodeTimeoutMs: number;
+  identity: { cluster: string };
+  settings: { lane: string; sequencers: readonly string[] };
+}
+
+export function checkAddresses(urls: readonly string[] = []): void {
+  for (const url of urls) {
+    const target = targetOf(url, '/');
+    if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
+  }
+}
+
+/** `cluster` is absent where --http names the sequencers. `meta` is for the result of the command. */
+export function sequencersOf(
+  cluster: AskedCluster | undefined,
+  { http = [], lane }: { http?: string[] | undefined; lane?: string | undefined },
+): { options: SequencersOptions; meta(): { meta?: { nodesAnswered: number } } } {
+  if (cluster === undefined) {
+    const wanted = lane === undefined ? {} : { lane };
+    return { options: { urls: () => Promise.resolve(http), wanted, onlyThese: true }, meta: () => ({}) };
+  }
+  const { nodes, nodeTimeoutMs, identity, settings } = cluster;
+  let nodesAnswered = 0;
+  const urls = async (): Promise<string[]> => {
+    const seen = await announcedAddresses(nodes, nodeTimeoutMs, settings.sequencers);
+    nodesAnswered = seen.nodesAnswered;
+    return seen.urls;
+  };
+  const wanted = { lane: settings.lane, ...(identity.cluster === '' ? {} : { cluster: identity.cluster }) };
+  return { options: { urls, wanted, onlyThese: false }, meta: () => ({ meta: { nodesAnswered } }) };
+}
 
 /** The order does not matter: every address is asked who leads. */
 export async function announcedAddresses(

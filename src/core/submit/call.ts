@@ -17,10 +17,20 @@ export interface Outgoing {
   digest?: string;
 }
 
+/** For a call that wants results, it has `result` or `resultUnknown`. */
+export interface Sequenced extends Receipt {
+  result?: unknown;
+  resultUnknown?: string;
+  /** Beside `result`: the sequencer's JSON, in which numbers have all their digits. */
+  line?: string;
+}
+
+export type Settled = Sequenced | { refused: string };
+
 /** Items from `from` on have their receipts now. */
 export interface Progress {
   from: number;
-  receipts: readonly Receipt[];
+  receipts: readonly Sequenced[];
   /** How many items of the whole request were in the chain already. */
   duplicates: number;
   /** An earlier attempt of this call may have put these items into the chain. */
@@ -33,8 +43,11 @@ export interface CallOptions {
   noun?: 'item' | 'line' | 'frame';
   /** How many items earlier calls of the same run have sequenced. */
   sequenced?: number;
+  wantsResults?: boolean | undefined;
   /** What it throws ends this call, and no other. */
   onReceipts?(progress: Progress): void;
+  /** With it, the call goes on behind an item that the producer has refused. `at`: its index in the call. */
+  onRefused?: ((at: number, reason: string) => void) | undefined;
   /** Hears of every attempt that failed. */
   onSetback?(problem: string): void;
 }
@@ -56,6 +69,7 @@ export class Call {
   /** The items from `done` to this index may be in the chain, and why that is not known. */
   #doubtUpTo = 0;
   #doubt = '';
+  #refused = 0;
   readonly startedAt = performance.now();
 
   constructor(
@@ -69,7 +83,7 @@ export class Call {
   }
 
   get sequenced(): number {
-    return (this.caller.sequenced ?? 0) + this.done;
+    return (this.caller.sequenced ?? 0) + this.done - this.#refused;
   }
 
   /** '' when the outcome of everything that was sent is known. */
@@ -92,10 +106,19 @@ export class Call {
   }
 
   /** Throws what the caller's handler throws. */
-  acknowledge(receipts: readonly Receipt[], duplicates: number): void {
+  acknowledge(receipts: readonly Sequenced[], duplicates: number): void {
+    if (this.caller.wantsResults)
+      for (const receipt of receipts)
+        if (receipt.result === undefined) receipt.resultUnknown ??= 'the sequencer is of a release without results';
     const from = this.done;
     this.done += receipts.length;
     this.caller.onReceipts?.({ from, receipts, duplicates, resent: from < this.#doubtUpTo || this.hasLaterReceipt });
+  }
+
+  /** The producer has refused the next item. Throws what the caller's handler throws. */
+  passRefused(reason: string): void {
+    this.#refused += 1;
+    this.caller.onRefused?.(this.done++, reason);
   }
 
   /** What has no receipt is to be sent again. */

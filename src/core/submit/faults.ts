@@ -96,6 +96,17 @@ export function keyConflictFault(name: string, key: string, why: string): Fault 
   };
 }
 
+/** `why` is the producer's reason. */
+export function itemRefusedFault(name: string, why: string): Fault {
+  return {
+    code: 'ITEM_REFUSED',
+    exit: EXIT.data,
+    message: `the producer refused ${name}`,
+    why,
+    next: [advice('change the item; its key may be used again')],
+  };
+}
+
 export function itemChangedFault(name: string): Fault {
   return {
     code: 'USAGE',

@@ -9,7 +9,7 @@ import { interruptedFault } from './faults.js';
 import { onAbort } from './on-abort.js';
 import type { Session } from './session.js';
 
-export interface StreamOptions<Item> extends Omit<CallOptions, 'onReceipts' | 'sequenced'> {
+export interface StreamOptions<Item> extends Omit<CallOptions, 'onReceipts' | 'onRefused' | 'sequenced'> {
   limits: RemoteStatus['limits'];
   /** Awaited before each call, and at the end. */
   between?(): Promise<unknown>;
@@ -17,6 +17,8 @@ export interface StreamOptions<Item> extends Omit<CallOptions, 'onReceipts' | 's
   onSending?(): void;
   /** `items` are those that have the receipts. */
   onReceipts(items: readonly Item[], progress: Progress): void;
+  /** With it, the stream goes on behind an item that the producer has refused. */
+  onRefused?: ((item: Item, reason: string) => void) | undefined;
 }
 
 const LINGER_MS = 5;
@@ -26,7 +28,7 @@ const READ_AHEAD_BYTES = 4 * 1024 * 1024;
 export async function submitStream<Item extends Outgoing>(
   session: Session,
   source: AsyncIterable<Item[]>,
-  { limits, between, onSending, onReceipts, ...options }: StreamOptions<Item>,
+  { limits, between, onSending, onReceipts, onRefused, ...options }: StreamOptions<Item>,
 ): Promise<{ items: number; retries: number }> {
   const { signal } = options;
   const queue = new ReadAhead(source);
@@ -43,13 +45,15 @@ export async function submitStream<Item extends Outgoing>(
       }
       if (items.length === 0) return done;
       onSending?.();
+      let refused = 0;
       const { retries } = await session.submit(items, {
         ...options,
         sequenced: done.items,
         onReceipts: (progress) =>
           onReceipts(items.slice(progress.from, progress.from + progress.receipts.length), progress),
+        onRefused: onRefused && ((at, reason) => ((refused += 1), onRefused(items[at]!, reason))),
       });
-      done.items += items.length;
+      done.items += items.length - refused;
       done.retries += retries;
       lastNumber = items.at(-1)!.number;
     }

@@ -11,9 +11,8 @@ import type { HttpAnswer } from '../base/http-call.js';
 import { pause } from '../nodes/pause.js';
 import { LANE_ADDRESS, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
 import { systemClock } from '../nodes/system-clock.js';
-import type { Receipt } from '../base/ports.js';
 import { Batcher, type Batch, type BatchSize, type Part } from './batch.js';
-import { Call, type Caller, type CallOptions, type Outgoing } from './call.js';
+import { Call, type Caller, type CallOptions, type Outgoing, type Sequenced } from './call.js';
 import { givingUpFault, interruptedFault, isAccessCode, laneNotFoundFault, type Fault } from './faults.js';
 import { Flight, type FlightTiming } from './flight.js';
 import { unwatchAbort, watchAbort } from './on-abort.js';
@@ -226,7 +225,8 @@ export class Session {
     if (batch === undefined) return false;
     const id = `${this.#name}.${(this.#batches += 1)}`;
     const before = this.#flights.at(-1)?.options.id;
-    const query = link.overlaps ? `${link.query}&batch=${id}` : link.query;
+    const wait = batch.parts.some(({ call }) => call.caller.wantsResults) ? `${link.query ? '&' : '?'}wait=result` : '';
+    const query = link.overlaps ? `${link.query}${wait}&batch=${id}` : `${link.query}${wait}`;
     const path = before === undefined ? `/v1/submit${query}` : `/v1/submit/after${query}&after=${before}`;
     const { access } = this.sequencers;
     const isConditional = before !== undefined;
@@ -280,15 +280,9 @@ export class Session {
   }
 
   #settlePart({ call, from, to }: Part, verdicts: Verdict[], duplicates: number, url: string): Miss | undefined {
-    const missAt = verdicts.findIndex((verdict) => !isReceipt(verdict));
-    const receipts = (missAt < 0 ? verdicts : verdicts.splice(0, missAt)) as Receipt[];
-    if (receipts.length > 0) this.#progressAt = performance.now();
-    try {
-      if (receipts.length > 0 && !call.isOver) call.acknowledge(receipts, duplicates);
-    } catch (error) {
-      this.#reject(call, error);
-    }
-    if (missAt < 0) return to === call.items.length ? this.#resolve(call) : undefined;
+    const settled = this.#handOut(call, verdicts, duplicates);
+    if (settled === verdicts.length) return to === call.items.length ? this.#resolve(call) : undefined;
+    verdicts.splice(0, settled);
     const miss = verdicts[0] as Miss;
     if (call.isOver) return miss.final ? undefined : miss;
     for (const verdict of verdicts) {
@@ -296,11 +290,33 @@ export class Session {
       else if (verdict.unknown) call.suspect(to, verdict.problem);
     }
     // A request that is refused as a whole may name an item behind others of this call.
-    const finalAt = miss.innocent ? verdicts.findIndex((one) => !isReceipt(one) && one.final) : miss.final ? 0 : -1;
+    const ends = (one: Verdict): boolean => !isReceipt(one) && one.final === true && !isPassed(call, one);
+    const finalAt = miss.innocent ? verdicts.findIndex(ends) : miss.final ? 0 : -1;
     if (finalAt < 0) return miss;
     if (call.sent === to) call.rewind();
-    this.#fail(call, faultOf(verdicts[finalAt] as Miss, call, call.items[from + receipts.length + finalAt]!, url));
+    this.#fail(call, faultOf(verdicts[finalAt] as Miss, call, call.items[from + settled + finalAt]!, url));
     return undefined;
+  }
+
+  /** Gives the call its receipts, and the refusals that it goes on after, up to the first other verdict. */
+  #handOut(call: Call, verdicts: readonly Verdict[], duplicates: number): number {
+    let at = 0;
+    while (at < verdicts.length) {
+      const from = at;
+      const first = verdicts[at]!;
+      if (isPassed(call, first)) at += 1;
+      else while (at < verdicts.length && isReceipt(verdicts[at]!)) at += 1;
+      if (at === from) break;
+      this.#progressAt = performance.now();
+      if (call.isOver) continue;
+      try {
+        if (isReceipt(first)) call.acknowledge(verdicts.slice(from, at) as Sequenced[], duplicates);
+        else call.passRefused(first.error?.why ?? first.problem);
+      } catch (error) {
+        this.#reject(call, error);
+      }
+    }
+    return at;
   }
 
   /** Every item of a batch is settled. */
@@ -396,4 +412,8 @@ export class Session {
     this.#calls.delete(call);
     return (call.isOver = true);
   }
+}
+
+function isPassed({ caller }: Call, verdict: Verdict): boolean {
+  return caller.onRefused !== undefined && !isReceipt(verdict) && verdict.code === 'ITEM_REFUSED';
 }

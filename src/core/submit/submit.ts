@@ -1,10 +1,10 @@
 // The client side of `seq submit`: cuts a byte stream into items with the keys `<prefix>:<number>`, and puts them into
 // the chain through a session. Nothing is skipped: the first item that cannot be taken ends the run, and the error has
-// its number.
+// its number. Only an item that the producer refuses is reported and passed over.
 import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Receipt } from '../base/ports.js';
 import { mostBytes } from './batch.js';
-import type { Outgoing } from './call.js';
+import type { Outgoing, Sequenced, Settled } from './call.js';
 import { Checkpoints, NOTHING_DONE, type Checkpoint } from './checkpoint.js';
 import { readItems, type RawItem } from './item-reader.js';
 import { submitStream } from './item-stream.js';
@@ -50,6 +50,11 @@ export interface SubmitOptions extends SequencersOptions, SessionOptions {
   onCheckpoint?(checkpoint: Checkpoint): void;
   /** Called with every item that has its receipt now, in order, each once. */
   onReceipts?(items: readonly RawItem[], receipts: readonly Receipt[]): void;
+  wantsResults?: boolean;
+  /** Hears of receipts, with their results, and of refused items. With it, the run goes on behind a refused item. */
+  onSettled?(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
+  /** Awaited before more items go out, and at the end. */
+  between?(): Promise<unknown>;
   /** Called before items go out. */
   onSending?(): void;
 }
@@ -62,6 +67,8 @@ export interface SubmitSummary {
   duplicates: number;
   /** Items that were sent again in this run and recognised: the first sending had arrived. */
   resent: number;
+  /** Items that the producer refused in this run. They count in `items`. */
+  refused: number;
   bytes: number;
   first: Receipt | null;
   last: Receipt | null;
@@ -84,7 +91,7 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
   const session = new Session(sequencers, options);
   const startedAt = performance.now();
   const { signal } = options;
-  const known = { duplicates: 0, resent: 0 };
+  const known = { duplicates: 0, resent: 0, refused: 0 };
   const report = (waiting: string, { items, bytes, last }: Checkpoint, resumed: number): void =>
     options.onProgress?.({ items, bytes, sent: items - resumed, duplicates: known.duplicates, last, waiting });
 
@@ -103,13 +110,25 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
     noun: plan.binary ? 'frame' : 'line',
     onSetback: tell,
     onSending: () => options.onSending?.(),
-    onReceipts(items, { receipts, duplicates, resent }) {
+    wantsResults: options.wantsResults,
+    between: async () => options.between?.(),
+    onRefused:
+      options.onSettled &&
+      ((item, refused) => {
+        done.advance([item], [null]);
+        known.refused += 1;
+        options.onSettled?.([item], [{ refused }]);
+        options.onCheckpoint?.(done.current);
+      }),
+    onReceipts(items, { receipts: sequenced, duplicates, resent }) {
+      const receipts = options.wantsResults ? sequenced.map(withoutResult) : sequenced;
       done.advance(items, receipts);
       // A block that existed when this run began holds nothing of this run, however often a batch was sent.
       const older = receipts.filter(({ height }) => height <= status.height).length;
       known.duplicates += older;
       known[resent ? 'resent' : 'duplicates'] += Math.max(0, Math.min(duplicates, receipts.length) - older);
       options.onReceipts?.(items, receipts);
+      options.onSettled?.(items, sequenced);
       options.onCheckpoint?.(done.current);
       tell();
     },
@@ -117,6 +136,10 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
   const { items, bytes, first, last } = done.current;
   const elapsedMs = performance.now() - startedAt;
   return { items, resumed: done.resumed, ...known, bytes, first, last, retries, url: session.url, elapsedMs };
+}
+
+function withoutResult({ result: _result, resultUnknown: _why, line: _line, ...receipt }: Sequenced): Receipt {
+  return receipt;
 }
 
 async function* keyed(

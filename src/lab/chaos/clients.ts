@@ -17,6 +17,8 @@ export interface ClientOptions {
   limitMs: number;
   /** Multiplies the pauses between two requests. */
   pace: number;
+  /** It asks for results, and now and then sends an old batch again to compare them. */
+  results?: boolean;
   /** When it aborts, clients send no new items. */
   finish: AbortSignal;
   /** When it aborts, clients give up their unfinished items. */
@@ -30,12 +32,15 @@ interface Pending extends ItemFate {
 }
 
 const MOST_BATCH = 4;
+/** Enough to reach back beyond a failover or a restart. */
+const MOST_REPEATED = 200;
 const MIB = 1024 * 1024;
 
 export class Client {
   private order = 0;
   private at = 0;
   private readonly asked: number[] = [];
+  private readonly committedBatches: Pending[][] = [];
 
   constructor(private readonly options: ClientOptions) {}
 
@@ -49,6 +54,7 @@ export class Client {
     const { prng, finish } = this.options;
     while (!finish.aborted) {
       await this.sendBatch();
+      if (this.committedBatches.length > 0 && prng.chance(0.2)) await this.repeat(prng.pick(this.committedBatches));
       await rest(this.options.pace * prng.int(5, 60), finish);
     }
   }
@@ -59,6 +65,7 @@ export class Client {
     const batch = Array.from({ length: prng.int(1, MOST_BATCH) }, () => this.make(true, prng.int(0, 200)));
     await this.sendUntilCommitted(batch);
     for (const item of batch) this.done(item);
+    if (this.options.results && this.committedBatches.push(batch) > MOST_REPEATED) this.committedBatches.shift();
     return batch.at(-1)!.receipt?.height ?? null;
   }
 
@@ -94,6 +101,11 @@ export class Client {
       this.done(item);
       await rest(this.options.pace * prng.int(20, 150), finish);
     }
+  }
+
+  /** Only the results are recorded: the items have their fate. */
+  private repeat(batch: readonly Pending[]): Promise<void> {
+    return this.sendUntilCommitted(batch.map((item) => ({ ...item, outcome: 'unknown' })));
   }
 
   private make(keyed: boolean, filler: number): Pending {
@@ -153,7 +165,7 @@ export class Client {
     for (const item of items) item.attempts++;
     return httpCall({
       url: urls[this.at]!,
-      path: '/v1/submit',
+      path: this.options.results ? '/v1/submit?wait=result' : '/v1/submit',
       method: 'POST',
       body,
       headers,
@@ -166,16 +178,21 @@ export class Client {
 
   /** One line of an answer: a receipt, or an error of this item alone. */
   private committed(item: Pending, line: string): void {
-    const { height, index, epoch, error } = JSON.parse(line) as {
+    const { height, index, epoch, error, result, resultUnknown } = JSON.parse(line) as {
       height?: number;
       index?: number;
       epoch?: number;
       error?: { code?: string };
+      result?: unknown;
+      resultUnknown?: string;
     };
     if (typeof height === 'number' && typeof index === 'number') {
       item.outcome = 'committed';
       item.receipt = { height, index, epoch: epoch ?? 0 };
       item.answeredAt = this.options.record.now();
+      const told = resultUnknown === undefined ? { result } : { unknown: resultUnknown };
+      if (this.options.results)
+        this.options.record.add({ is: 'result', t: item.answeredAt, token: item.token, ...told });
     } else if (error?.code === 'OUTCOME_UNKNOWN') item.outcome = 'unknown';
     else if (!['NOT_LEADER', 'BUSY', 'STOPPING', 'NO_LEADER'].includes(error?.code ?? '')) {
       this.options.record.trouble(this.options.name, 'answer', `${item.token} was answered with ${line.slice(0, 300)}`);

@@ -40,7 +40,21 @@ export interface ItemFate {
   attempts: number;
 }
 
-/** `/v1/head`: the committed head, confirmed by a quorum after `from`. */
+/** What a receipt said of its item's result. A key that is sent again has several. */
+type ResultTold = { is: 'result'; t: number; token: string } & ({ result: unknown } | { unknown: string });
+
+/** `/v1/query`. `after` null: a linearizable read. */
+interface AnswerRead {
+  is: 'answer';
+  from: number;
+  t: number;
+  who: string;
+  after: Height | null;
+  height: Height;
+  answer: unknown;
+}
+
+/** `/v1/head`, or `/v1/sync` with epoch 0: the committed head, confirmed by a quorum after `from`. */
 interface HeadRead {
   is: 'head';
   from: number;
@@ -122,7 +136,18 @@ interface Note {
 }
 
 export type Entry =
-  BlockSeen | ItemFate | HeadRead | StatusRead | LeaderCommit | Term | Move | Healing | Trouble | Note;
+  | BlockSeen
+  | ItemFate
+  | ResultTold
+  | AnswerRead
+  | HeadRead
+  | StatusRead
+  | LeaderCommit
+  | Term
+  | Move
+  | Healing
+  | Trouble
+  | Note;
 
 export interface ChainBlock {
   height: Height;

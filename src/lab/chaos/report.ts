@@ -25,6 +25,7 @@ export interface ChaosReport {
   nodeTimeoutMs: number;
   tls: boolean;
   exec: boolean;
+  apply: boolean;
   /** 0: the default lane alone. */
   lanes: number;
   rounds: number;
@@ -43,6 +44,10 @@ export interface ChaosReport {
     blocksRead: number;
     heads: number;
     statuses: number;
+    /** Receipts with a result, receipts that said that it is unknown, and answers to queries. */
+    results: number;
+    resultsUnknown: number;
+    answers: number;
     readmissions: number;
   };
   /**
@@ -130,6 +135,9 @@ export function countsOf(histories: readonly History[]): Omit<ChaosReport['count
     blocksRead: all('block').length,
     heads: all('head').length,
     statuses: all('status').length,
+    results: all('result').filter((one) => 'result' in one).length,
+    resultsUnknown: all('result').filter((one) => 'unknown' in one).length,
+    answers: all('answer').length,
   };
 }
 

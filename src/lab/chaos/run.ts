@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodePort } from '../../core/base/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
-import { JOURNAL, laneNames, pathsOf, sequencerNames } from '../plan.js';
+import { JOURNAL, laneNames, pathsOf, sequencerNames, TALLY } from '../plan.js';
 import { checkHistory } from './checkers/index.js';
 import { Client } from './clients.js';
 import { Prng } from './prng.js';
@@ -19,6 +19,7 @@ import { Memory } from './memory.js';
 import { LoopLag } from './loop-lag.js';
 import type { OpenStore } from './outcome.js';
 import { readFeedOf, readHeads, readNodes, readStatus, rest } from './readers.js';
+import { readAnswers } from './queries.js';
 import { Recorder } from './recorder.js';
 import { Credentials } from './faults/credentials.js';
 import { LogPipe } from './faults/log-pipe.js';
@@ -42,6 +43,8 @@ export interface ChaosOptions {
   tls: boolean;
   /** `exec`: a child of each sequencer makes the blocks. */
   producer: 'batch' | 'exec';
+  /** A child of each sequencer applies the items. Clients ask for results, and a reader sends queries. */
+  apply: boolean;
   /** Every sequencer runs so many lanes. 0: the default lane alone. */
   lanes: number;
   signal: AbortSignal;
@@ -67,6 +70,7 @@ const KEYED_CLIENTS = 3;
 const LATE_END_MS = 30_000;
 const STATUS_EVERY_MS = 250;
 const HEAD_EVERY_MS = 120;
+const QUERY_EVERY_MS = 40;
 const VISIT_EVERY_MS = 40;
 
 function faultNamed(name: string): Fault {
@@ -119,11 +123,12 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   }
 }
 
-function runArgsOf({ nodeTimeoutMs, producer }: ChaosOptions): string[] {
+function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
   return [
     ...['--node-timeout', `${nodeTimeoutMs}ms`, '--log-level', 'debug'],
     ...['--max-block-bytes', '5MiB', '--retain-blocks', '150', '--retain-bytes', '16MiB'],
     ...(producer === 'exec' ? ['--producer', 'exec', '--', process.execPath, JOURNAL] : []),
+    ...(apply ? ['--apply', '--', process.execPath, TALLY] : []),
   ];
 }
 
@@ -228,7 +233,7 @@ class Run {
       leader: () =>
         record.leader !== null && cluster.state(record.leader.name) === 'running' ? record.leader.name : null,
       big: this.big,
-      exec: options.producer === 'exec',
+      exec: options.producer === 'exec' || options.apply,
       ...tools,
     };
     for (const fault of options.faults) this.counts.set(fault, { fault, injected: 0, skipped: 0, why: '' });
@@ -288,6 +293,7 @@ class Run {
       record,
       limitMs: Math.max(3000, 8 * options.ttlMs),
       pace: paceOf(options),
+      results: options.apply,
       prng: new Prng(options.seed, `client ${name}`),
       finish: this.finish.signal,
       giveUp: this.giveUp.signal,
@@ -298,11 +304,17 @@ class Run {
     const { record, options } = this;
     const { signal } = this.readersEnd;
     const { sequencers, nodes } = this.first;
+    const queries = {
+      everyMs: QUERY_EVERY_MS * paceOf(options),
+      limitMs: Math.max(3000, 8 * options.ttlMs),
+      prng: new Prng(options.seed, 'queries'),
+    };
     return [
       ...sequencers.map(({ name, url }) => readFeedOf(name, url, record, signal)),
       ...sequencers.map((one) => readStatus(one, STATUS_EVERY_MS, record, signal)),
       readHeads(sequencers, HEAD_EVERY_MS * paceOf(options), new Prng(options.seed, 'heads'), record, signal),
       readNodes(nodes, options.nodeTimeoutMs, record, signal),
+      ...(options.apply ? [readAnswers({ sequencers, record, signal, ...queries })] : []),
     ];
   }
 
@@ -524,6 +536,7 @@ class Run {
     return {
       ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls },
       exec: options.producer === 'exec',
+      apply: options.apply,
       lanes: options.lanes,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],

@@ -3,7 +3,7 @@
 // The rest of the room speaks version 2. A child of version 1 gets the part of it that version 1 has.
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { fieldOf } from './json-text.js';
+import { fieldOf } from '../../format/json-text.js';
 
 export const NEWEST_PROTOCOL = 2;
 const MAX_REASON_LENGTH = 300;

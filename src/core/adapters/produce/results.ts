@@ -3,7 +3,7 @@
 // again after its restart cannot change what a submitter was told.
 import type { ItemResult } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
-import { fieldOf, partsOf } from './json-text.js';
+import { fieldOf, partsOf } from '../../format/json-text.js';
 
 export const MAX_RESULT_BYTES = 64 * 1024;
 const MEMORY_BYTES = 128 * 1024 * 1024;

@@ -7,7 +7,7 @@ import { envelope, HttpError, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 
 /** What needs the leader, or would keep this process waiting. */
-const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks)(?:\?.*)?)$/;
+const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|query|sync)(?:\?.*)?)$/;
 
 /** Null while the lane is led here, or by nobody that this process knows. `path`: below `/v1` of the lane. */
 function movedFailure({ id, lane, role, leader }: SequencerStatus, path: string): HttpFailure | null {

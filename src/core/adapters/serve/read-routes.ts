@@ -5,6 +5,7 @@ import { blockLine, writeFeed } from './feed.js';
 import { envelope, failureFrom, HttpError, malformed, unavailable } from './envelope.js';
 import { ID_HEADER } from './forward.js';
 import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from './limits.js';
+import { refuseOtherChain } from './other-chain.js';
 import type { Shares } from './shares.js';
 
 export interface ReadRouteOptions {
@@ -117,6 +118,7 @@ function feedRoutes(app: FastifyInstance, options: ReadRouteOptions): void {
 function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOptions): void {
   app.get(`${prefix}/head`, async (request) => {
     const api = apiOf(request);
+    refuseOtherChain(request, api);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
       const why = `no quorum confirmed it within ${headMs} ms`;

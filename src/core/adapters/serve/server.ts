@@ -1,7 +1,7 @@
 // The HTTP server of a host: fastify over the lanes that it runs. It decides who may call, how much one caller may
 // cost, and how requests end. When the process stops, every request and every live feed is finished or cut within a
 // bound. It knows nothing about Redis or the protocol.
-import type { ClientTls } from '../../base/http-call.js';
+import { Agents, type ClientTls } from '../../base/http-call.js';
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -21,6 +21,7 @@ import { LANE_PREFIX, laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
+import { queryRoutes } from './query-routes.js';
 import { FEED_ROUTE, readRoutes } from './read-routes.js';
 import { RecentSubmissions } from './recent-submissions.js';
 import { healthRoutes } from './health-routes.js';
@@ -91,6 +92,9 @@ export const DEFAULT_BOUNDS: Bounds = {
 
 const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
 
+/** Connections on which the reads of all lanes ask one leader for its head. */
+const READ_CONNECTIONS = 64;
+
 /** How long the last answer on a connection has to reach its caller. */
 const LINGER_MS = 1000;
 
@@ -131,6 +135,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const submissions = { open: 0, answeredAt: -Infinity };
   const bodies = new BodyReader();
   const recent = new RecentSubmissions();
+  const outgoing = {
+    connectMs: bounds.connectMs,
+    outgoingToken: () => tokensOf(options)?.()[0].token,
+    ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
+  };
+  const agents = new Agents({}, READ_CONNECTIONS);
+  app.addHook('onClose', () => agents.close());
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
   for (const one of [
@@ -146,6 +157,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       closing: closing.signal,
       draining: () => directory.draining,
     });
+    queryRoutes(app, { ...one, ...outgoing, agents, readMs: Math.max(bounds.headMs, bounds.holdMs) });
     traceRoute(app, { ...one, recent });
     submitRoute(app, {
       ...shared,
@@ -153,10 +165,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       submissions,
       recent,
       submitMs: bounds.submitMs,
-      connectMs: bounds.connectMs,
       holdMs: bounds.holdMs,
-      outgoingToken: () => tokensOf(options)?.()[0].token,
-      ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
+      ...outgoing,
     });
   }
   lanesRoute(app, directory);
@@ -317,6 +327,8 @@ function createApp(
           'POST /v1/submit',
           'GET /v1/blocks/HEIGHT',
           'GET /v1/blocks?from=HEIGHT',
+          'POST /v1/query',
+          'GET /v1/sync',
           'GET /v1/head',
           'GET /v1/status',
           'GET /v1/trace?key=KEY',
@@ -364,7 +376,7 @@ function scopeOf({ method, url }: FastifyRequest): Scope | null {
   const path = url.split('?', 1)[0]!;
   if (/^\/v1(\/lanes\/[^/]+)?\/(status|head)$/.test(path)) return null;
   if (path === '/metrics' || path === '/readyz' || path === '/leader') return 'metrics';
-  return method === 'POST' ? 'submit' : 'read';
+  return method === 'POST' && !/^\/v1(\/lanes\/[^/]+)?\/query$/.test(path) ? 'submit' : 'read';
 }
 
 function authorize(tokens: NonNullable<HttpServerOptions['tokens']>) {

@@ -43,7 +43,8 @@ export async function withResults(answer: string, api: SequencerApi): Promise<st
       continue;
     }
     bytes += Buffer.byteLength(result.json);
-    lines[at] = bytes > MOST_RESULT_BYTES ? `${receipt}${ASK_AGAIN}` : `${receipt}${KNOWN}${result.json}}`;
+    // The first one always fits, so that a caller who asks again gets further.
+    lines[at] = bytes > MOST_RESULT_BYTES && nth > 0 ? `${receipt}${ASK_AGAIN}` : `${receipt}${KNOWN}${result.json}}`;
   }
   return lines.join('\n');
 }

@@ -1,5 +1,6 @@
 // All checkers of a chaos run. Each is pure: history → anomalies with their witness.
 import type { Anomaly, Checker, History } from '../history.js';
+import { resultsAndAnswers } from './application.js';
 import { chainLinks, nodesIdentical, oneBlockPerHeight, readersInOrder, storesNeverGoBack } from './chain.js';
 import { childrenSawTheChain } from './children.js';
 import { clientOrder, itemsAsTold } from './items.js';
@@ -20,6 +21,7 @@ const CHECKERS: readonly Checker[] = [
   epochsUnique,
   epochsRise,
   linearizable,
+  resultsAndAnswers,
   lanesRest,
   healsInTime,
   everyKeyedItemAnswered,

@@ -1,7 +1,8 @@
 // Is the history that of one append-only log? An append is a submitted item with its place. A read is `/v1/head`: a
 // prefix, up to and including all items of a height. The places fix the order that any explanation must have, so no
 // search is needed. The log is linearizable exactly when this holds: no operation that ended before another began comes
-// after it in that order. Feeds and status may be behind, because one sequencer's store answers them. They are never
+// after it in that order. `/v1/sync` and a query are reads, too: a query shows the prefix that its state has applied.
+// A query with `after`, feeds and status may be behind, because one sequencer's store answers them. They are never
 // ahead: everything that they show was committed at that time. Read by key, the log has every keyed item once: an item
 // that is twice in the chain is an anomaly, whoever was told what.
 import type { Anomaly, History } from '../history.js';
@@ -45,6 +46,16 @@ function operationsOf(history: History): Operation[] {
       height: head.height,
       index: Infinity,
       entry: head,
+    });
+  }
+  for (const entry of only(history, 'answer')) {
+    operations.push({
+      what: `${entry.who} answered a query from its state at ${entry.height}`,
+      begin: entry.after === null ? entry.from : Infinity,
+      end: entry.t,
+      height: entry.height,
+      index: Infinity,
+      entry,
     });
   }
   for (const entry of [...only(history, 'status'), ...only(history, 'block')]) {

@@ -1,7 +1,7 @@
 // Faults of what stands around a sequencer where it is deployed: its disk, its log collector, its child, the links and
 // proxies on its way to the nodes, and credentials that change.
 import { readFileSync } from 'node:fs';
-import { JOURNAL } from '../../plan.js';
+import { JOURNAL, TALLY } from '../../plan.js';
 import type { PrivateCluster } from '../../private-cluster.js';
 import { SlowLink } from '../../tcp-proxy.js';
 import { command } from './control.js';
@@ -94,10 +94,11 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   },
   {
     name: 'kill-child',
-    help: "SIGKILL of a sequencer's child (with --producer exec, on Linux)",
-    aim: (setting, prng) => (setting.exec ? aSequencer(setting, prng) : { skip: 'it needs --producer exec' }),
+    help: "SIGKILL of a sequencer's child (with --producer exec or --apply, on Linux)",
+    aim: (setting, prng) =>
+      setting.exec ? aSequencer(setting, prng) : { skip: 'it needs --producer exec or --apply' },
     begin: async ({ cluster }, target) => {
-      process.kill(journalOf(cluster.pid(target)), 'SIGKILL');
+      process.kill(childOf(cluster.pid(target)), 'SIGKILL');
       return { what: `kill -9 the child of ${target}`, holdMs: 0, heal: async () => undefined };
     },
   },
@@ -118,9 +119,10 @@ function serversOf(cluster: PrivateCluster): TellServers {
 }
 
 /** The pid of the sequencer's child. Throws while it has none. */
-function journalOf(sequencer: number): number {
+function childOf(sequencer: number): number {
   const children = readFileSync(`/proc/${sequencer}/task/${sequencer}/children`, 'utf8').match(/\d+/g) ?? [];
-  const child = children.find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')[1] === JOURNAL);
+  const scriptOf = (pid: string): string => readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')[1] ?? '';
+  const child = children.find((pid) => [JOURNAL, TALLY].includes(scriptOf(pid)));
   if (child === undefined) throw new Error('it has no child at the moment');
   return Number(child);
 }

@@ -1,0 +1,174 @@
+// Asks the application's state a query, at any sequencer that can answer it (docs/APPLICATIONS.md). A query changes
+// nothing, so it is repeated freely, except after the error that says that a child has failed at it.
+import { backoffMs, jittered } from '../base/backoff.js';
+import { isErrorCode } from '../base/error-codes.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { httpCall } from '../base/http-call.js';
+import { advice } from '../base/steps.js';
+import { pause } from '../nodes/pause.js';
+import { askStatus } from '../nodes/sequencer-client.js';
+import { systemClock } from '../nodes/system-clock.js';
+import type { Height } from '../protocol/types.js';
+import { accessFault, interruptedFault, type Fault } from './faults.js';
+import { onAbort } from './on-abort.js';
+import { STATUS_MS, whyNobody, type Sequencers, type Target } from './sequencers.js';
+
+export interface QueryRequest {
+  json: string;
+  /** A height or a cursor. Absent: the read is linearizable. */
+  after?: string | undefined;
+  signal: AbortSignal;
+}
+
+/** `body`: the sequencer's JSON, in which numbers have all their digits. */
+export interface Answered {
+  height: Height;
+  answer: unknown;
+  body: string;
+}
+
+/** `lacks`: this sequencer answers no queries at all. */
+type Attempt = Answered | { problem: string; lacks?: boolean };
+
+const BACKOFF = { firstMs: 20, mostMs: 1000 };
+const ATTEMPT_MS = 30_000;
+/** While an answer is awaited, this often the sequencer is asked whether it lives. */
+const WATCH_MS = 500;
+const MAX_REPLY_BYTES = 5 * 1024 * 1024;
+const HEADERS = { 'content-type': 'application/json' };
+/** These come with 4xx, and another sequencer may answer. */
+const PASSING = new Set(['LANE_NOT_FOUND', 'LANE_MOVED', 'WRONG_CLUSTER', 'REQUEST_TIMEOUT']);
+
+export class Querier {
+  /** The sequencer that answered last. */
+  #known: Target | undefined;
+  /** Calls that wait at the same time share their questions for a status. */
+  readonly #shared = new Map<string, Promise<unknown>>();
+
+  constructor(
+    private readonly sequencers: Sequencers,
+    private readonly giveUpMs: number,
+  ) {}
+
+  /** Rejects with a SeqError. */
+  async query(request: QueryRequest): Promise<Answered> {
+    const { signal } = request;
+    const giveUpAt = performance.now() + this.giveUpMs;
+    for (let round = 0; ; round++) {
+      throwIfAborted(signal);
+      const { targets, why, isAll } = await this.#targets(round);
+      const misses: Exclude<Attempt, Answered>[] = [];
+      for (const target of targets) {
+        const attempt = await this.#attempt(target, request);
+        if (!('problem' in attempt)) return ((this.#known = target), attempt);
+        throwIfAborted(signal);
+        if (this.#known === target) this.#known = undefined;
+        misses.push(attempt);
+      }
+      const problems = misses.map(({ problem }) => problem).join('; ');
+      if (isAll && misses.length > 0 && misses.every(({ lacks }) => lacks)) throw failed(noStateMachine(problems));
+      if (round === 0) continue;
+      if (performance.now() >= giveUpAt) throw failed(this.#givingUp(targets.length === 0, problems || why));
+      await pause(systemClock, jittered(backoffMs(BACKOFF, round), Math.random()), signal);
+    }
+  }
+
+  /** At first the sequencer that answered last, or the leader, whose reads are the fastest. Then all. */
+  async #targets(round: number): Promise<{ targets: Target[]; why: string; isAll: boolean }> {
+    const { sequencers } = this;
+    const { signal } = new AbortController();
+    if (round === 0) {
+      const target = this.#known ?? (await this.#share('search', () => sequencers.search(signal))).target;
+      return { targets: target ? [target] : [], why: '', isAll: false };
+    }
+    const answers = await this.#share('all', () => sequencers.ask(signal));
+    const hopeless = sequencers.hopeless(answers);
+    if (hopeless) throw failed(hopeless);
+    const rank = ({ status }: Target): number => (status.role === 'leader' ? 0 : 1);
+    const targets = answers.filter((one) => one.answered).sort((a, b) => rank(a) - rank(b));
+    return { targets, why: whyNobody(answers), isAll: true };
+  }
+
+  async #attempt({ url, status }: Target, { json, after, signal }: QueryRequest): Promise<Attempt> {
+    const { access, forwarding } = this.sequencers;
+    const stop = new AbortController();
+    const unwatch = onAbort(signal, () => stop.abort());
+    const watch = async (): Promise<void> => {
+      // On a connection of its own: the kept ones may all wait for this sequencer.
+      const alone = { ...access, agents: undefined };
+      const { answered } = await this.#share(url, () => askStatus(url, alone, STATUS_MS));
+      if (answered) timer?.refresh();
+      else if (timer) stop.abort(`${status.id} does not answer any more`);
+    };
+    let timer: NodeJS.Timeout | undefined = setTimeout(() => void watch(), WATCH_MS);
+    const query = new URLSearchParams({ chain: `${status.cluster}/${status.lane}`, ...(after && { after }) });
+    if (signal.aborted) stop.abort();
+    const answer = await httpCall({
+      ...{ url, path: `/v1/query?${query.toString()}`, method: 'POST', body: Buffer.from(json), headers: HEADERS },
+      ...{ ...access, limitMs: ATTEMPT_MS, connectMs: STATUS_MS, maxReplyBytes: MAX_REPLY_BYTES, signal: stop.signal },
+    });
+    clearTimeout(timer);
+    timer = undefined;
+    unwatch();
+    if (answer.outcome !== 'answered') return { problem: answer.why };
+    const body = answer.body.toString('utf8');
+    const said = parseObject(body);
+    if (answer.status === 200 && said && Number.isSafeInteger(said['height']) && 'answer' in said)
+      return { height: said['height'] as Height, answer: said['answer'], body };
+    const error = errorWord(said);
+    if (error === undefined) return { problem: inBetween(answer) };
+    forwarding.heed(url, error);
+    if (error.code === 'NO_ROUTE') return { problem: `${status.id} is of a release without queries`, lacks: true };
+    const problem = `${error.message} (${error.why})`;
+    if (answer.status >= 500 || PASSING.has(error.code)) return { problem, lacks: error.code === 'NO_STATE_MACHINE' };
+    throw failed(accessFault(error.code, [{ url }], problem) ?? refusal(error));
+  }
+
+  #share<T>(name: string, ask: () => Promise<T>): Promise<T> {
+    const shared = this.#shared;
+    if (!shared.has(name))
+      shared.set(
+        name,
+        ask().finally(() => shared.delete(name)),
+      );
+    return shared.get(name) as Promise<T>;
+  }
+
+  #givingUp(nobody: boolean, why: string): Fault {
+    return {
+      code: nobody ? 'NO_SEQUENCER' : 'STATE_NOT_READY',
+      exit: nobody ? EXIT.noQuorum : EXIT.tryAgain,
+      message: `no sequencer answered the query for ${this.giveUpMs} ms`,
+      why,
+      next: [...this.sequencers.statusSteps, advice('ask again')],
+      retryable: true,
+    };
+  }
+}
+
+function refusal({ code, message, why, facts: { next } }: ErrorWord): Fault {
+  const exit = code === 'TOKEN_SCOPE' ? EXIT.denied : code === 'CURSOR_LOST' ? EXIT.precondition : EXIT.data;
+  const steps = Array.isArray(next) ? next.filter((step) => typeof step === 'string').slice(0, 4) : [];
+  return { code: isErrorCode(code) ? code : 'REFUSED', exit, message, why, next: steps.map(advice) };
+}
+
+function noStateMachine(why: string): Fault {
+  return {
+    code: 'NO_STATE_MACHINE',
+    exit: EXIT.precondition,
+    message: 'none of the sequencers that answer has a child that takes queries',
+    why,
+    next: [advice('run the sequencers with --apply -- CMD, where CMD says hello with "features":["query"]')],
+  };
+}
+
+function throwIfAborted({ aborted, reason }: AbortSignal): void {
+  if (!aborted) return;
+  const why = reason instanceof Error ? reason.message : 'the caller asked for it';
+  throw failed({ ...interruptedFault(0, reason), message: 'the query was ended before its answer', why, next: [] });
+}
+
+function failed(fault: Fault): SeqError {
+  return new SeqError({ ...fault, changed: 'nothing' });
+}

@@ -1,0 +1,42 @@
+// Do results and answers agree with the chain? The child (examples/tally.mjs) gives its whole state for each, so the
+// chain says what every one must be, on whichever sequencer and after whichever restart. Whether an answer was fresh
+// enough is judged in linearizable.ts.
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { only, type Anomaly, type History } from '../history.js';
+
+interface Tally {
+  count: number;
+  digest: string;
+}
+
+export function resultsAndAnswers(history: History): Anomaly[] {
+  const [results, answers] = [only(history, 'result'), only(history, 'answer')];
+  if (results.length + answers.length === 0) return [];
+  let state: Tally = { count: 0, digest: '' };
+  const afterItem = new Map<string, Tally>();
+  const afterBlock = new Map([[0, state]]);
+  for (const { height, items } of history.chain) {
+    for (const { token } of items) {
+      const digest = createHash('sha256').update(`${state.digest} ${token}`).digest('hex').slice(0, 16);
+      state = { count: state.count + 1, digest };
+      if (!afterItem.has(token)) afterItem.set(token, state);
+    }
+    afterBlock.set(height, state);
+  }
+  const anomalies: Anomaly[] = [];
+  const found = (what: string, ...witness: unknown[]) => anomalies.push({ checker: 'application', what, witness });
+  for (const entry of results) {
+    const expected = afterItem.get(entry.token);
+    if ('result' in entry && !isDeepStrictEqual(entry.result, expected))
+      found(`${entry.token} got another result than its place in the chain gives`, entry, { expected });
+  }
+  for (const entry of answers) {
+    const { who, height, after, answer } = entry;
+    const expected = afterBlock.get(height);
+    if (!isDeepStrictEqual(answer, expected))
+      found(`${who} answered with another state than the chain gives at height ${height}`, entry, { expected });
+    if (after !== null && height < after) found(`${who} answered at height ${height}, asked after ${after}`, entry);
+  }
+  return anomalies;
+}
