@@ -1,12 +1,13 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
 // announced feeds.
+import { backupForeign } from '../../core/adapters/backup/errors.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
 import type { Cursor } from '../../core/format/cursor.js';
 import type { Height } from '../../core/protocol/types.js';
-import type { Archive } from '../../core/read/tail-archive.js';
+import { together, type Archive } from '../../core/read/tail-archive.js';
 import { laneAddresses } from '../../core/nodes/sequencer-client.js';
 import { peerArchive } from '../../core/read/tail-peer.js';
 import type { CallerAccess } from './caller.js';
@@ -33,12 +34,14 @@ export interface ArchiveOptions {
 
 type Local = Pick<ArchiveOptions, 'lane' | 'store' | 'backup' | 'onClose' | 'signal'>;
 
+type LocalArchive = Archive & { first(): Height; head(): Height };
+
 const PEER_LIMIT_MS = 5000;
 
-/** The store and the backup that were named, each with the height at which it ends. */
-async function localArchives(options: Local): Promise<(Archive & { head: () => Height })[]> {
+/** The store and the backup that were named, each with its range. */
+async function localArchives(options: Local): Promise<LocalArchive[]> {
   const { lane, store, backup, onClose, signal = new AbortController().signal } = options;
-  const archives: (Archive & { head: () => Height })[] = [];
+  const archives: LocalArchive[] = [];
   if (store !== undefined) {
     const { openStoreReader } = await import('../../core/adapters/store/lmdb-reader.js');
     const reader = openStoreReader(store, lane);
@@ -46,6 +49,7 @@ async function localArchives(options: Local): Promise<(Archive & { head: () => H
     archives.push({
       name: `the store ${store}`,
       id: store,
+      first: () => reader.first(),
       head: () => reader.head().height,
       async *read(from, to) {
         yield* reader.range(from, to);
@@ -55,8 +59,8 @@ async function localArchives(options: Local): Promise<(Archive & { head: () => H
   }
   if (backup !== undefined) {
     const { backupChain, openTarget } = await import('./backups.js');
-    const { head, read } = await backupChain(await openTarget(backup, signal, onClose), lane);
-    archives.push({ name: `the backup ${backup}`, id: backup, head: () => head, read });
+    const { first, head, read } = await backupChain(await openTarget(backup, signal, onClose), lane);
+    archives.push({ name: `the backup ${backup}`, id: backup, first: () => first, head: () => head, read });
   }
   return archives;
 }
@@ -66,13 +70,20 @@ export async function* readOffline(
   options: Local & { from: Height | 'floor' | 'head'; to: Height | undefined; cursor?: Cursor | undefined },
 ): AsyncGenerator<CommittedBlock> {
   const { from, to = Infinity, cursor } = options;
-  const [archive] = (await localArchives(options)).sort((a, b) => b.head() - a.head());
-  const head = archive!.head();
-  const first = Math.max(1, from === 'floor' ? 1 : from === 'head' ? head : from);
-  if (cursor && cursor.height > head) throw notInArchive(archive!, cursor);
-  for await (const block of archive!.read(first, Math.min(to, head), options.signal)) {
-    if (block.height === cursor?.height && block.hash !== cursor.hash) throw notInArchive(archive!, cursor);
+  const archives = (await localArchives(options)).sort((a, b) => b.head() - a.head());
+  const [newest, other] = [archives[0]!, archives[1]];
+  const head = newest.head();
+  const floor = other && other.head() >= newest.first() - 1 ? Math.min(other.first(), newest.first()) : newest.first();
+  const first = Math.max(1, from === 'floor' ? floor : from === 'head' ? head : from);
+  if (cursor && cursor.height > head) throw notInArchive(newest, cursor);
+  let parent: string | undefined;
+  const archive = first < newest.first() ? together(archives) : newest;
+  for await (const block of archive.read(first, Math.min(to, head), options.signal)) {
+    if (block.height === cursor?.height && block.hash !== cursor.hash) throw notInArchive(archive, cursor);
     options.signal?.throwIfAborted();
+    if (block.parent !== (parent ?? block.parent))
+      throw backupForeign(options.backup ?? '', `block ${block.height} does not follow the block below it`);
+    parent = block.hash;
     yield block;
   }
 }

@@ -1,8 +1,8 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import { currentChains, headOf, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
+import { currentChains, firstOf, headOf, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
 import { backupNotFound } from '../../core/adapters/backup/errors.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
-import { mustHold, readBackup } from '../../core/adapters/backup/read.js';
+import { mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
 import type { BackupSource } from '../../core/adapters/backup/save.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import type { Watcher } from '../../core/adapters/backup/verify.js';
@@ -33,8 +33,8 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
   const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
   const chains = folder.lanes.map((name) => {
-    const { cluster, lane, generation, config, head, range } = folder.chainOf(name)!;
-    return { note: { cluster, lane, generation, config }, head: head().height, read: range };
+    const { cluster, lane, generation, config, first, head, range } = folder.chainOf(name)!;
+    return { note: { cluster, lane, generation, config }, first: first(), head: head().height, read: range };
   });
   return { chains, registry: folder.registry };
 }
@@ -45,21 +45,29 @@ export interface Restore extends Watcher {
   /** Every lane without it. */
   lane: string | undefined;
   toHeight: Height | undefined;
+  /** The store may begin here. It begins lower where its remembered keys need that. */
+  fromHeight?: Height | undefined;
 }
 
-/** Progress is counted in blocks. Resolves with the height of each restored lane. */
-export async function restoreBackup(request: Restore): Promise<{ chain: NotedChain; height: Height }[]> {
-  const { target, toHeight, signal } = request;
+/** Progress is counted in blocks. Resolves with the range of each restored lane. */
+export async function restoreBackup(request: Restore): Promise<{ chain: NotedChain; first: Height; height: Height }[]> {
+  const { target, toHeight, fromHeight, signal } = request;
   const catalog = await requireCatalog(target, request.lane);
   const chains = currentChains(catalog, target.name);
   if (toHeight !== undefined && chains.length > 1)
     throw usageError(`--to-height needs --lane: the backup has ${chains.length} lanes, each with its own heights`, []);
-  const wanted = chains.map((chain) => ({ chain, height: toHeight ?? headOf(chain) }));
-  for (const { chain, height } of wanted) {
+  const wanted = chains.map((chain) => ({ chain, first: 1, height: toHeight ?? headOf(chain) }));
+  for (const lane of wanted) {
+    const { chain, height } = lane;
     if (height > headOf(chain)) throw backupNotFound(target.name, `block ${height}: it ends at ${headOf(chain)}`);
-    mustHold(target, chain, 1, height);
+    lane.first = firstOf(chain, height);
+    if (fromHeight !== undefined && fromHeight > lane.first && height > 0) {
+      mustHold(target, chain, height, height);
+      lane.first = Math.min(fromHeight, await windowFrom(target, chain, height));
+    }
+    mustHold(target, chain, lane.first, height);
   }
-  const total = wanted.reduce((sum, { height }) => sum + height, 0);
+  const total = wanted.reduce((sum, { first, height }) => sum + height - first + 1, 0);
   let done = 0;
   async function* counted(parts: AsyncIterable<CommittedBlock[]>): AsyncGenerator<CommittedBlock[]> {
     for await (const blocks of parts) {
@@ -71,7 +79,10 @@ export async function restoreBackup(request: Restore): Promise<{ chain: NotedCha
   const { restoreStore } = await import('../../core/adapters/store/restore.js');
   await restoreStore(
     request.dir,
-    wanted.map(({ chain, height }) => ({ ...chain.note, blocks: counted(readBackup(target, chain, 1, height)) })),
+    wanted.map(({ chain, first, height }) => ({
+      ...chain.note,
+      blocks: counted(readBackup(target, chain, first, height)),
+    })),
     catalog.registry,
   );
   return wanted;
@@ -81,9 +92,10 @@ export async function restoreBackup(request: Restore): Promise<{ chain: NotedCha
 export async function backupChain(
   target: BackupTarget,
   lane: string,
-): Promise<{ head: Height; read(from: Height, to: Height): AsyncIterable<CommittedBlock> }> {
+): Promise<{ first: Height; head: Height; read(from: Height, to: Height): AsyncIterable<CommittedBlock> }> {
   const [chain] = currentChains(await requireCatalog(target, lane), target.name);
   return {
+    first: firstOf(chain!),
     head: headOf(chain!),
     async *read(from, to) {
       for await (const blocks of readBackup(target, chain!, from, to)) yield* blocks;

@@ -1,6 +1,13 @@
 // What the backup commands answer.
-import { gapsIn, headOf, type Catalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
-import { describeDamage, type Damage } from '../../core/adapters/backup/errors.js';
+import {
+  firstOf,
+  gapsIn,
+  headOf,
+  neverSaved,
+  type Catalog,
+  type NotedChain,
+} from '../../core/adapters/backup/catalog.js';
+import { describeDamage, laneName, type Damage } from '../../core/adapters/backup/errors.js';
 import type { SavedChain } from '../../core/adapters/backup/save.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -28,24 +35,39 @@ export function presentSaved(target: string, lanes: SavedChain[], asOfMs: number
 function lanesOf({ chains }: Catalog): {
   lane: string;
   cluster: string | null;
+  firstHeight: Height;
   height: Height;
   missingBlocks: number;
   files: number;
   bytes: number;
 }[] {
-  return chains.map(({ lane, note, segments }) => ({
+  return chains.map(({ lane, note, segments, begins }) => ({
     lane,
     cluster: note ? `${note.cluster}.${note.generation}` : null,
+    firstHeight: firstOf({ segments, begins }),
     height: headOf({ segments }),
-    missingBlocks: sum(gapsIn(segments, 1, headOf({ segments })).map(({ from, to }) => to - from + 1)),
+    missingBlocks: sum(
+      gapsIn(segments, firstOf({ segments, begins }), headOf({ segments })).map(({ from, to }) => to - from + 1),
+    ),
     files: segments.length,
     bytes: sum(segments.map(({ bytes }) => bytes)),
   }));
 }
 
+/** A backup that begins above block 1 has no gap. One that was continued above a gap has. */
+function gapWarnings({ chains }: Catalog): string[] {
+  return chains.flatMap((chain) =>
+    neverSaved(chain, headOf(chain))
+      .filter(({ from }) => from > 1)
+      .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`),
+  );
+}
+
+const FIRST = number('firstHeight', 'FIRST');
 const HELD = [
   LANE,
   { key: 'cluster' },
+  FIRST,
   number('height'),
   number('missingBlocks', 'MISSING'),
   number('files'),
@@ -57,7 +79,7 @@ export function presentCatalog(target: string, catalog: Catalog): Result {
   return {
     data: { target, lanes },
     tables: [{ columns: HELD, rows: lanes.map(named) }],
-    warnings: catalog.damagedNotes.map(describeDamage),
+    warnings: [...catalog.damagedNotes.map(describeDamage), ...gapWarnings(catalog)],
   };
 }
 
@@ -72,10 +94,12 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
   }));
   const data = { target, lanes, damages };
   if (found.length === 0) {
-    const blocks = count(sum(lanes.map(({ height }) => height)), 'block');
+    const blocks = count(sum(lanes.map(({ firstHeight, height }) => height - firstHeight + 1)), 'block');
     return {
       data,
       verdict: ok(`every hash and link of ${blocks} holds`),
+      warnings: gapWarnings(catalog),
+      next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
       tables: [{ columns: HELD, rows: lanes.map(named) }],
     };
   }
@@ -102,17 +126,18 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
 export function presentRestored(
   target: string,
   store: string,
-  restored: { chain: NotedChain; height: Height }[],
+  restored: { chain: NotedChain; first: Height; height: Height }[],
 ): Result {
-  const lanes = restored.map(({ chain: { lane, note }, height }) => ({
+  const lanes = restored.map(({ chain: { lane, note }, first, height }) => ({
     lane,
     cluster: `${note.cluster}.${note.generation}`,
+    firstHeight: first,
     height,
   }));
   return {
     data: { target, store, lanes },
     verdict: ok(`${store} is a store of ${count(lanes.length, 'lane')}`),
-    tables: [{ columns: [LANE, { key: 'cluster' }, number('height')], rows: lanes.map(named) }],
+    tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height')], rows: lanes.map(named) }],
     next: [
       advice('if the cluster still runs, start a sequencer with this --store: it fetches the newer blocks'),
       advice('after the loss of all nodes and stores, give this --store to seq cluster recover (docs/BACKUP.md)'),

@@ -4,6 +4,7 @@ import { restoreBackup } from '../../cli/compose/backups.js';
 import { presentRestored } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { heightFlag } from '../../cli/support/flags.js';
+import { parseCount } from '../../cli/support/units.js';
 
 export default class BackupRestore extends BackupCommand {
   static override summary = 'Make a new store from a backup';
@@ -16,14 +17,21 @@ export default class BackupRestore extends BackupCommand {
   static override args = TARGET_ARG;
   static override flags = {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'directory of the new store' }),
+    'from-height': Flags.string({
+      helpValue: 'HEIGHT|head',
+      description: 'leave out the blocks below it, except those that the remembered keys need',
+    }),
     'to-height': heightFlag({ description: 'the last block to restore (of one lane)' }),
   };
   protected readonly kind = 'backup.restore';
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupRestore);
+    const from = flags['from-height'];
+    const fromHeight =
+      from === 'head' ? Infinity : from === undefined ? from : parseCount(from, '--from-height', 1, 'head or ');
     const target = await this.openTarget(args.target);
-    const wanted = { dir: flags.store, lane: flags.lane, toHeight: flags['to-height'] };
+    const wanted = { dir: flags.store, lane: flags.lane, fromHeight, toHeight: flags['to-height'] };
     this.step('restoring the store');
     const restored = await restoreBackup({ target, ...wanted, ...this.watcher('restored', 'blocks') });
     return presentRestored(args.target, flags.store, restored);

@@ -1,6 +1,7 @@
 // A store or a backup may begin above block 1 (docs/DISK.md). A reader below that is told where, and gets no gap.
 import type { Height } from '../protocol/types.js';
 import { EXIT, SeqError } from './errors.js';
+import type { CommittedBlock } from './ports.js';
 import { advice, blank, seq } from './steps.js';
 
 export class BlockTrimmed extends SeqError {
@@ -22,4 +23,16 @@ export class BlockTrimmed extends SeqError {
       ],
     });
   }
+}
+
+/** One lane's blocks in the backup of `seq run --backup`. Reads throw BACKUP_UNREACHABLE or BACKUP_DAMAGED. */
+export interface BackedBlocks {
+  /** This process has seen that the backup holds its chain up to here. */
+  savedTo(): Height;
+  /** The lowest height from which the backup holds every block up to `to`. Undefined when it lacks `to`. */
+  firstBelow(to: Height): Promise<Height | undefined>;
+  /** The lowest block of the de-duplication window at the backup's head. Undefined when it holds no block. */
+  keysFrom(): Promise<Height | undefined>;
+  /** Linked blocks, as far as the backup goes. Throws BLOCK_TRIMMED below its first block. */
+  read(from: Height, to: Height): AsyncIterable<CommittedBlock>;
 }

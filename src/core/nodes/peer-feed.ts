@@ -3,7 +3,6 @@
 // that the caller has (`after`). The caller may know the last block of the range from the nodes (`anchor`). Then no
 // block is handed out before the chain has reached it. Without an end (`to`) the feed is live: it ends when the
 // peer ends it. No hash covers the epoch: that is only the peer's claim.
-// Memory: 32 bytes a block while proving, and at most `keepBytes` of payload.
 import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
@@ -14,6 +13,7 @@ import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
+import { provenRange } from './proven-range.js';
 
 export interface PeerRange {
   /** Base URL of the peer's HTTP server. */
@@ -38,11 +38,6 @@ export interface PeerRange {
   onRefusal?(word: ErrorWord): void;
 }
 
-/**
- * The largest number of blocks proven in one call: 32 MiB of hashes. Without an anchor, ask for longer ranges piece by
- * piece.
- */
-const MAX_PROVEN_BLOCKS = 1_048_576;
 const MAX_OTHER_BYTES = 64 * 1024;
 const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
 
@@ -84,52 +79,10 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
     if (to === undefined || to > range.after.height) yield* linked(range, range.after, to);
     return;
   }
-  const count = to - range.after.height;
-  if (count <= 0) return;
-  if (count > MAX_PROVEN_BLOCKS)
-    throw new SeqError({
-      code: 'RANGE_TOO_LONG',
-      exit: EXIT.data,
-      message: `${count} blocks cannot be proven in one go`,
-      why: `at most ${MAX_PROVEN_BLOCKS} at a time`,
-      changed: 'nothing',
-      next: [advice('copy the store of another sequencer instead')],
-    });
-
-  const proven = Buffer.alloc(count * 32);
-  const keepBytes = range.keepBytes ?? 64 * 1024 * 1024;
-  let kept: CommittedBlock[] | null = [];
-  let bytes = 0;
-  let last = range.after.hash;
-  for await (const block of linked(range, range.after, to)) {
-    proven.write(block.hash, (block.height - range.after.height - 1) * 32, 'hex');
-    last = block.hash;
-    bytes += block.data.length + 256;
-    if (kept && bytes > keepBytes) kept = null;
-    kept?.push(block);
-  }
-  if (last !== range.anchor)
-    throw peerError(
-      range.url,
-      'CHAIN_MISMATCH',
-      `its block ${to} is ${last?.slice(0, 12)}…, not ${range.anchor.slice(0, 12)}…`,
-      'the nodes prove another block at that height',
-    );
-  if (kept) {
-    yield* kept;
-    return;
-  }
-  for await (const block of linked(range, range.after, to)) {
-    const at = (block.height - range.after.height - 1) * 32;
-    if (proven.toString('hex', at, at + 32) !== block.hash)
-      throw peerError(
-        range.url,
-        'CHAIN_MISMATCH',
-        `its block ${block.height} is not the one it showed before`,
-        'a feed never changes',
-      );
-    yield block;
-  }
+  yield* provenRange((from, last) => linked(range, { height: from - 1, hash: null }, last), {
+    ...{ after: range.after, to, anchor: range.anchor, pieceBytes: range.keepBytes },
+    mismatch: (what, why) => peerError(range.url, 'CHAIN_MISMATCH', what, why),
+  });
 }
 
 /** Reads the feed once. Every block must have the right height, the right parent and the right hash. */

@@ -6,6 +6,7 @@ import { blank, seq } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { joined, lowestTrimmed } from '../nodes/proven-range.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 export interface Archive {
@@ -32,7 +33,9 @@ export async function* readArchives(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<CommittedBlock> {
   const reasons: string[] = [];
-  for (const archive of archives) {
+  const errors: unknown[] = [];
+  const candidates = [...archives];
+  for (const archive of candidates) {
     const chain = await verifyChain(archive, range, signal);
     if (chain.ok) {
       yield* chain.kept ?? readAgain(archive, chain.hashes, range, signal);
@@ -40,7 +43,13 @@ export async function* readArchives(
     }
     if (signal?.aborted) return;
     reasons.push(`${archive.name}: ${chain.why}`);
+    errors.push(chain.error);
+    // A trimmed store begins too high, and a backup ends too low. Together they may hold the range.
+    if (archive === archives.at(-1) && archives.length > 1 && lowestTrimmed(errors))
+      candidates.push(together(archives));
   }
+  const trimmed = lowestTrimmed(errors);
+  if (trimmed) throw trimmed;
   throw new SeqError({
     code: 'BELOW_FLOOR',
     exit: EXIT.notFound,
@@ -54,7 +63,14 @@ export async function* readArchives(
   });
 }
 
-type Chain = { ok: true; hashes: Buffer; kept: CommittedBlock[] | null } | { ok: false; why: string };
+export function together(archives: readonly Archive[]): Archive {
+  return {
+    name: 'all of them together',
+    read: (from, to, signal) => joined(archives.map((one) => (next) => one.read(next, to, signal)))(from, to),
+  };
+}
+
+type Chain = { ok: true; hashes: Buffer; kept: CommittedBlock[] | null } | { ok: false; why: string; error?: unknown };
 
 /** Reads up to the anchor at `range.to`. The blocks that will be handed out end at `range.last`. */
 async function verifyChain(
@@ -88,7 +104,7 @@ async function verifyChain(
       if (next > range.to) break;
     }
   } catch (error) {
-    return { ok: false, why: error instanceof Error ? error.message : String(error) };
+    return { ok: false, why: error instanceof Error ? error.message : String(error), error };
   }
   if (next <= range.to)
     return { ok: false, why: next === range.from ? 'it has no block there' : `it ends at height ${next - 1}` };

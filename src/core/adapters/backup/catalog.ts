@@ -29,6 +29,8 @@ export interface BackedChain {
   note: ChainNote | undefined;
   /** When its first note was written. */
   begunAtMs: number;
+  /** The `begins` of all its notes. */
+  begins: Height[];
   /** In the order of their first heights. They may overlap. */
   segments: SegmentFile[];
 }
@@ -56,13 +58,16 @@ export async function readCatalog(target: BackupTarget): Promise<Catalog> {
       continue;
     }
     const lane = laneOfFolder(folder);
-    const chain = chains.get(folder) ?? { folder, lane, note: undefined, begunAtMs: 0, segments: [] };
+    const chain = chains.get(folder) ?? { folder, lane, note: undefined, begunAtMs: 0, begins: [], segments: [] };
     chains.set(folder, chain);
     if (file.kind === 'segment') chain.segments.push(file);
     else {
       const note = await readNote(file, lane, (bytes) => ofFolder(decodeChainNote(bytes), folder));
       chain.begunAtMs ||= timeOfNote(file.name);
-      if (note !== undefined && !isBehind(note, chain.note)) chain.note = note;
+      if (note === undefined) continue;
+      const { begins, ...rest } = note;
+      if (begins !== undefined) chain.begins.push(begins);
+      if (!isBehind(note, chain.note)) chain.note = rest;
     }
   }
   catalog.chains = [...chains.values()].sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs);
@@ -113,6 +118,19 @@ export function noteMissing({ lane }: BackedChain): Damage {
 
 export function headOf({ segments }: Pick<BackedChain, 'segments'>): Height {
   return segments.reduce((head, { to }) => Math.max(head, to), 0);
+}
+
+/** The ranges below `to` that were trimmed from the writers' stores before the backup got them. */
+export function neverSaved(
+  chain: Pick<BackedChain, 'segments' | 'begins'>,
+  to: Height,
+): { from: Height; to: Height }[] {
+  return gapsIn(chain.segments, 1, to).filter((gap) => chain.begins.includes(gap.to + 1) && gap.to < to);
+}
+
+/** The block with which a chain that ends at `to` begins in this backup. */
+export function firstOf(chain: Pick<BackedChain, 'segments' | 'begins'>, to: Height = headOf(chain)): Height {
+  return (neverSaved(chain, to).at(-1)?.to ?? 0) + 1;
 }
 
 /** The ranges of from…to that none of the segments holds. */

@@ -31,6 +31,8 @@ export interface ChainNote {
   generation: number;
   /** The configuration with the lane's agreed settings. */
   config?: string | undefined;
+  /** The writer's store began at this block, and the backup lacked the one below. That gap is no damage. */
+  begins?: Height;
 }
 
 export interface SegmentFile {
@@ -101,9 +103,10 @@ export async function encodeNote(folder: string, note: ChainNote | RegistryCopy,
 export const timeOfNote = (name: string): number => Number(/note-(\d+)-/.exec(name)?.[1]);
 
 export function decodeChainNote(bytes: Buffer): ChainNote | undefined {
-  const { cluster, lane, generation, config } = parseObject(bytes) ?? {};
+  const { cluster, lane, generation, config, begins } = parseObject(bytes) ?? {};
   if (typeof cluster !== 'string' || typeof lane !== 'string' || typeof generation !== 'number') return undefined;
-  return { cluster, lane, generation, config: typeof config === 'string' ? config : undefined };
+  const note = { cluster, lane, generation, config: typeof config === 'string' ? config : undefined };
+  return typeof begins === 'number' ? { ...note, begins } : note;
 }
 
 export function decodeRegistryNote(bytes: Buffer): RegistryCopy | undefined {

@@ -1,6 +1,7 @@
 // The chains of a running sequencer as the source of a backup, read over its HTTP address.
 import { advice } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
@@ -36,11 +37,12 @@ export async function peerSource(address: string, access: SequencerAccess, signa
 async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal): Promise<SourceChain | string> {
   const answer = await askStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
-  const { cluster, lane, height, config } = answer.status;
+  const { cluster, lane, height, config, firstHeight = 1 } = answer.status;
   if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it names a lane that cannot be one';
   const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
+    first: firstHeight,
     head: height,
     async *read(from, to) {
       let next = from;
@@ -51,6 +53,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
         }
       } catch (error) {
         signal.throwIfAborted();
+        if (error instanceof BlockTrimmed) throw error;
         throw unanswered(url, (error as Error).message);
       }
       signal.throwIfAborted();

@@ -1,10 +1,14 @@
 // Reads the blocks of a backup. Each is proven by its hash and by its link to the one before.
 import { genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
+import { keyNamesOf } from '../../format/items.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
+import { workingSettings } from '../../protocol/open-settings.js';
 import { MOST_FILE_BYTES, decodeSegment, type SegmentFile } from './files.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { gapsIn, headOf, type NotedChain } from './catalog.js';
+import { firstOf, gapsIn, headOf, neverSaved, type NotedChain } from './catalog.js';
 import { backupDamaged, type Damage } from './errors.js';
 import type { BackupTarget } from './target.js';
 
@@ -24,10 +28,33 @@ export function damageOf(lane: string, { name, from, to }: SegmentFile, why: str
   return { lane, range: { from, to }, file: name, why };
 }
 
-/** Throws BACKUP_DAMAGED (65) when files are missing, before anything is read. */
-export function mustHold(target: BackupTarget, { lane, segments }: NotedChain, from: Height, to: Height): void {
-  const [range] = gapsIn(segments, from, to);
-  if (range) throw backupDamaged(target.name, { lane, range, file: null, why: NOT_HELD });
+/** Throws BACKUP_DAMAGED (65) when files are missing, or BLOCK_TRIMMED (66), before anything is read. */
+export function mustHold(target: BackupTarget, chain: NotedChain, from: Height, to: Height): void {
+  const [range] = gapsIn(chain.segments, from, to);
+  if (range === undefined) return;
+  if (neverSaved(chain, headOf(chain)).some((gap) => gap.from <= range.from && gap.to >= range.to))
+    throw new BlockTrimmed(range.from, firstOf(chain), `the backup ${target.name}`);
+  throw backupDamaged(target.name, { lane: chain.lane, range, file: null, why: NOT_HELD });
+}
+
+/** A height below which no block belongs to the de-duplication window of block `to`. It reads the window's segments. */
+export async function windowFrom(target: BackupTarget, chain: NotedChain, to: Height): Promise<Height> {
+  const first = firstOf(chain, to);
+  const settings = parseConfiguration(chain.note.config ?? '')?.settings;
+  if (settings === undefined) return first;
+  const { dedupMs, dedupItems } = workingSettings(settings, {});
+  let [from, keyed, oldestMs] = [to + 1, 0, -Infinity];
+  while (from > first) {
+    const start = Math.max(first, chain.segments.findLast((one) => one.from < from)!.from);
+    const blocks: CommittedBlock[][] = [];
+    for await (const some of readBackup(target, chain, start, from - 1)) blocks.push(some);
+    for (const { height, timestamp, data } of blocks.flat().reverse()) {
+      if (height === to) oldestMs = timestamp - dedupMs;
+      else if (timestamp < oldestMs || keyed >= dedupItems) return from;
+      [from, keyed] = [height, keyed + keyNamesOf(data).length];
+    }
+  }
+  return first;
 }
 
 /**

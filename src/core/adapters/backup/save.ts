@@ -1,6 +1,7 @@
 // Adds to a backup what it lacks of a sequencer's chains. Committed blocks never change, so a sequencer may run
 // meanwhile. Segments appear in the order of their heights: an interrupted run leaves a shorter backup, never a gap.
 import type { SeqError } from '../../base/errors.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
 import {
   RECORD_BYTES,
   REGISTRY_FOLDER,
@@ -17,7 +18,7 @@ import {
 } from './files.js';
 import { clusterIdOf } from '../../format/generation.js';
 import type { Clock, CommittedBlock, RegistryCopy } from '../../base/ports.js';
-import type { Height } from '../../protocol/types.js';
+import type { Hash, Height } from '../../protocol/types.js';
 import { gapsIn, headOf, isBehind, readCatalog, type BackedChain, type Catalog } from './catalog.js';
 import { backupForeign, laneName } from './errors.js';
 import { readSegment } from './read.js';
@@ -27,8 +28,9 @@ import type { Watcher } from './verify.js';
 /** One chain of a store, or of a sequencer that is asked over HTTP. */
 export interface SourceChain {
   note: ChainNote;
+  first: Height;
   head: Height;
-  /** Proven blocks, in order and all of them. */
+  /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
   read(from: Height, to: Height): AsyncIterable<CommittedBlock> | Iterable<CommittedBlock>;
 }
 
@@ -46,10 +48,17 @@ export interface SavedChain {
 }
 
 /** What is known of a chain in the target. */
-interface Known extends Pick<BackedChain, 'folder' | 'note' | 'segments'> {
+interface Known extends Pick<BackedChain, 'folder' | 'note' | 'begins' | 'segments'> {
   /** An earlier round has seen to every height up to here. */
   savedTo: Height;
+  /** The segment that holds block `savedTo` begins here or above. */
+  lastFrom: Height;
 }
+
+type Written = (blocks: number, bytes: number) => void;
+
+const lacking = (known: Known, first: Height, head: Height): { from: Height; to: Height }[] =>
+  gapsIn(known.segments, Math.max(first, known.savedTo + 1), head);
 
 /** Each round after the first lists only what others may have added since, and only for chains that have grown. */
 export class BackupWriter {
@@ -64,34 +73,58 @@ export class BackupWriter {
    */
   async save(target: BackupTarget, source: BackupSource, watcher: Watcher): Promise<SavedChain[]> {
     const catalog = (this.catalog ??= await this.begin(target, source));
-    const work: { chain: SourceChain; known: Known; gaps: { from: Height; to: Height }[] }[] = [];
+    const work: { chain: SourceChain; known: Known }[] = [];
     for (const chain of source.chains) {
       const known = await this.compared(target, chain);
-      work.push({ chain, known, gaps: gapsIn(known.segments, known.savedTo + 1, chain.head) });
+      // A sequencer trims what it believes to be saved. So files that are gone are written again while it has them.
+      if (known === undefined) return this.forget().save(target, source, watcher);
+      work.push({ chain, known });
     }
-    const total = work.flatMap(({ gaps }) => gaps).reduce((sum, { from, to }) => sum + to - from + 1, 0);
+    const gaps = work.flatMap(({ chain, known }) => lacking(known, chain.first, chain.head));
+    const total = gaps.reduce((sum, { from, to }) => sum + to - from + 1, 0);
     let done = 0;
     const saved: SavedChain[] = [];
-    for (const { chain, known, gaps } of work) {
-      const { note, head } = chain;
-      if (!isSame(note, known.note) && !isBehind(note, known.note)) await this.writeNote(target, known.folder, note);
-      known.note = note;
-      const added = { lane: note.lane, height: head, addedBlocks: 0, addedBytes: 0 };
-      for (const { from, to } of gaps)
-        await writeSegments(target, known.folder, chain.read(from, to), (blocks, bytes) => {
-          added.addedBlocks += blocks;
-          added.addedBytes += bytes;
-          watcher.progress((done += blocks), total);
-          watcher.signal.throwIfAborted();
-        });
-      known.savedTo = head;
-      known.segments = known.segments.filter((segment) => segment.to > head);
+    for (const { chain, known } of work) {
+      const added = { lane: chain.note.lane, height: chain.head, addedBlocks: 0, addedBytes: 0 };
+      await this.saveChain(target, chain, known, (blocks, bytes) => {
+        added.addedBlocks += blocks;
+        added.addedBytes += bytes;
+        watcher.progress((done += blocks), total);
+        watcher.signal.throwIfAborted();
+      });
       saved.push(added);
     }
     const { registry } = source;
     if (registry && !isSame(registry, catalog.registry)) await this.writeNote(target, REGISTRY_FOLDER, registry);
     catalog.registry = registry;
     return saved;
+  }
+
+  private async saveChain(target: BackupTarget, chain: SourceChain, known: Known, written: Written): Promise<void> {
+    const { note, first, head } = chain;
+    const isAboveGap = first > 1 && lacking(known, first - 1, first - 1).length > 0 && !known.begins.includes(first);
+    if (isAboveGap || (!isSame(note, known.note) && !isBehind(note, known.note)))
+      await this.writeNote(target, known.folder, isAboveGap ? { ...note, begins: first } : note);
+    if (isAboveGap) known.begins.push(first);
+    known.note = note;
+    const gaps = lacking(known, first, head);
+    try {
+      for (const { from, to } of gaps) await writeSegments(target, known.folder, chain.read(from, to), written);
+    } catch (error) {
+      // A sequencer with --keep and without --backup does not wait for this reader.
+      if (!(error instanceof BlockTrimmed) || error.firstHeight <= first || error.firstHeight > head) throw error;
+      return this.saveChain(target, { ...chain, first: error.firstHeight }, known, written);
+    }
+    if (head === known.savedTo) return;
+    known.lastFrom = [...gaps, ...known.segments].find(({ from, to }) => from <= head && to >= head)?.from ?? 1;
+    known.savedTo = head;
+    known.segments = known.segments.filter((segment) => segment.to > head);
+  }
+
+  private forget(): this {
+    this.catalog = undefined;
+    this.known.clear();
+    return this;
   }
 
   private async begin(target: BackupTarget, source: BackupSource): Promise<Pick<Catalog, 'registry'>> {
@@ -102,23 +135,33 @@ export class BackupWriter {
     const stranger = theirs!.find((cluster) => !own!.includes(cluster));
     if (stranger !== undefined && own!.length > 0)
       throw backupForeign(target.name, `it holds cluster ${stranger}, and this is cluster ${own![0]}`);
-    for (const chain of chains) this.known.set(chain.folder, { ...chain, savedTo: 0 });
+    for (const chain of chains) this.known.set(chain.folder, { ...chain, savedTo: 0, lastFrom: 1 });
     return { registry };
   }
 
-  /** Learns what other writers have added to a chain, and refuses a backup that holds other blocks than the source. */
-  private async compared(target: BackupTarget, chain: SourceChain): Promise<Known> {
+  /**
+   * Learns what other writers have added to a chain, and refuses a backup that holds other blocks than the source.
+   * Undefined: the newest block that an earlier round has saved is gone.
+   */
+  private async compared(target: BackupTarget, chain: SourceChain): Promise<Known | undefined> {
     const folder = chainFolder(chain.note);
-    const known: Known = this.known.get(folder) ?? { folder, note: undefined, segments: [], savedTo: 0 };
+    const known: Known = this.known.get(folder) ?? {
+      folder,
+      note: undefined,
+      begins: [],
+      segments: [],
+      savedTo: 0,
+      lastFrom: 1,
+    };
     this.known.set(folder, known);
     if (chain.head === known.savedTo) return known;
     if (known.savedTo > 0) {
-      const names = new Set(known.segments.map(({ name }) => name));
-      for await (const listed of target.list(`${folder}/0`, segmentsFrom(folder, known.savedTo + 1))) {
+      known.segments = [];
+      for await (const listed of target.list(`${folder}/0`, segmentsFrom(folder, known.lastFrom))) {
         const file = fileOf(listed);
-        if (file?.kind === 'segment' && !names.has(file.name)) known.segments.push(file);
+        if (file?.kind === 'segment') known.segments.push(file);
       }
-      known.segments.sort((a, b) => a.from - b.from);
+      if (gapsIn(known.segments, known.savedTo, known.savedTo).length > 0) return undefined;
     }
     const refusal = await differs(target, chain, known.segments);
     if (refusal) throw refusal;
@@ -138,17 +181,27 @@ async function differs(target: BackupTarget, chain: SourceChain, all: SegmentFil
   const beyond = all.find(({ from, to }) => from <= chain.head && to > chain.head);
   const below = all.filter(({ to }) => to <= chain.head);
   const height = beyond ? chain.head : headOf({ segments: below });
-  if (height === 0) return undefined;
+  if (height === 0 || height < chain.first - 1) return undefined;
   const inside = beyond && (await readSegment(target, beyond));
   const theirs = Array.isArray(inside)
     ? inside[height - beyond!.from]!.hash
     : below.find(({ to }) => to === height)?.ends;
-  for await (const { hash } of chain.read(height, height))
-    if (theirs !== undefined && shortHash(hash) !== shortHash(theirs))
-      return backupForeign(
-        target.name,
-        `its block ${height} of ${laneName(chain.note.lane)} is not this sequencer's: a recovery has lost blocks since`,
-      );
+  const own = await hashAt(chain, height);
+  if (theirs === undefined || own === undefined || shortHash(own) === shortHash(theirs)) return undefined;
+  return backupForeign(
+    target.name,
+    `its block ${height} of ${laneName(chain.note.lane)} is not this sequencer's: a recovery has lost blocks since`,
+  );
+}
+
+/** The block below the first one is known as a parent. Undefined: it has been trimmed meanwhile. */
+async function hashAt(chain: SourceChain, height: Height): Promise<Hash | undefined> {
+  const at = Math.max(height, chain.first);
+  try {
+    for await (const { hash, parent } of chain.read(at, at)) return at === height ? hash : parent;
+  } catch (error) {
+    if (!(error instanceof BlockTrimmed)) throw error;
+  }
   return undefined;
 }
 
@@ -157,7 +210,7 @@ async function writeSegments(
   target: BackupTarget,
   folder: string,
   source: ReturnType<SourceChain['read']>,
-  written: (blocks: number, bytes: number) => void,
+  written: Written,
 ): Promise<void> {
   let before: Promise<void> = Promise.resolve();
   const write = async (blocks: CommittedBlock[]): Promise<void> => {

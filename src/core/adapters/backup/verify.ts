@@ -1,7 +1,7 @@
 // Reads every file of a backup, and checks every hash and link. It goes on after a damage, so that all are named.
 import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { gapsIn, headOf, noteMissing, type BackedChain, type Catalog } from './catalog.js';
+import { gapsIn, headOf, neverSaved, noteMissing, type BackedChain, type Catalog } from './catalog.js';
 import type { Damage } from './errors.js';
 import { NOT_HELD, NOT_LINKED, damageOf, readSegment } from './read.js';
 import type { BackupTarget } from './target.js';
@@ -29,7 +29,9 @@ export async function verifyBackup(target: BackupTarget, catalog: Catalog, watch
 async function* damagesOf(target: BackupTarget, chain: BackedChain, read: () => void): AsyncGenerator<Damage> {
   const { lane, note, segments } = chain;
   if (note === undefined) yield noteMissing(chain);
-  for (const range of gapsIn(segments, 1, headOf(chain))) yield { lane, range, file: null, why: NOT_HELD };
+  const trimmed = new Set(neverSaved(chain, headOf(chain)).map(({ to }) => to));
+  for (const range of gapsIn(segments, 1, headOf(chain)))
+    if (!trimmed.has(range.to)) yield { lane, range, file: null, why: NOT_HELD };
   // Segments of one chain have the same hash wherever one of them begins or ends.
   const borders = new Set(segments.flatMap(({ from, to }) => [from - 1, to]));
   const hashes = new Map<Height, Hash>(note && [[0, genesisHash(note.cluster, lane)]]);

@@ -61,7 +61,9 @@ async function fill(stores: LaneStores, { cluster, lane, generation, config, blo
   let syncing: Promise<unknown> = Promise.resolve();
   for await (const some of blocks) {
     await syncing;
-    syncing = Promise.all(some.map((block) => store.append(block)));
+    const begins = some[0]!.height > store.head().height + 1;
+    if (begins) await store.begin(some[0]!);
+    syncing = Promise.all(some.slice(Number(begins)).map((block) => store.append(block)));
     syncing.catch(() => undefined);
   }
   await syncing;

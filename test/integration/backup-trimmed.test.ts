@@ -1,0 +1,156 @@
+// Backups of stores that begin above block 1, and restores that leave old blocks out.
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { readOffline } from '../../src/cli/compose/archives.js';
+import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { presentVerified } from '../../src/cli/present/backup.js';
+import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
+import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
+import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
+import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
+import { openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import { DEFAULT_AGREED, type Configuration } from '../../src/core/protocol/configuration.js';
+import { ChainMaker, keyed } from '../support/blocks.js';
+
+let base: string;
+const at = (...names: string[]): string => join(base, ...names);
+const closers: (() => unknown)[] = [];
+const onClose = (close: () => unknown): void => void closers.push(close);
+const closeAll = async (): Promise<void> => void (await Promise.all(closers.splice(0).map((close) => close())));
+beforeEach(() => void (base = mkdtempSync(join(tmpdir(), 'seq-backup-'))));
+afterEach(() => closeAll().then(() => rmSync(base, { recursive: true, force: true })));
+
+const watcher = { signal: new AbortController().signal, progress: () => {} };
+const target = () => folderTarget(at('backup'));
+const FIVE_KEYS: Configuration = {
+  version: { epoch: 1, turn: 0 },
+  members: [{ id: 'r1', url: 'redis://127.0.0.1:1', memory: 'n' }],
+  settings: { ...DEFAULT_AGREED, dedupItems: 5 },
+};
+
+/** The store holds first…head. Block H has the key `kH`, or `otherH` from `forksAt` on. */
+async function hold(first: number, head: number, { dir = 'a', forksAt = Infinity } = {}): Promise<void> {
+  const [store, maker] = [await openStore({ dir: at(dir), cluster: 'c1', lane: '', keepItems: 5 }), new ChainMaker()];
+  store.keepSettings(FIVE_KEYS);
+  for (let height = 1; height <= head; height++) {
+    const block = maker.block(keyed(`${height >= forksAt ? 'other' : 'k'}${height}`));
+    if (height > store.head().height) await store.append(block);
+  }
+  await store.trim(first);
+  await store.close();
+}
+
+async function save({
+  dir = 'a',
+  writer = new BackupWriter({ wall: Date.now }),
+  bend = (one: BackupSource) => one,
+} = {}) {
+  const source = bend(await storeSource(at(dir), onClose));
+  return (await writer.save(target(), source, watcher).finally(closeAll))[0]!.addedBlocks;
+}
+
+async function verified() {
+  const catalog = await requireCatalog(target());
+  return presentVerified('backup', catalog, await verifyBackup(target(), catalog, watcher));
+}
+
+async function restored(more = {}) {
+  await restoreBackup({ target: target(), dir: at('new'), lane: undefined, toHeight: undefined, ...watcher, ...more });
+  const store = await openStore({ dir: at('new'), cluster: 'c1', lane: '' });
+  onClose(() => store.close());
+  const { height } = store.head();
+  expect(store.receipt(`k${height - 4}`)).toMatchObject({ height: height - 4 });
+  return [store.first(), height];
+}
+
+async function read(from: number | 'floor', sources: { store?: string; backup?: string }): Promise<number[]> {
+  const heights: number[] = [];
+  for await (const block of readOffline({ lane: '', store: undefined, ...sources, onClose, from, to: undefined }))
+    heights.push(block.height);
+  return [heights[0]!, heights.at(-1)!, heights.length];
+}
+
+const segments = (): string[] =>
+  readdirSync(at('backup'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.gz'))
+    .sort()
+    .map((name) => at('backup', name));
+
+test('backup: of a trimmed store → it begins there, is sound, and is restored with its keys', async () => {
+  await hold(11, 20);
+  expect([await save(), await save()]).toEqual([10, 0]);
+  expect(await verified()).toMatchObject({ data: { lanes: [{ firstHeight: 11 }], damages: [] }, warnings: [] });
+  expect(await read('floor', { backup: at('backup') })).toEqual([11, 20, 10]);
+  await expect(read(3, { backup: at('backup') })).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 11 });
+  expect(await restored()).toEqual([11, 20]);
+});
+
+test('backup: its oldest segment is removed → damage, not a later beginning', async () => {
+  await hold(11, 20);
+  await save();
+  await hold(21, 30);
+  await save();
+  rmSync(segments()[0]!);
+  expect(await verified()).toMatchObject({ exit: 1, data: { damages: [{ heightTo: 20 }] } });
+  await expect(restored()).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  expect(await restored({ fromHeight: 21 })).toEqual([21, 30]);
+});
+
+test('backup: the store was trimmed beyond it → it goes on above a gap, says so, and another store fills it', async () => {
+  await hold(1, 10);
+  await save();
+  await hold(21, 30);
+  await save();
+  expect(await verified()).toMatchObject({
+    data: { lanes: [{ firstHeight: 21 }], damages: [] },
+    warnings: [expect.stringContaining('blocks 11 to 20')],
+  });
+  await expect(read(1, { backup: at('backup') })).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 21 });
+  await hold(1, 30, { dir: 'whole' });
+  expect(await save({ dir: 'whole' })).toBe(10);
+  expect(await restored()).toEqual([1, 30]);
+});
+
+test('backup: a trimmed store that forked at the head of the backup → BACKUP_FOREIGN', async () => {
+  await hold(1, 10);
+  await save();
+  await hold(11, 20, { dir: 'b', forksAt: 10 });
+  await expect(save({ dir: 'b' })).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+});
+
+test('backup: the store is trimmed while it is read → the backup begins at the new first block', async () => {
+  await hold(11, 20);
+  const bend = ({ chains, registry }: BackupSource) => ({ registry, chains: [{ ...chains[0]!, first: 5 }] });
+  expect(await save({ bend })).toBe(10);
+  expect(await verified()).toMatchObject({ data: { lanes: [{ firstHeight: 11 }], damages: [] } });
+});
+
+test('backup: its newest segment disappears under a running writer → it is written again', async () => {
+  const writer = new BackupWriter({ wall: Date.now });
+  for (const head of [10, 20]) await hold(1, head).then(() => save({ writer }));
+  rmSync(segments()[1]!);
+  await hold(1, 30);
+  expect(await save({ writer })).toBe(20);
+  expect(await restored()).toEqual([1, 30]);
+});
+
+test.each([
+  [12, 12],
+  [29, 26],
+  [Infinity, 26],
+])('restore: from height %d → the store begins at %d, with every remembered key', async (fromHeight, first) => {
+  for (const head of [10, 28, 30]) await hold(1, head).then(() => save());
+  expect(await restored({ fromHeight })).toEqual([first, 30]);
+});
+
+test('tail: a trimmed store and its backup → together they give every block; the store alone says where it begins', async () => {
+  await hold(1, 15);
+  await save();
+  await hold(11, 20);
+  expect(await read('floor', { store: at('a'), backup: at('backup') })).toEqual([1, 20, 20]);
+  await closeAll();
+  await expect(read(1, { store: at('a') })).rejects.toBeInstanceOf(BlockTrimmed);
+});
