@@ -1,7 +1,8 @@
 // The events of `seq watch` as data for scripts (`seq events`). The first ones tell the present state, and each later
 // one is a difference between two probes. So a state that begins and ends between two probes is not seen.
-import type { ClusterView, Verdict } from '../core/inspect/view/cluster-view.js';
-import type { FleetSurvey, LaneRow, NodeShare } from '../core/inspect/fleet/survey.js';
+import type { Verdict } from '../core/base/verdicts.js';
+import type { ClusterView } from '../core/inspect/view/cluster-view.js';
+import type { LaneRow, NodeShare, Overview } from '../core/inspect/survey/overview.js';
 import { pause } from '../core/nodes/pause.js';
 import { Readings, type FleetReading } from './fleet/readings.js';
 import { watchLoop, type LoopOptions } from './loop.js';
@@ -56,7 +57,7 @@ export async function fleetEvents(watch: FleetReading, emit: Emit): Promise<void
 }
 
 /** One lost node changes the verdict of every lane, so nodes and the verdict are told once for the whole fleet. */
-export function fleetChanges(before: FleetSurvey | undefined, after: FleetSurvey): Undated[] {
+export function fleetChanges(before: Overview | undefined, after: Overview): Undated[] {
   const { whole } = after;
   const ofAll = { lane: null, verdict: whole.verdict, leader: null, epoch: null };
   const former = new Map(before?.lanes.map((row) => [row.name, row]));
