@@ -25,6 +25,8 @@ export const TIMES = {
   hintsMs: 2,
   /** After a sync, a leader waits at least this long for the submitters that it has just answered. */
   batchingMs: 2,
+  /** While blocks come in quick succession, a follower lets them gather at most this long between two reads. */
+  gatherMs: 4 * ROUND_TRIP_MS,
   /** A leader is not called stalled sooner, however short its block time is. */
   stalledMs: 250,
   /** A release is not awaited longer: the lock expires anyway. */

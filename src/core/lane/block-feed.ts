@@ -18,6 +18,11 @@ export class BlockFeed {
 
   constructor(private readonly options: BlockFeedOptions) {}
 
+  /** A reader waits for the next block. */
+  get isFollowed(): boolean {
+    return this.watchers.length > 0;
+  }
+
   /** Call it when there is a new block, or when no more blocks will come. */
   wake(): void {
     for (const wake of this.watchers.splice(0)) wake();

@@ -174,6 +174,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     readLimit: Math.max(4, Math.min(128, Math.floor(FOLLOW_BYTES / limits.maxBlockBytes))),
     isSettled: () => parts.review.settled,
     urgent: () => role.awaited,
+    isRead: () => commits.feed.isFollowed,
     counts: (node, incarnation) => membership.counts(nodes[node]!.id, incarnation),
     head: () => store.head(),
     apply: (block, epoch) => {

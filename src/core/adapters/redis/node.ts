@@ -595,12 +595,14 @@ export class RedisNode implements NodePort {
     client: Wire,
     entries: () => Promise<unknown>,
   ): Promise<{ entries: unknown; record: unknown[] }> {
-    const results = await Promise.all([
-      entries(),
-      send(client, 'hmget', [this.context.keys.admission, 'cluster', 'incarnation', 'pending', 'run']),
-      send(client, 'info', ['server']),
-      send(client, 'info', ['replication']),
-    ]);
+    const results = await Promise.all(
+      client.together(() => [
+        entries(),
+        send(client, 'hmget', [this.context.keys.admission, 'cluster', 'incarnation', 'pending', 'run']),
+        send(client, 'info', ['server']),
+        send(client, 'info', ['replication']),
+      ]),
+    );
     return { entries: results[0], record: [...list(results[1]), results[2], results[3]] };
   }
 

@@ -9,6 +9,7 @@ import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '.
 import { URGENCIES, type Schedule, type Urgency } from '../../base/schedule.js';
 import { pause } from '../../nodes/pause.js';
 import { admittedViews, askMembers, leaderOf, untilFreeMs, type ProbeResult } from '../../nodes/probe.js';
+import { Gathering } from './gathering.js';
 import { LeaseWatch } from './lease-watch.js';
 import { LockHints } from './lock-hints.js';
 import { PayloadSource } from './payload-source.js';
@@ -32,6 +33,8 @@ export interface FollowerOptions {
   isSettled(): boolean;
   /** True while a submission waits here for a leader. */
   urgent(): boolean;
+  /** True while a reader takes the blocks of this sequencer as they come. */
+  isRead(): boolean;
   /** Whether this memory of the node is the one that the configuration names (I13). */
   counts(node: number, incarnation: string): boolean;
   /** The local store's head. */
@@ -96,11 +99,13 @@ export class Follower {
   private applying = false;
   private applyAgain = false;
   private lastProbe: ProbeResult | null = null;
+  private readonly gathering: Gathering;
   private readonly hints: LockHints;
   private readonly source: PayloadSource;
   private readonly watch: LeaseWatch;
 
   constructor(private readonly options: FollowerOptions) {
+    this.gathering = new Gathering(options.clock);
     this.source = new PayloadSource(() => options.head().height);
     const follows = (node: number): boolean => this.views[node]?.admitted === true;
     this.hints = new LockHints({ ...options, follows, told: () => this.lockWent() });
@@ -132,6 +137,7 @@ export class Follower {
     this.source.reset();
     this.stopHints = this.options.nodes.map((node, i) =>
       node.onHint((hint) => {
+        this.gathering.end();
         // A request may name a successor, which can then promote on the hints alone.
         if (hint === 'request') this.probeNow('routine');
         else this.hints.note(i, hint === 'released');
@@ -150,6 +156,7 @@ export class Follower {
     this.cancelPoll();
     this.cancelLease();
     this.hints.forget();
+    this.gathering.end();
     for (const stop of this.stopHints) stop();
     for (const view of this.views) view.changed();
   }
@@ -247,6 +254,8 @@ export class Follower {
   }
 
   private async probeOnce(): Promise<void> {
+    // Reads that have paused leave first. Otherwise the probe would find the store behind by the gathered blocks.
+    if (this.gathering.end()) await Promise.resolve();
     if (!this.active) return;
     const { nodes, membership, schedule, ttlMs } = this.options;
     this.watch.stop();
@@ -423,7 +432,18 @@ export class Follower {
       if (reply.value.lastId === '') continue;
       if (view.lastId === after) view.lastId = reply.value.lastId; // otherwise it was sent back to the start meanwhile
       this.takeEntries(i, view, reply.value);
+      const gathered = this.gather(reply.value.entries);
+      if (gathered) await gathered;
     }
+  }
+
+  /** Undefined when the next read is due now: the node has more, or somebody waits here for what comes. */
+  private gather(entries: readonly Entry[]): Promise<void> | undefined {
+    const { readLimit, urgent, isRead } = this.options;
+    const newest = entries.at(-1);
+    if (!newest || !this.lastProbe || entries.length >= readLimit || urgent() || isRead()) return undefined;
+    const retained = Math.min(...admittedViews(this.lastProbe).map(({ head, floor }) => head - floor));
+    return this.gathering.afterRead(newest.height, retained);
   }
 
   private takeEntries(i: number, view: View, { entries, damaged: [bad] }: EntriesRead): void {
