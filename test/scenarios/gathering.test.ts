@@ -65,12 +65,15 @@ it('a reader follows the follower → no block waits', async () => {
   stop.abort();
 });
 
-it.each([0, 1, 2, 3, 4, 5])('the leader stops %d blocks into a pause → the first promotion succeeds', async (blocks) => {
-  const { cluster, a, b, run } = await busy(2, 1000);
-  await run(blocks);
-  const { height, hash } = a.store.head();
-  void a.sequencer.stop('SIGTERM', 'a test');
-  await cluster.until(() => cluster.leader() === b && b.store.head().height >= height, 15, 'the follower leads');
-  expect(b.store.header(height)?.hash).toBe(hash);
-  expect(b.events.filter(({ type }) => type === 'promotion-failed')).toEqual([]);
-});
+it.each([0, 1, 2, 3, 4, 5])(
+  'the leader stops %d blocks into a pause → the first promotion succeeds',
+  async (blocks) => {
+    const { cluster, a, b, run } = await busy(2, 1000);
+    await run(blocks);
+    const { height, hash } = a.store.head();
+    void a.sequencer.stop('SIGTERM', 'a test');
+    await cluster.until(() => cluster.leader() === b && b.store.head().height >= height, 15, 'the follower leads');
+    expect(b.store.header(height)?.hash).toBe(hash);
+    expect(b.events.filter(({ type }) => type === 'promotion-failed')).toEqual([]);
+  },
+);

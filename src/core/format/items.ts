@@ -118,7 +118,11 @@ export function decodeBlockData(data: Uint8Array): BlockContent {
   if (data.length === 0) return { format: 'items', items: [] };
   const bytes = asBuffer(data);
   try {
-    if (startsWith(bytes, ITEMS_TAG)) return { format: 'items', items: readItems(bytes) };
+    if (startsWith(bytes, ITEMS_TAG)) {
+      const items: Item[] = [];
+      readItems(bytes, items);
+      return { format: 'items', items };
+    }
     if (startsWith(bytes, EXEC_TAG)) return readExec(bytes);
     return { format: 'malformed', why: 'the data starts with no format that this version knows' };
   } catch (error) {
@@ -155,8 +159,14 @@ export function keyNamesOf(data: Uint8Array): string[] {
 
 /** How many items a block holds (an exec child: how many it took). 0 when the data is malformed. */
 export function itemCountOf(data: Uint8Array): number {
-  const content = decodeBlockData(data);
-  return content.format === 'items' ? content.items.length : content.format === 'exec' ? content.taken.length : 0;
+  const bytes = asBuffer(data);
+  try {
+    if (startsWith(bytes, ITEMS_TAG)) return readItems(bytes, null);
+    return startsWith(bytes, EXEC_TAG) ? readExec(bytes).taken.length : 0;
+  } catch (error) {
+    if (error instanceof Malformed) return 0;
+    throw error;
+  }
 }
 
 class Malformed extends Error {}
@@ -165,29 +175,32 @@ interface Cursor {
   at: number;
 }
 
-function readItems(bytes: Buffer): Item[] {
+/** Checks the items and returns their number. With `into` null, no string or view is made of them. */
+function readItems(bytes: Buffer, into: Item[] | null): number {
   const cursor = { at: ITEMS_TAG.length };
   const count = readCount(bytes, cursor, 2);
   if (count === 0) throw new Malformed('a block without items has no data at all');
-  const items: Item[] = new Array<Item>(count);
   for (let index = 0; index < count; index++) {
-    const key = readKey(bytes, cursor);
-    const length = readVarint(bytes, cursor);
-    const data = take(bytes, cursor, length);
-    items[index] = key === undefined ? { data } : { key, data };
+    const keyAt = passKey(bytes, cursor);
+    const keyEnd = cursor.at;
+    const dataAt = pass(bytes, cursor, readVarint(bytes, cursor));
+    if (into === null) continue;
+    const data = bytes.subarray(dataAt, cursor.at);
+    into.push(keyAt === keyEnd ? { data } : { key: bytes.toString('utf8', keyAt, keyEnd), data });
   }
   if (cursor.at !== bytes.length) throw new Malformed(`${bytes.length - cursor.at} bytes follow the last item`);
-  return items;
+  return count;
 }
 
-function readExec(bytes: Buffer): BlockContent {
+function readExec(bytes: Buffer): Extract<BlockContent, { format: 'exec' }> {
   const cursor = { at: EXEC_TAG.length };
   const count = readCount(bytes, cursor, 1 + DIGEST_BYTES);
   const taken: TakenItem[] = new Array<TakenItem>(count);
   for (let index = 0; index < count; index++) {
-    const key = readKey(bytes, cursor);
-    const digest = take(bytes, cursor, DIGEST_BYTES).toString('hex');
-    taken[index] = key === undefined ? { digest } : { key, digest };
+    const keyAt = passKey(bytes, cursor);
+    const keyEnd = pass(bytes, cursor, DIGEST_BYTES);
+    const digest = bytes.toString('hex', keyEnd, cursor.at);
+    taken[index] = keyAt === keyEnd ? { digest } : { key: bytes.toString('utf8', keyAt, keyEnd), digest };
   }
   const data = bytes.subarray(cursor.at);
   if (count === 0 && data.length === 0) throw new Malformed('a block without content has no data at all');
@@ -202,37 +215,38 @@ function readCount(bytes: Buffer, cursor: Cursor, leastEach: number): number {
   return count;
 }
 
-function readKey(bytes: Buffer, cursor: Cursor): string | undefined {
+/** Checks a key and returns where its bytes begin. They end at the cursor: an item without a key has none. */
+function passKey(bytes: Buffer, cursor: Cursor): number {
   const length = readVarint(bytes, cursor);
-  if (length === 0) return undefined;
   if (length > MAX_KEY_BYTES) throw new Malformed(`a key of ${length} bytes is longer than ${MAX_KEY_BYTES}`);
-  const raw = take(bytes, cursor, length);
+  const from = pass(bytes, cursor, length);
   let plain = true;
-  for (let at = 0; at < length && plain; at++) plain = raw[at]! >= 0x20 && raw[at]! < 0x7f;
-  if (plain) return raw.toString('latin1');
+  for (let at = from; at < cursor.at && plain; at++) plain = bytes[at]! >= 0x20 && bytes[at]! < 0x7f;
+  if (plain) return from;
+  const raw = bytes.subarray(from, cursor.at);
   const key = raw.toString('utf8');
   // Invalid UTF-8 is decoded with replacement characters, which would make two different keys equal.
   if (!Buffer.from(key).equals(raw)) throw new Malformed('a key is not UTF-8');
   const problem = keyProblem(key);
   if (problem !== null) throw new Malformed(problem);
-  return key;
+  return from;
 }
 
-function take(bytes: Buffer, cursor: Cursor, length: number): Buffer {
-  const end = cursor.at + length;
-  if (end > bytes.length) throw new Malformed('the data ends inside an item');
-  const part = bytes.subarray(cursor.at, end);
-  cursor.at = end;
-  return part;
+/** Moves the cursor over `length` bytes, and returns where they begin. */
+function pass(bytes: Buffer, cursor: Cursor, length: number): number {
+  const from = cursor.at;
+  if (from + length > bytes.length) throw new Malformed('the data ends inside an item');
+  cursor.at = from + length;
+  return from;
 }
 
 /** Unsigned LEB128 below 2^32, in its shortest form only, so that each content has one encoding. */
 function readVarint(bytes: Buffer, cursor: Cursor): number {
   let value = 0;
-  for (let shift = 0; shift < 5; shift++) {
+  for (let shift = 0, weight = 1; shift < 5; shift++, weight *= 0x80) {
     const byte = bytes[cursor.at++];
     if (byte === undefined) throw new Malformed('the data ends inside a number');
-    value += (byte & 0x7f) * 2 ** (7 * shift);
+    value += (byte & 0x7f) * weight;
     if (byte < 0x80) {
       if (byte === 0 && shift > 0) throw new Malformed('a number is not in its shortest form');
       if (value > 0xffffffff) break;

@@ -109,6 +109,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       return lost + (out?.lost ?? 0);
     },
     event(event) {
+      if (FOR_EVERY_BLOCK.has(event.type) && !logger.isLevelEnabled('debug')) return;
       const line = lineOf(event);
       if (!logger.isLevelEnabled(line.level)) return;
       if (line.same !== undefined && !collapser.admit(line.same, line)) return;

@@ -72,11 +72,17 @@ export function decodeHeader(height: Height, bytes: Buffer): StoredHeader | unde
 
 export function encodeReceipt(receipt: StoredReceipt): Buffer {
   const out = Buffer.allocUnsafe(RECEIPT_BYTES);
-  out.writeBigUInt64BE(BigInt(receipt.height), 0);
-  out.writeBigUInt64BE(BigInt(receipt.epoch), 8);
+  writeWhole(out, receipt.height, 0);
+  writeWhole(out, receipt.epoch, 8);
   out.writeUInt32BE(receipt.index, 16);
   out.write(receipt.digest, 20, 32, 'hex');
   return out;
+}
+
+/** The eight bytes of `writeBigUInt64BE`. It runs for every item, and a BigInt would double the cost of a receipt. */
+function writeWhole(out: Buffer, value: number, at: number): void {
+  out.writeUInt32BE(Math.floor(value / 2 ** 32), at);
+  out.writeUInt32BE(value % 2 ** 32, at + 4);
 }
 
 /** undefined when the bytes are not a receipt. */
