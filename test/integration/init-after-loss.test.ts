@@ -1,17 +1,50 @@
-// Empty servers and a context that names a recovered cluster: `seq cluster init` must not begin a second chain.
+// All nodes have lost their memory while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf, redis, view } from '../support/live-sequencers.js';
+import { ALL, cluster, done, LONG_MS, run, seq } from '../support/fleet-operator.js';
+import { client, endAllAfterEach, flagsOf, redis, view } from '../support/live-sequencers.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
-test('cluster init: the context names generation 3 → 76, the nodes stay empty, and recovery is advised', async () => {
+test.each([
+  ['cluster init', 3],
+  ['cluster init', 1],
+  ['cluster init --lane a', 1],
+  ['run --id a --bootstrap', 1],
+])('%s: the context names generation %i → 76, the nodes stay empty, and recovery is advised', async (line, number) => {
   const [home, nodes] = [newHome(), { r1: await redis(), r2: await redis(), r3: await redis() }];
-  await runSeq(home, ['context', 'set', 'prod', ...flagsOf(nodes), '--cluster', '0123456789abcdef.3']);
-  const { code, stdout } = await runSeq(home, ['cluster', 'init', '-c', 'prod', '--node-timeout', '2s', '--json']);
-  expect([code, JSON.parse(stdout).error.advice[0]]).toEqual([
+  await runSeq(home, ['context', 'set', 'prod', ...flagsOf(nodes), '--cluster', `0123456789abcdef.${number}`]);
+  const { code, stdout, stderr } = await runSeq(home, [...line.split(' '), '-c', 'prod', '--node-timeout', '200ms']);
+  expect([code, stdout + stderr]).toEqual([
     76,
-    expect.stringMatching(/^seq cluster recover --store/),
+    expect.stringMatching(/ALREADY_INITIALISED[^]*cluster recover --store/),
   ]);
-  expect((await view(nodes.r1)).admission).toBe('pristine');
+  expect(await client(nodes.r1).dbsize()).toBe(0);
 });
+
+test('cluster init: the name is taken out of the context → a cluster with another id', async () => {
+  const [home, nodes] = [newHome(), { r1: await redis() }];
+  await runSeq(home, ['context', 'set', 'prod', ...flagsOf(nodes), '--cluster', '0123456789abcdef.1']);
+  await runSeq(home, ['context', 'set', 'prod', '--cluster', '']);
+  expect((await runSeq(home, ['cluster', 'init', '--node-timeout', '2s'])).code).toBe(0);
+  expect((await view(nodes.r1)).cluster).toMatch(/^(?!0123456789abcdef)[0-9a-f]{16}\.1$/);
+});
+
+test(
+  'a mistaken cluster init on the emptied nodes → neither a recovery nor a process takes the old store for its own',
+  async () => {
+    const nodes = await cluster(['t1', 't2']);
+    const fleet = await run(nodes, ALL);
+    await Promise.all([fleet.submit('t1', 'k'), fleet.submit('t2', 'k')]);
+    await fleet.kill();
+    await Promise.all(Object.values(nodes).map((server) => client(server).flushall()));
+    await done(nodes, 'cluster', 'init');
+
+    const gone = ['--old-server-is-gone', 'r1,r2,r3'];
+    const { error } = await seq(nodes, 'cluster', 'recover', '--store', fleet.store, ...gone, '--dry-run');
+    expect(error).toMatchObject({ code: 'STORE_FOREIGN', message: expect.stringContaining('the nodes hold') });
+    const started = await runSeq(newHome(), ['run', '--id', 'a', ...ALL, '--store', fleet.store, ...flagsOf(nodes)]);
+    expect([started.code, started.stdout + started.stderr]).toEqual([76, expect.stringContaining('STORE_FOREIGN')]);
+  },
+  LONG_MS,
+);

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { addLanes } from '../../core/change/members/add-lanes.js';
+import { FORMAT_LEVEL } from '../../core/format/level.js';
 import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
@@ -90,7 +91,7 @@ async function addLabLanes(cluster: Cluster, names: string[], by: LabConfirming)
   const { lanes } = await addLanes({
     ...(await fleetOf(cluster)),
     ...{ names, operator, reason, command, step, changing },
-    settings: { ...DEFAULT_AGREED, producer: '' },
+    settings: { ...DEFAULT_AGREED, level: FORMAT_LEVEL },
     random: systemRandom,
     dryRun: false,
     listWasLost: false,

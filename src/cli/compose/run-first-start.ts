@@ -55,6 +55,7 @@ export async function firstBootstrap(
       nodes,
       cluster: name,
       lane: cluster.identity.lane,
+      isNamed: cluster.settings.cluster !== '',
       limitMs: settings.timing.nodeTimeoutMs,
       clock: systemClock,
       random: systemRandom,
@@ -66,6 +67,7 @@ export async function firstBootstrap(
   } catch (error) {
     // Another sequencer does the same, or a node is not there yet. The next attempt judges the new state.
     if (!(error instanceof SeqError && BOOTSTRAP_AGAIN.includes(error.code))) throw error;
+    if (error.code === 'ALREADY_INITIALISED' && cluster.settings.cluster !== '') throw error;
     log.line('warn', `bootstrap: ${error.message}; trying again`, { code: error.code }, error.code);
   } finally {
     await Promise.allSettled(nodes.map((node) => node.close()));

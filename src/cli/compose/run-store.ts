@@ -7,6 +7,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { networkDisk } from '../../core/adapters/store/disk-kind.js';
 import { LaneStores } from '../../core/adapters/store/lane-stores.js';
+import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
 import { FLEET_STORE, type RunSettings } from './run-settings.js';
 import { takeOverChain } from './take-over-chain.js';
@@ -39,6 +40,12 @@ export async function openRunStore(
       log.line('warn', text, { event: 'store', reader: pid });
     },
   });
+  // A fleet opens its lanes later. It would stand ready without them, and replace the store's list of lanes.
+  const theirs = isFleet ? stores.clusterId : '';
+  if (theirs !== '' && theirs !== cluster) {
+    await stores.close();
+    throw foreign(dir, 'cluster', theirs, cluster);
+  }
   const shared = networkDisk(dir);
   if (shared !== null)
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {

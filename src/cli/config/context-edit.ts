@@ -25,6 +25,7 @@ export function contextFromFlags(name: string, before: ContextEntry | undefined,
     const value = text(flags, key);
     if (value !== undefined) entry[key] = value;
   }
+  if (flags['cluster'] === '') delete entry.cluster;
   const secret = {
     passwordFile: text(flags, 'password-file'),
     passwordCommand: text(flags, 'password-command'),

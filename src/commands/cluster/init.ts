@@ -50,6 +50,7 @@ export default class ClusterInit extends SeqCommand {
       nodes,
       cluster,
       lane: found.identity.lane,
+      isNamed: found.settings.cluster !== '',
       limitMs: found.nodeTimeoutMs,
       clock: systemClock,
       random: systemRandom,

@@ -12,7 +12,7 @@ export default class ContextSet extends SeqCommand {
     use: Flags.boolean({ description: 'also make it the current one' }),
     cluster: Flags.string({
       helpValue: 'ID.GENERATION',
-      description: 'cluster identity ID.GENERATION (else read from the nodes)',
+      description: "cluster identity ID.GENERATION (else, and after '', read from the nodes)",
     }),
     username: Flags.string({ helpValue: 'USER', description: 'Redis ACL user' }),
     'password-file': Flags.string({

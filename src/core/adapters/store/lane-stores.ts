@@ -3,7 +3,9 @@
 // own window of keys, and its own check when it is opened.
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
-import { META, claimFor, readRetained, verifiedHead, written } from './chain-file.js';
+import { parseObject } from '../../base/http-answer.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { META, claimFor, readAbout, readRetained, verifiedHead, written } from './chain-file.js';
 import { laneFile, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { migrate, type MoveWatcher } from './migrate.js';
@@ -72,6 +74,13 @@ export class LaneStores {
     } catch (error) {
       throw readFailed(this.dir, error);
     }
+  }
+
+  /** The id of the cluster whose default lane or list of lanes it holds. '' when it holds neither. */
+  get clusterId(): string {
+    const home = laneFile(this.environment, '');
+    const listed = parseObject(home.meta.get(META.registry) ?? Buffer.alloc(0))?.['cluster'];
+    return readAbout(home, this.dir)?.cluster ?? (typeof listed === 'string' ? clusterIdOf(listed) : '');
   }
 
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */

@@ -12,7 +12,8 @@ import { LIST_WAS_LOST, PROCESS_LANE } from '../../format/process-lane.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { forgetRecord } from '../../inspect/view/epochs.js';
 import { EXIT, SeqError, type ExitCode } from '../../base/errors.js';
-import { familyOf, generationOf } from '../../format/generation.js';
+import { FORMAT_LEVEL } from '../../format/level.js';
+import { familyOf } from '../../format/generation.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
 import {
   configurationText,
@@ -36,6 +37,8 @@ export interface BootstrapOptions {
   cluster: string;
   /** The lane that an operator initialises. Signs that it existed before stop the bootstrap. */
   lane?: string;
+  /** A context gave the name. It was not drawn for this bootstrap, so a chain of that name may exist. */
+  isNamed?: boolean;
   limitMs: number;
   clock: Clock;
   random: Random;
@@ -74,7 +77,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   const seen = await probeAll(options);
   refuseUnfit(seen);
   const found = findNonce(seen, options);
-  if (found === null && options.lane === '' && generationOf(cluster) > 1) throw wasRecovered(cluster);
+  if (found === null && options.isNamed && !(await isLaneOfLivingCluster(options))) throw nameIsUsed(cluster);
   if (found === null && options.lane === '') await refuseFleet(options);
   if (found === null && options.lane) await refuseFormerLane(options.lane, options);
   const nonce = found ?? random.hex(8);
@@ -131,7 +134,7 @@ function firstOf(prepared: ReadonlyMap<string, NodeView>, nonce: string, options
         const mark = prepared.has(id) ? markOf(prepared.get(id)!) : '';
         return { id, memory: nonceOf(mark) === nonce ? mark : '', url };
       }),
-      options.settings ?? DEFAULT_AGREED,
+      options.settings ?? { ...DEFAULT_AGREED, level: FORMAT_LEVEL },
     ),
   );
 }
@@ -400,6 +403,17 @@ async function refuseFleet({ nodes, limitMs, clock }: BootstrapOptions): Promise
   if (ids.length > 0) throw chainExists(ids, `${ids.join(', ')} runs lanes on them`);
 }
 
+/** A further lane may take the name of a cluster whose default lane stands on these nodes. */
+async function isLaneOfLivingCluster({ nodes, lane, cluster, limitMs, clock }: BootstrapOptions): Promise<boolean> {
+  const ports = lane ? nodes.flatMap((node) => node.inLane?.('') ?? []) : [];
+  const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
+    limitMs,
+    clock,
+  });
+  await Promise.all(ports.map((port) => port.close()));
+  return replies.some((reply) => reply.outcome === 'accepted' && reply.value.cluster === cluster);
+}
+
 /** A listed lane has a chain somewhere. After a lost list, any name may have one under the id of the default lane. */
 async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: BootstrapOptions): Promise<void> {
   for (const node of nodes) {
@@ -580,17 +594,17 @@ function brokenOff(phase: string, reasons: string[], done: string[]): SeqError {
   });
 }
 
-/** Only a recovery makes a generation above 1. A new cluster of that name would be a second chain. */
-function wasRecovered(cluster: string): SeqError {
+/** A new cluster always draws its id. Under a known one it would be a second chain that passes for the first. */
+function nameIsUsed(cluster: string): SeqError {
   return new SeqError({
     code: 'ALREADY_INITIALISED',
     exit: EXIT.precondition,
-    message: `the nodes are empty, but the cluster that is named, ${cluster}, has been recovered before`,
-    why: 'it has a chain in the stores of its sequencers, and a new cluster of its name would give those heights again',
+    message: `the nodes are empty, but the context names the cluster ${cluster}`,
+    why: 'its chain may be in the stores of its sequencers, and a new cluster of that name would pass for it',
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-      advice('for a new cluster, use a context that names no cluster'),
+      advice("for a new cluster, take the name out of the context first: seq context set NAME --cluster ''"),
     ],
   });
 }

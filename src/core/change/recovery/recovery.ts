@@ -3,7 +3,7 @@
 // caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { shellLine } from '../../base/steps.js';
+import { advice, seq, shellLine } from '../../base/steps.js';
 import { genesisHash } from '../../format/block.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { runsManyLanes } from '../../format/presence.js';
@@ -77,6 +77,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   // Old servers that may still run concern every lane: no lane goes ahead before that is settled.
   const forks = lanes.filter(({ state, error }) => state === 'refused' && error?.exit === EXIT.safety);
   if (forks.length > 0) requireFinished(lanes, options.again, forks);
+  refuseOtherFleet(lanes, witnesses, request);
   const last = lanes.at(-1)!;
   const relists = home === '' && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
@@ -104,6 +105,39 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
     warnings.push(...(await relistLanes(options.access, lanes, { ...request, witnesses: plan.witnesses })));
   requireFinished(lanes, options.again);
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+}
+
+/**
+ * The nodes hold another cluster than the one that the lanes or a store belong to: somebody initialised them after they
+ * had lost their memory. Lanes that were recovered beside it would be listed nowhere.
+ */
+function refuseOtherFleet(
+  lanes: readonly LaneOutcome<LaneDecision>[],
+  witnesses: Witnesses,
+  { home, stores, command }: RecoveryRequest,
+): void {
+  const { result } = lanes.at(-1)!;
+  if (home !== '' || result === undefined) return;
+  const ours = clusterIdOf(clusterAfter(result));
+  // A lane that `cluster init --lane` made has a cluster of its own, and is in no fleet.
+  const inFleet = (lane: string): boolean =>
+    stores.some(({ registry }) => registry?.entries.some(({ name }) => name === lane)) ||
+    [...witnesses.processes.values()].some((names) => names.has(lane));
+  const planned = lanes.flatMap((one) => (one.result?.outcome === 'plan' && inFleet(one.lane) ? one.result : []));
+  const stored = result.outcome === 'not-needed' ? stores.flatMap((one) => one.chainOf('')?.cluster ?? []) : [];
+  const theirs = [...planned.map(clusterAfter), ...stored].map(clusterIdOf).find((id) => id !== ours);
+  if (theirs === undefined) return;
+  throw new SeqError({
+    code: 'STORE_FOREIGN',
+    exit: EXIT.precondition,
+    message: `the stores hold chains of cluster ${theirs}, and the nodes hold cluster ${ours}`,
+    why: 'these are other servers, or they were initialised after they had lost their memory',
+    changed: 'nothing',
+    next: [
+      seq('status'),
+      advice(`if cluster ${ours} was made by mistake: stop its sequencers, empty its nodes, then ${command}`),
+    ],
+  });
 }
 
 /** Lanes are sought where the operator lists a node whose agreed server is gone. */

@@ -54,7 +54,7 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
       `${id} has announced block ${height}, and no node has a block above ${head}: the nodes were set back in time; ` +
         (own?.alive === true && !own.ready
           ? `${id} has to lead, and cannot: ${own.why || 'it does not say why'}`
-          : `${able ? '' : `start ${id} again with its store: `}it leads, and writes back what its store has`),
+          : `${able ? '' : `start ${id} again with its store: `}when it leads, it writes back what its store has`),
       idsOf(admitted),
       [
         ...(own?.alive === true ? [] : start),
