@@ -11,9 +11,12 @@ export type {
   FollowOptions,
   ItemReceipt,
   NewItem,
+  QueryAnswer,
+  QueryOptions,
   SequencerAnswer,
   SequencerLimits,
   SubmitEachOptions,
+  SubmitOptions,
   SubmitResult,
 } from './client/types.js';
 export { isErrorCode } from './core/base/error-codes.js';

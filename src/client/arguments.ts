@@ -73,6 +73,44 @@ export function onReceiptOf(options: unknown): ((receipt: ItemReceipt) => unknow
   return (receipt) => handler.call(options, receipt) as unknown;
 }
 
+/** What a call of `submit` wants beside receipts. */
+export interface Wishes {
+  wantsResults: boolean;
+  onRefused: ((refusal: { key: string; reason: string }) => unknown) | undefined;
+}
+
+const NO_WISHES: Wishes = { wantsResults: false, onRefused: undefined };
+
+export function wishesOf(options: unknown): Wishes {
+  if (options === undefined) return NO_WISHES;
+  const { wait = null, onRefused = null } = fieldsOf(options, "{ wait: 'result' }");
+  if (wait !== null && wait !== 'result') throw usage("wait is not 'result'", "{ wait: 'result' }");
+  if (onRefused !== null && typeof onRefused !== 'function')
+    throw usage('onRefused is not a function', '{ onRefused: ({ key, reason }) => … }');
+  return {
+    wantsResults: wait !== null,
+    onRefused: onRefused === null ? undefined : (refusal) => onRefused.call(options, refusal) as unknown,
+  };
+}
+
+export function queryOf(query: unknown, options: unknown): { json: string; after: string | undefined } {
+  const example = "query({ book: 'BTC' })";
+  let json: string | undefined;
+  try {
+    json = JSON.stringify(query);
+  } catch (error) {
+    throw usage(`the query is no JSON value: ${(error as Error).message}`, example);
+  }
+  if (json === undefined) throw usage(`the query is ${kindOf(query)}, and no JSON value`, example);
+  const after = fieldsOf(options, '{ after: receipt }')['after'] ?? undefined;
+  if (after === undefined) return { json, after };
+  // The height of an item does not say of which chain it is. Its cursor does.
+  const place = typeof after === 'object' ? ((after as Fields)['cursor'] ?? (after as Fields)['height']) : after;
+  if (isWhole(place, 0)) return { json, after: String(place) };
+  if (typeof place === 'string' && typeof parseCursor(place) !== 'string') return { json, after: place.trim() };
+  throw usage('after is not one receipt, a height or a cursor', '{ after: receipts.at(-1) }');
+}
+
 export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
   if (typeof value !== 'object' || value === null) return false;
   const { [Symbol.iterator]: sync, [Symbol.asyncIterator]: async } = value as Record<symbol, unknown>;

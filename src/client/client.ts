@@ -1,13 +1,24 @@
-// The client of a cluster for other programs: submit, follow, head, status. It speaks HTTP to the sequencers, and knows
-// neither Redis nor the disk. Every failure is a SeqError with a stable code.
+// The client of a cluster for other programs: submit, query, follow, head, status. It speaks HTTP to the sequencers,
+// and knows neither Redis nor the disk. Every failure is a SeqError with a stable code.
 import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/base/error-codes.js';
 import { askStatus } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import { onAbort } from '../core/submit/on-abort.js';
+import { Querier } from '../core/submit/query.js';
 import { Sequencers, STATUS_MS } from '../core/submit/sequencers.js';
 import { Session } from '../core/submit/session.js';
-import { blockRangeOf, isIterable, itemRangeOf, onReceiptOf, settingsOf, signalOf, type Range } from './arguments.js';
+import {
+  blockRangeOf,
+  isIterable,
+  itemRangeOf,
+  onReceiptOf,
+  queryOf,
+  settingsOf,
+  signalOf,
+  wishesOf,
+  type Range,
+} from './arguments.js';
 import { forPrograms, told, usage } from './errors.js';
 import { followBlocks } from './follow.js';
 import { Heads } from './head.js';
@@ -22,8 +33,11 @@ import type {
   FollowOptions,
   ItemReceipt,
   NewItem,
+  QueryAnswer,
+  QueryOptions,
   SequencerAnswer,
   SubmitEachOptions,
+  SubmitOptions,
   SubmitResult,
 } from './types.js';
 
@@ -41,6 +55,7 @@ export class SequencerClient {
   readonly #session: Session;
   readonly #submitter: Submitter;
   readonly #heads: Heads;
+  readonly #querier: Querier;
   /** The calls that `close` ends, besides those of the session. */
   readonly #running = new Set<AbortController>();
 
@@ -52,26 +67,32 @@ export class SequencerClient {
     this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, token, tls, wanted });
     this.#session = new Session(this.#sequencers, { giveUpMs });
     this.#submitter = new Submitter(this.#session);
+    this.#querier = new Querier(this.#sequencers, giveUpMs);
     this.#heads = new Heads(this.#sequencers, giveUpMs);
   }
 
   /**
    * Puts items into the chain and waits until all are committed. Returns their receipts in the order of the items.
    * Items are sequenced in their order, and calls in the order in which they were made. Calls that wait share requests.
-   * An item whose key was sequenced before keeps its first place.
+   * An item whose key was sequenced before keeps its first place. With `wait: 'result'`, receipts have results.
    *
    * Rejects with USAGE (an item that cannot be one), ITEM_TOO_LARGE, KEY_CONFLICT (the key was used for other bytes),
-   * OUTCOME_UNKNOWN, NO_PROGRESS or NO_SEQUENCER (gave up), WRONG_CLUSTER, TOKEN_NEEDED, INTERRUPTED. Some items may be
-   * in the chain then: `changed` tells what is known. Submit the same items again, and none is sequenced twice.
+   * ITEM_REFUSED (by the producer), OUTCOME_UNKNOWN, NO_PROGRESS or NO_SEQUENCER (gave up), WRONG_CLUSTER,
+   * TOKEN_NEEDED, INTERRUPTED. Some items may be in the chain then: `changed` tells what is known. Submit the same
+   * items again, and none is sequenced twice.
    */
-  submit(items: NewItem | readonly NewItem[], options?: CallOptions): Promise<ItemReceipt[]> {
+  submit(items: NewItem | readonly NewItem[], options?: SubmitOptions): Promise<ItemReceipt[]> {
     // Not async: that would keep one more promise for each call that waits.
     try {
       const signal = signalOf(options);
-      if (Array.isArray(items)) return this.#submitter.submit(items, signal);
-      if (!isIterable(items) || 'key' in items) return this.#submitter.submit([items], signal);
+      const wishes = wishesOf(options);
+      if (Array.isArray(items)) return this.#submitter.submit(items, signal, wishes);
+      if (!isIterable(items) || 'key' in items) return this.#submitter.submit([items], signal, wishes);
       const receipts: ItemReceipt[] = [];
-      return this.submitEach(items, { signal, onReceipt: (receipt) => receipts.push(receipt) }).then(() => receipts);
+      const keep = (receipt: ItemReceipt): number => receipts.push(receipt);
+      return this.#closable(options, (ends) => this.#submitter.submitEach(items, ends, keep, wishes)).then(
+        () => receipts,
+      );
     } catch (error) {
       return Promise.reject(error as Error);
     }
@@ -87,7 +108,25 @@ export class SequencerClient {
   ): Promise<SubmitResult> {
     if (!isIterable(items)) throw usage('the items are not iterable', 'pass an array, a generator or a stream');
     const onReceipt = onReceiptOf(options);
-    return this.#closable(options, (signal) => this.#submitter.submitEach(items, signal, onReceipt));
+    const wishes = wishesOf(options);
+    return this.#closable(options, (signal) => this.#submitter.submitEach(items, signal, onReceipt, wishes));
+  }
+
+  /**
+   * Asks the application's state. `query` is any JSON value. The answer comes from a state that has every item that was
+   * acknowledged before this call began, at whichever sequencer. With `after`, a state at that place or later answers.
+   *
+   * Rejects with NO_STATE_MACHINE, QUERY_FAILED (the child crashed or hung at it), ANSWER_TOO_LARGE, CURSOR_LOST,
+   * STATE_NOT_READY or NO_SEQUENCER (gave up), WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE, INTERRUPTED.
+   */
+  async query(query: unknown, options?: QueryOptions): Promise<QueryAnswer> {
+    const request = queryOf(query, options);
+    try {
+      const { height, answer } = await this.#closable(options, (signal) => this.#querier.query({ ...request, signal }));
+      return { height, answer };
+    } catch (error) {
+      throw told(error);
+    }
   }
 
   /**
@@ -149,8 +188,8 @@ export class SequencerClient {
   }
 
   /**
-   * Ends the connections. Calls of `submit`, `submitEach` and `head` that wait reject with INTERRUPTED. A `follow` goes
-   * on, and a later call connects again.
+   * Ends the connections. Calls of `submit`, `submitEach`, `query` and `head` that wait reject with INTERRUPTED. A
+   * `follow` goes on, and a later call connects again.
    */
   close(): void {
     const reason = new Error('the client was closed');

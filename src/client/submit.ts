@@ -5,10 +5,10 @@ import { isUtf8 } from 'node:buffer';
 import { itemDigest } from '../core/format/items.js';
 import { SeqError } from '../core/base/errors.js';
 import { sizeOf } from '../core/submit/batch.js';
-import type { Caller, Outgoing, Progress } from '../core/submit/call.js';
+import type { Caller, Outgoing, Progress, Sequenced } from '../core/submit/call.js';
 import { submitStream } from '../core/submit/item-stream.js';
 import type { Session } from '../core/submit/session.js';
-import { itemOf } from './arguments.js';
+import { itemOf, type Wishes } from './arguments.js';
 import { told } from './errors.js';
 import type { ItemReceipt, SubmitResult } from './types.js';
 
@@ -22,11 +22,11 @@ export class Submitter {
   constructor(private readonly session: Session) {}
 
   /** Throws USAGE before anything is sent. */
-  submit(given: readonly unknown[], signal: AbortSignal | undefined): Promise<ItemReceipt[]> {
+  submit(given: readonly unknown[], signal: AbortSignal | undefined, wishes: Wishes): Promise<ItemReceipt[]> {
     const items = [...given].map((item, at) => itemOf(item, at + 1));
     if (items.length === 0 && !signal?.aborted) return Promise.resolve([]);
     return new Promise((resolve, reject) =>
-      this.session.start(items, new Submission(items, signal, this.#copies, resolve, reject)),
+      this.session.start(items, new Submission(items, signal, wishes, this.#copies, resolve, reject)),
     );
   }
 
@@ -34,6 +34,7 @@ export class Submitter {
     source: Iterable<unknown> | AsyncIterable<unknown>,
     signal: AbortSignal,
     onReceipt: ((receipt: ItemReceipt) => unknown) | undefined,
+    { wantsResults, onRefused }: Wishes,
   ): Promise<SubmitResult> {
     const handlers = new Handlers();
     try {
@@ -41,10 +42,11 @@ export class Submitter {
       return await submitStream(this.session, itemsFrom(source), {
         signal,
         limits,
+        wantsResults,
+        onRefused: onRefused && (({ key }, reason) => handlers.track(onRefused({ key, reason }))),
         between: () => handlers.finished(signal),
         onReceipts(items, { receipts }) {
-          for (const [at, receipt] of receipts.entries())
-            handlers.track(onReceipt?.({ key: items[at]!.key, ...receipt }));
+          for (const [at, receipt] of receipts.entries()) handlers.track(onReceipt?.(receiptOf(items[at]!, receipt)));
         },
       });
     } catch (error) {
@@ -57,10 +59,12 @@ export class Submitter {
 class Submission implements Caller {
   #copied = 0;
   #receipts: ItemReceipt[] | undefined;
+  #handlers: Handlers | undefined;
 
   constructor(
     private readonly items: Outgoing[],
     readonly signal: AbortSignal | undefined,
+    private readonly wishes: Wishes,
     /** What all waiting calls have copied. */
     private readonly copies: { bytes: number },
     private readonly resolve: (receipts: ItemReceipt[]) => void,
@@ -77,20 +81,42 @@ class Submission implements Caller {
     copies.bytes += this.#copied;
   }
 
+  get wantsResults(): boolean {
+    return this.wishes.wantsResults;
+  }
+
+  get onRefused(): Caller['onRefused'] {
+    const { onRefused } = this.wishes;
+    return (
+      onRefused &&
+      ((at, reason) => (this.#handlers ??= new Handlers()).track(onRefused({ key: this.items[at]!.key, reason })))
+    );
+  }
+
   onReceipts({ from, receipts }: Progress): void {
     const all = (this.#receipts ??= new Array<ItemReceipt>(this.items.length));
-    for (const [at, receipt] of receipts.entries()) all[from + at] = { key: this.items[from + at]!.key, ...receipt };
+    for (const [at, receipt] of receipts.entries()) all[from + at] = receiptOf(this.items[from + at]!, receipt);
   }
 
   onDone(): void {
     this.copies.bytes -= this.#copied;
-    this.resolve(this.#receipts ?? []);
+    const receipts = this.#receipts ?? [];
+    if (this.#handlers === undefined) return this.resolve(receipts);
+    // A refused item has left a gap.
+    const { signal = new AbortController().signal } = this;
+    this.#handlers.finished(signal).then(() => this.resolve(receipts.filter(Boolean)), this.reject);
   }
 
   onFailure(error: unknown): void {
     this.copies.bytes -= this.#copied;
     this.reject(told(error));
   }
+}
+
+function receiptOf({ key }: Outgoing, sequenced: Sequenced): ItemReceipt {
+  if (sequenced.line === undefined) return { key, ...sequenced };
+  const { line: _line, ...receipt } = sequenced;
+  return { key, ...receipt };
 }
 
 /** UTF-8 is kept as the text that it is sent as, which takes less memory than a buffer. */

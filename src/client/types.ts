@@ -41,9 +41,35 @@ export interface ItemReceipt {
   epoch: Epoch;
   /** The fencing token of that leader, as decimal text. A sequencer of 0.1.0 gives none. */
   fence?: string;
+  /** With `wait: 'result'`: the JSON value that the application gave for this item. */
+  result?: unknown;
+  /** In place of `result`: why it is not known. The item is in the chain all the same. */
+  resultUnknown?: string;
 }
 
-export interface SubmitEachOptions extends CallOptions {
+export interface SubmitOptions extends CallOptions {
+  /** `'result'`: each receipt waits until the application has applied its item, and has its `result`. */
+  wait?: 'result';
+  /**
+   * Called for an item that the producer has refused. The call goes on, and that item has no receipt. Without it, the
+   * call rejects with ITEM_REFUSED.
+   */
+  onRefused?(refusal: { key: string; reason: string }): void;
+}
+
+export interface QueryOptions extends CallOptions {
+  /** A receipt, an answer, a height or a cursor. A state at that place or later answers, and no node is asked. */
+  after?: { height: Height } | Height | string;
+}
+
+export interface QueryAnswer {
+  /** The last block that the answering state had applied. */
+  height: Height;
+  /** The JSON value that the application gave. */
+  answer: unknown;
+}
+
+export interface SubmitEachOptions extends SubmitOptions {
   /** Called with the receipt of every item, in the order of the items, each once. */
   onReceipt?(receipt: ItemReceipt): void;
 }

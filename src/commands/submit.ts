@@ -1,17 +1,16 @@
 import { Args, Flags } from '@oclif/core';
-import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
+import { seq, shellLine, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { usageError } from '../cli/support/failure.js';
 import { shellWord } from '../core/base/step-lines.js';
 import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { Result } from '../cli/present/result.js';
 import { submitResult } from '../cli/present/submit.js';
-import { announcedAddresses } from '../cli/submit/addresses.js';
+import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
+import { ItemOutcomes } from '../cli/submit/results.js';
 import { submitItems } from '../core/submit/submit.js';
-import { targetOf } from '../core/base/http-call.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { CALLER_FLAGS, readCallerFiles } from '../cli/compose/caller.js';
 
@@ -27,11 +26,13 @@ export default class Submit extends SeqCommand {
       'pipe has no identity: it is new each time, unless you name it with --key-prefix.',
     'Survives failovers: what has no receipt is sent again under the same keys. After an ' +
       'interruption --resume goes on behind the last receipt, also when the file has grown since.',
+    'A line that the producer refuses costs the others nothing. The command names it at its end, and exits with 65.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> submit -c lab access.log',
     'journalctl -o cat | <%= config.bin %> submit',
     '<%= config.bin %> submit --resume access.log',
+    '<%= config.bin %> submit --results orders.ndjson',
     '<%= config.bin %> submit --http http://10.0.0.5:7070 --http-token-file token --binary frames.bin',
   ];
   static override deadline = false;
@@ -48,6 +49,7 @@ export default class Submit extends SeqCommand {
       exclusive: ['binary'],
       description: 'make lines of UTF-8 of the input: from UTF-16, without byte-order mark, CR LF or CR as LF',
     }),
+    results: Flags.boolean({ description: "print the application's result of each line, in place of the summary" }),
     resume: Flags.boolean({ description: 'go on where an interrupted run ended' }),
     'key-prefix': Flags.string({
       helpValue: 'NAME',
@@ -64,12 +66,9 @@ export default class Submit extends SeqCommand {
   };
   protected readonly kind = 'submit';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<Result | null> {
     const { flags, args } = await this.parse(Submit);
-    for (const url of flags.http ?? []) {
-      const target = targetOf(url, '/');
-      if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
-    }
+    checkAddresses(flags.http);
     const warnings: string[] = [];
     const asDocument = ['json', 'ndjson', 'yaml'].includes(await this.format());
     const job = await submitJob({
@@ -93,7 +92,8 @@ export default class Submit extends SeqCommand {
     if (job.source.path === '' && process.stdin.isTTY)
       this.note('reading items from the terminal, one a line; end with Ctrl-D');
     this.step('searching for the leader');
-    let answering = 0;
+    const sequencers = sequencersOf(cluster, flags);
+    const outcomes = new ItemOutcomes(flags.results ? await this.format() : null, flags.binary ? 'frame' : 'line');
     const meter = new SubmitMeter({
       terminal: Boolean(process.stderr.isTTY),
       quiet: flags.quiet,
@@ -102,21 +102,7 @@ export default class Submit extends SeqCommand {
     });
     try {
       const summary = await submitItems({
-        urls: async () => {
-          if (!cluster) return flags.http ?? [];
-          const seen = await announcedAddresses(cluster.nodes, cluster.nodeTimeoutMs, cluster.settings.sequencers);
-          answering = seen.nodesAnswered;
-          return seen.urls;
-        },
-        wanted: cluster
-          ? {
-              lane: cluster.settings.lane,
-              ...(cluster.identity.cluster === '' ? {} : { cluster: cluster.identity.cluster }),
-            }
-          : flags.lane === undefined
-            ? {}
-            : { lane: flags.lane },
-        onlyThese: cluster === undefined,
+        ...sequencers.options,
         giveUpMs: flags['give-up'] ?? 60_000,
         signal: this.signal,
         plan: (chain) => job.plan(chain),
@@ -124,15 +110,24 @@ export default class Submit extends SeqCommand {
         onProgress: (progress) => {
           void meter.show(progress);
         },
+        wantsResults: flags.results,
+        onSettled: (items, settled) => outcomes.add(items, settled),
+        between: () => outcomes.flushed(),
         onSending: () => this.changing(),
         ...access,
         readProofs: () => readCallerFiles(files),
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
-      return {
-        ...submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http })),
-        ...(cluster ? { meta: { nodesAnswered: answering } } : {}),
-      };
+      warnings.push(...outcomes.warnings());
+      const told = submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http }));
+      const result = { ...told, ...sequencers.meta() };
+      if (flags.results) result.data = { ...(told.data as object), results: outcomes.gathered };
+      const refusal = outcomes.refusal(summary.items - summary.refused);
+      if (refusal === null && !outcomes.streams) return result;
+      for (const text of warnings) this.warning(text);
+      if (refusal === null) return null;
+      if (!outcomes.streams) await this.presentBeforeFailure(result);
+      throw refusal;
     } finally {
       meter.stop();
     }

@@ -49,7 +49,7 @@ const needed = (id: string) => {
   return [
     ...Object.values(args)
       .filter((arg) => arg.required)
-      .map((arg) => arg.options?.[0] ?? 'x'),
+      .map((arg) => arg.options?.[0] ?? (id === 'query' ? '1' : 'x')),
     ...Object.values(flags)
       .filter((flag) => flag.required)
       .flatMap((flag) => [`--${flag.name}`, values[flag.name] ?? '1']),
@@ -229,6 +229,7 @@ describe('a cluster that cannot be asked', () => {
     ...needed(id),
     ...(id === 'watch' ? ['--count', '1'] : id === 'stream:diff' ? ['--on', 'n1'] : []),
     ...(id === 'trace' ? ['a-key'] : []),
+    ...(id === 'query' ? ['--give-up', '300ms'] : []),
     ...(id === 'submit' ? [join(home, 'items.txt'), '--give-up', '300ms'] : []),
     ...('confirm' in command(id).flags || id === 'stepdown' ? ['--yes'] : []).filter(
       (flag) => flag.slice(2) in command(id).flags,

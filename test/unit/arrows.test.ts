@@ -57,7 +57,7 @@ const ARROWS: Record<string, string> = {
     core/adapters/backup core/adapters/bundle core/bench core/change core/fleet core/fuel core/inspect
     core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/present cli/support',
-  'cli/submit': 'cli/support core/nodes core/submit',
+  'cli/submit': 'cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support core/inspect/view',
   'cli/compose': `
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup

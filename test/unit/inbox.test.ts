@@ -435,3 +435,28 @@ describe('inbox: batches in order', () => {
     expect(told.told).toBe('1.1=');
   });
 });
+
+describe('inbox: items that the producer refuses', () => {
+  test.each([
+    ['its block is committed → the refusal counts, and the others close the gap', 'own', '1.0 by-producer 1.1'],
+    ['the same after the term has ended', 'own, late', '1.0 by-producer 1.1'],
+    ['another block is committed → the refusal is void', 'other', 'not-leader not-leader not-leader'],
+    ['another block has that item → its receipt', 'other with b', 'not-leader 1.0= not-leader'],
+    ['the height is not decided → unknown', 'none', '? ? ?'],
+  ])('inbox: %s', async (_, fate, expected) => {
+    const told = offer(...keyed('a', 'b', 'c'));
+    inbox.peek(1000, 10);
+    const own = new ChainMaker().block(encodeItems(keyed('a', 'c')), { epoch: 1 });
+    inbox.propose(own, 3, new Map([[1, 'no funds']]));
+    if (fate !== 'own') inbox.abandon('the term ended');
+    await turn();
+    expect(told.told).toBe('-');
+    if (fate !== 'none') {
+      const committed = fate.startsWith('own') ? own : block(keyed(fate === 'other' ? 'x' : 'b'), 2);
+      await store.append(committed);
+      inbox.settle(committed);
+    }
+    await clock.advance(2000);
+    expect([told.told, inbox.status().items]).toEqual([expected, 0]);
+  });
+});

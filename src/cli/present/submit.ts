@@ -11,8 +11,8 @@ export function submitResult(
   warnings: string[],
   read: (from: number, to: number) => NextStep,
 ): Result {
-  const { items, resumed, duplicates, resent, bytes, first, last, retries, elapsedMs } = summary;
-  const fresh = items - resumed - duplicates;
+  const { items, resumed, duplicates, resent, refused, bytes, first, last, retries, elapsedMs } = summary;
+  const fresh = items - resumed - duplicates - refused;
   const perSecond = Math.round((items - resumed) / Math.max(0.001, elapsedMs / 1000));
   const at = (receipt: typeof first) =>
     receipt ? `(${receipt.height}, ${receipt.index}) in epoch ${receipt.epoch}` : null;
@@ -20,12 +20,14 @@ export function submitResult(
   const reason =
     items === 0
       ? 'the input is empty: there was nothing to submit'
-      : before === items
-        ? items === 1
-          ? 'the one item had been sequenced before; it was not sequenced again'
-          : `all ${items} items had been sequenced before; none was sequenced again`
-        : `${items} ${items === 1 ? 'item is' : 'items are'} ` +
-          `sequenced${before > 0 ? `, ${before} of them before this run` : ''}`;
+      : refused > 0
+        ? `${items - refused} of ${items} items are sequenced; the producer refused the others`
+        : before === items
+          ? items === 1
+            ? 'the one item had been sequenced before; it was not sequenced again'
+            : `all ${items} items had been sequenced before; none was sequenced again`
+          : `${items} ${items === 1 ? 'item is' : 'items are'} ` +
+            `sequenced${before > 0 ? `, ${before} of them before this run` : ''}`;
   return {
     data: {
       items,
@@ -33,6 +35,7 @@ export function submitResult(
       resumed,
       duplicates,
       resent,
+      refused,
       bytes,
       first,
       last,
@@ -41,7 +44,10 @@ export function submitResult(
       itemsPerSecond: perSecond,
       keyPrefix,
     },
-    verdict: { verdict: 'OK', reason, reasonCode: items === 0 ? 'EMPTY' : fresh === 0 ? 'KNOWN' : 'SEQUENCED' },
+    verdict:
+      refused > 0
+        ? { verdict: 'WARN', reason, reasonCode: 'ITEM_REFUSED' }
+        : { verdict: 'OK', reason, reasonCode: items === 0 ? 'EMPTY' : fresh === 0 ? 'KNOWN' : 'SEQUENCED' },
     facts: [
       ['items', items],
       ['sequenced now', fresh],

@@ -27,6 +27,10 @@ export interface Sequenced extends Receipt {
 
 export type Settled = Sequenced | { refused: string };
 
+export function withoutResult({ result: _result, resultUnknown: _why, line: _line, ...receipt }: Sequenced): Receipt {
+  return receipt;
+}
+
 /** Items from `from` on have their receipts now. */
 export interface Progress {
   from: number;
@@ -106,7 +110,10 @@ export class Call {
   }
 
   /** Throws what the caller's handler throws. */
-  acknowledge(receipts: readonly Sequenced[], duplicates: number): void {
+  acknowledge(given: readonly Sequenced[], duplicates: number): void {
+    // Another call in the same batch may have asked for results.
+    const unasked = !this.caller.wantsResults && (given[0]?.line ?? given[0]?.resultUnknown) !== undefined;
+    const receipts: readonly Sequenced[] = unasked ? given.map(withoutResult) : given;
     if (this.caller.wantsResults)
       for (const receipt of receipts)
         if (receipt.result === undefined) receipt.resultUnknown ??= 'the sequencer is of a release without results';

@@ -2,7 +2,7 @@
 // nothing, so it is repeated freely, except after the error that says that a child has failed at it.
 import { backoffMs, jittered } from '../base/backoff.js';
 import { isErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
 import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
 import { httpCall } from '../base/http-call.js';
 import { advice } from '../base/steps.js';
@@ -39,6 +39,11 @@ const MAX_REPLY_BYTES = 5 * 1024 * 1024;
 const HEADERS = { 'content-type': 'application/json' };
 /** These come with 4xx, and another sequencer may answer. */
 const PASSING = new Set(['LANE_NOT_FOUND', 'LANE_MOVED', 'WRONG_CLUSTER', 'REQUEST_TIMEOUT']);
+const EXITS = new Map<string, ExitCode>([
+  ['TOKEN_SCOPE', EXIT.denied],
+  ['CURSOR_LOST', EXIT.precondition],
+  ['BLOCK_TRIMMED', EXIT.notFound],
+]);
 
 export class Querier {
   /** The sequencer that answered last. */
@@ -148,7 +153,7 @@ export class Querier {
 }
 
 function refusal({ code, message, why, facts: { next } }: ErrorWord): Fault {
-  const exit = code === 'TOKEN_SCOPE' ? EXIT.denied : code === 'CURSOR_LOST' ? EXIT.precondition : EXIT.data;
+  const exit = EXITS.get(code) ?? EXIT.data;
   const steps = Array.isArray(next) ? next.filter((step) => typeof step === 'string').slice(0, 4) : [];
   return { code: isErrorCode(code) ? code : 'REFUSED', exit, message, why, next: steps.map(advice) };
 }

@@ -4,7 +4,7 @@
 import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Receipt } from '../base/ports.js';
 import { mostBytes } from './batch.js';
-import type { Outgoing, Sequenced, Settled } from './call.js';
+import { withoutResult, type Outgoing, type Settled } from './call.js';
 import { Checkpoints, NOTHING_DONE, type Checkpoint } from './checkpoint.js';
 import { readItems, type RawItem } from './item-reader.js';
 import { submitStream } from './item-stream.js';
@@ -136,10 +136,6 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
   const { items, bytes, first, last } = done.current;
   const elapsedMs = performance.now() - startedAt;
   return { items, resumed: done.resumed, ...known, bytes, first, last, retries, url: session.url, elapsedMs };
-}
-
-function withoutResult({ result: _result, resultUnknown: _why, line: _line, ...receipt }: Sequenced): Receipt {
-  return receipt;
 }
 
 async function* keyed(

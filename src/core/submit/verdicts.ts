@@ -9,11 +9,11 @@ import {
   type ErrorWord,
 } from '../base/http-answer.js';
 import type { HttpAnswer } from '../base/http-call.js';
-import type { Receipt } from '../base/ports.js';
-import type { Call, Outgoing } from './call.js';
+import type { Call, Outgoing, Sequenced } from './call.js';
 import {
   accessFault,
   bodyTooLargeFault,
+  itemRefusedFault,
   itemTooLargeFault,
   keyConflictFault,
   laneRemovedFault,
@@ -31,19 +31,19 @@ export interface Miss {
   error?: ErrorWord;
   /** The same item would be refused again. */
   final?: boolean;
-  /** The request was refused as a whole for another item. */
+  /** The request was refused as a whole for another item, or its answer had no room for this item's result. */
   innocent?: boolean;
 }
 
-export type Verdict = Receipt | Miss;
+export type Verdict = Sequenced | Miss;
 
 /** These refuse an item, whatever the status of the answer is. */
-const FINAL = new Set(['KEY_CONFLICT', 'ITEM_TOO_LARGE', 'ITEM_SET_ASIDE']);
+const FINAL = new Set(['KEY_CONFLICT', 'ITEM_TOO_LARGE', 'ITEM_SET_ASIDE', 'ITEM_REFUSED']);
 /** These come with 4xx, and a smaller batch or another sequencer may succeed. */
 const PASSING = new Set(['BODY_TOO_LARGE', 'BATCH_TOO_LARGE', 'LANE_NOT_FOUND']);
 const PASSING_STATUSES = [408, 421, 429];
 
-export function isReceipt(verdict: Verdict): verdict is Receipt {
+export function isReceipt(verdict: Verdict): verdict is Sequenced {
   return 'height' in verdict;
 }
 
@@ -57,7 +57,7 @@ export function verdictsOf(answer: HttpAnswer, count: number): Verdict[] {
   // Whatever the content type says: lines are receipts by what they hold.
   for (const line of lines) {
     const value = verdicts.length < count ? parseObject(line) : undefined;
-    const verdict = receiptOf(value) ?? missOf(errorWord(value));
+    const verdict = receiptOf(value, line) ?? missOf(errorWord(value));
     if (verdict === undefined) break;
     verdicts.push(verdict);
   }
@@ -80,18 +80,22 @@ export function faultOf({ problem, code = '', error }: Miss, call: Call, item: O
   if (code === 'KEY_CONFLICT') return keyConflictFault(name, item.key, problem);
   if (code === 'ITEM_TOO_LARGE') return itemTooLargeFault(name, item.bytes, problem);
   if (code === 'BODY_TOO_LARGE') return bodyTooLargeFault(name, item.bytes, problem);
+  if (code === 'ITEM_REFUSED') return itemRefusedFault(name, error?.why ?? problem);
   if (code === 'LANE_REMOVED') return laneRemovedFault(url);
   return accessFault(code, [{ url }], problem) ?? refusedFault(url, name, code, problem, error?.facts['next']);
 }
 
 const FENCE = /^\d{1,19}$/;
 
-function receiptOf(value: Record<string, unknown> | undefined): Receipt | undefined {
+function receiptOf(value: Record<string, unknown> | undefined, line: string): Verdict | undefined {
   if (value === undefined) return undefined;
-  const { height, index, epoch, fence } = value;
+  const { height, index, epoch, fence, result, resultUnknown, askAgain } = value;
   if (!Number.isSafeInteger(height) || !Number.isSafeInteger(index) || !Number.isSafeInteger(epoch)) return undefined;
-  const receipt: Receipt = { height: height as number, index: index as number, epoch: epoch as number };
+  if (askAgain === true) return { problem: String(resultUnknown), innocent: true, unknown: true };
+  const receipt: Sequenced = { height: height as number, index: index as number, epoch: epoch as number };
   if (typeof fence === 'string' && FENCE.test(fence)) receipt.fence = fence;
+  if (result !== undefined) Object.assign(receipt, { result, line });
+  else if (typeof resultUnknown === 'string') receipt.resultUnknown = resultUnknown;
   return receipt;
 }
 

@@ -12,10 +12,12 @@ import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, typ
 import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
+import { refuseOtherChain } from './other-chain.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
 import { parseBatch } from './submission-batch.js';
 import { parseSingle, refuseUndeclaredBatch } from './submission.js';
+import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -47,6 +49,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
   async function submit(request: FastifyRequest, reply: FastifyReply, isConditional: boolean): Promise<unknown> {
     const api = apiOf(request);
     const order = orderOf(request, api, isConditional);
+    const results = wantsResults(request);
     if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
     const routing = routings.get(api)!;
     const { limits } = routing;
@@ -85,13 +88,15 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       options.submissions.open += 1;
       try {
         const routed = await routeSubmission(
-          { items, body, keysInHeader, order, headers: passedHeaders(request), hopped, caller },
+          { items, body, keysInHeader, order, headers: passedHeaders(request, results), hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
-        return routed.by === 'self'
-          ? answer(reply, items, routed.outcomes, batch, metrics)
-          : await handBack(reply, routed, api.status().id);
+        const answered =
+          routed.by === 'self'
+            ? answer(reply, items, routed.outcomes, batch, metrics)
+            : handBack(reply, routed, api.status().id);
+        return results ? await withResults(answered.toString(), api) : answered;
       } catch (error) {
         recent.failed(record, error);
         throw error;
@@ -114,22 +119,6 @@ function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: bool
     'POST /v1/submit?batch=NAME',
     'POST /v1/submit/after?batch=NAME&after=NAME',
   ]);
-}
-
-/** A caller that keeps an address does not see when a sequencer of another cluster or generation is started there. */
-function refuseOtherChain(request: FastifyRequest, api: SequencerApi): void {
-  const wanted = (request.query as { chain?: unknown }).chain;
-  if (wanted === undefined) return;
-  const { id, cluster, lane } = api.status();
-  if (wanted === `${cluster}/${lane}`) return;
-  throw new HttpError({
-    status: 421,
-    code: 'WRONG_CLUSTER',
-    message: `${id} is of cluster ${cluster}, lane ${JSON.stringify(lane)}`,
-    why: 'the request names another chain',
-    next: ['GET /v1/status'],
-    retryable: false,
-  });
 }
 
 /** Without its parameters; '' when there is none. */
@@ -184,8 +173,8 @@ function isLarge(request: FastifyRequest): boolean {
   return !(length <= SMALL_BODY_BYTES);
 }
 
-function passedHeaders(request: FastifyRequest): Record<string, string> {
-  const headers: Record<string, string> = {};
+function passedHeaders(request: FastifyRequest, results: boolean): Record<string, string> {
+  const headers: Record<string, string> = results ? { [WAIT_HEADER]: 'result' } : {};
   for (const name of ['content-type', 'idempotency-key']) {
     const value = request.headers[name];
     if (typeof value === 'string') headers[name] = value;
@@ -194,11 +183,11 @@ function passedHeaders(request: FastifyRequest): Record<string, string> {
 }
 
 /** Returns the leader's answer unchanged. */
-async function handBack(
+function handBack(
   reply: FastifyReply,
   { id, answer: answered, repeated }: Extract<RoutedSubmission, { by: 'leader' }>,
   self: string,
-): Promise<unknown> {
+): Buffer {
   if (answered.status === 401 || answered.status === 403)
     throw unavailable(
       'FORWARD_DENIED',
@@ -209,5 +198,6 @@ async function handBack(
     const value = answered.headers[name];
     if (typeof value === 'string') reply.header(name, value);
   }
-  return reply.code(answered.status).header('seq-leader', id).send(answered.body);
+  reply.code(answered.status).header('seq-leader', id);
+  return answered.body;
 }

@@ -4,7 +4,7 @@
 // once when there is work that the producer takes. It builds one block at a time.
 import { makeBlock } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
-import type { Clock, Producer } from '../../base/ports.js';
+import type { Clock, Produced, Producer } from '../../base/ports.js';
 import { stepdownCode } from '../../protocol/term-codes.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
 import { TIMES } from '../../base/times.js';
@@ -200,13 +200,13 @@ export class BlockBuilder {
       const { driver, height, parent } = wanted;
       const items = inbox.peek(this.options.maxItemsBytes, MAX_ITEMS);
       const deadlineMs = Math.max(1, driver.leaseMs() - nodeTimeoutMs);
-      const { data, taken } = await this.within(
+      const made = await this.within(
         deadlineMs,
         producer.produce({ height, parent, epoch: driver.state.epoch, deadlineMs, items }),
       );
       if (this.wanted !== wanted) return;
-      this.declined = items.length > 0 && taken === 0;
-      this.propose(wanted, data, taken);
+      this.declined = items.length > 0 && made.taken === 0;
+      this.propose(wanted, made);
     } catch (error) {
       if (this.wanted === wanted) {
         this.wanted = null;
@@ -235,7 +235,8 @@ export class BlockBuilder {
     return false;
   }
 
-  private propose({ driver, height, parent }: NonNullable<typeof this.wanted>, data: Uint8Array, taken: number): void {
+  private propose({ driver, height, parent }: NonNullable<typeof this.wanted>, made: Produced): void {
+    const { data, taken, refused } = made;
     const { inbox, maxBlockBytes } = this.options;
     if (data.byteLength > maxBlockBytes) {
       this.wanted = null;
@@ -254,8 +255,8 @@ export class BlockBuilder {
     this.begun = driver;
     this.batching.until = -Infinity;
     this.lastTaken = inbox.submissionsOf(taken);
-    if (!inbox.propose(block, taken)) return;
-    this.options.onProposed(block, taken);
+    if (!inbox.propose(block, taken, refused)) return;
+    this.options.onProposed(block, taken - (refused?.size ?? 0));
     driver.propose(block);
   }
 

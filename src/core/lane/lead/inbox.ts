@@ -45,6 +45,8 @@ interface Proposal {
   /** The epoch of the term that made the block. */
   epoch: Epoch;
   entries: Entry[];
+  /** Items that the producer has left out of the block. Its reasons hold only if the block is committed. */
+  refused: { entry: Entry; why: string }[];
   cancelTimer: () => void;
 }
 
@@ -182,10 +184,10 @@ export class Inbox {
   }
 
   /**
-   * The first `taken` items of the last `peek` are in the block that is about to be written. If the term was abandoned
-   * since, this marks nothing and returns false: the caller must not write that block.
+   * The first `taken` items of the last `peek`, except the refused ones, are in the block that is about to be written.
+   * If the term was abandoned since, this marks nothing and returns false: the caller must not write that block.
    */
-  propose(block: { height: Height; hash: Hash }, taken: number): boolean {
+  propose(block: { height: Height; hash: Hash }, taken: number, refused?: ReadonlyMap<number, string>): boolean {
     if (this.closed !== null) return false;
     invariant(taken <= this.peeked, `I2: block ${block.height} takes ${taken} items of ${this.peeked} offered`);
     this.peeked = 0;
@@ -197,7 +199,8 @@ export class Inbox {
         height: block.height,
         hash: block.hash,
         epoch: this.epoch,
-        entries,
+        entries: refused ? entries.filter((_, at) => !refused.has(at)) : entries,
+        refused: Array.from(refused ?? [], ([at, why]) => ({ entry: entries[at]!, why })),
         cancelTimer: () => {},
       });
     }
@@ -225,6 +228,13 @@ export class Inbox {
         return this.elsewhere(entry) ?? notLeader(`another block was committed at height ${proposal.height}`);
       };
       proposal.entries.forEach((entry, index) => this.finish(entry, fate(entry, index)));
+      for (const { entry, why } of proposal.refused) {
+        const outcome: SubmitOutcome =
+          there?.hash === proposal.hash
+            ? { outcome: 'refused', reason: 'by-producer', why }
+            : notLeader(`another block was committed at height ${proposal.height}`);
+        this.finish(entry, this.elsewhere(entry) ?? outcome);
+      }
     }
     for (const [height, waiting] of this.unsynced) {
       if (height > block.height) continue;
@@ -249,7 +259,7 @@ export class Inbox {
   abandonUnsynced(why: string): void {
     this.shut({ reason: 'not-leader', why });
     for (const proposal of this.proposals) {
-      const keyed = proposal.entries.filter(({ item }) => item.key !== undefined);
+      const keyed = waitingFor(proposal).filter(({ item }) => item.key !== undefined);
       for (const entry of keyed)
         this.finish(entry, { outcome: 'unknown', why: `it was proposed at height ${proposal.height}, and ${why}` });
     }
@@ -283,7 +293,7 @@ export class Inbox {
   private giveUp(proposal: Proposal): void {
     this.proposals = this.proposals.filter((one) => one !== proposal);
     const why = `it was proposed at height ${proposal.height}, and the term ended before that height was decided`;
-    for (const entry of proposal.entries) this.finish(entry, { outcome: 'unknown', why });
+    for (const entry of waitingFor(proposal)) this.finish(entry, { outcome: 'unknown', why });
   }
 
   private remember(batch: string): void {
@@ -415,6 +425,10 @@ export class Inbox {
       retryAfterMs,
     };
   }
+}
+
+function waitingFor({ entries, refused }: Proposal): Entry[] {
+  return [...entries, ...refused.map(({ entry }) => entry)];
 }
 
 function notLeader(why: string): SubmitOutcome {

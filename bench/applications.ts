@@ -1,0 +1,82 @@
+// What does an application cost? Two clusters, one with `--apply` and examples/tally.mjs on both sequencers, are called
+// through the client library with 200 bytes an item. `--only results` or `--only reads` runs one part.
+import { SequencerClient } from '../src/index.js';
+import { TALLY } from '../src/lab/plan.js';
+import { PrivateCluster } from '../src/lab/private-cluster.js';
+import { DATA, nextKey } from './client/product.js';
+import { interleave } from './harness/rounds.js';
+import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
+import { load } from './support/load.js';
+
+const CALLERS = 64;
+
+/** A client for each of the two sequencers. */
+type Clients = Record<'leader' | 'follower', SequencerClient>;
+
+async function withCluster(runArgs: string[], work: (clients: Clients) => Promise<void>): Promise<void> {
+  const settings = { nodes: 3, sequencers: 2, persist: 'none', ttlMs: 3000, blockTimeMs: 1000, eager: true } as const;
+  const cluster = await PrivateCluster.start({ ...settings, runArgs });
+  const clients: SequencerClient[] = [];
+  try {
+    const leads = await cluster.waitForLeader();
+    for (const name of [leads, cluster.sequencers.find((one) => one.name !== leads)!.name])
+      clients.push(new SequencerClient({ urls: [cluster.url(name)] }));
+    await work({ leader: clients[0]!, follower: clients[1]! });
+  } finally {
+    for (const client of clients) client.close();
+    await cluster.close();
+  }
+}
+
+const submit = (client: SequencerClient) => client.submit({ key: nextKey(), data: DATA });
+
+async function submitForResult(client: SequencerClient): Promise<void> {
+  const [receipt] = await client.submit({ key: nextKey(), data: DATA }, { wait: 'result' });
+  if (receipt?.result === undefined) throw new Error(`no result: ${receipt?.resultUnknown}`);
+}
+
+async function results(on: Measuring, plain: Clients, applying: Clients): Promise<void> {
+  const side = (name: string, call: () => Promise<unknown>) => ({
+    name,
+    clients: Array.from({ length: CALLERS }, () => ({ send: () => call().then(() => 1), close: () => {} })),
+  });
+  const sides = [
+    side('without a child', () => submit(plain.leader)),
+    side('with results', () => submitForResult(applying.leader)),
+  ];
+  const measured = await load(sides, { rounds: on.pick(8, 4), windowMs: on.pick(2000, 700), warm: 2, say: on.say });
+  on.table({ title: `${CALLERS} callers: ms a call, items a second`, unit: 'ms', rows: measured.rows });
+  on.ratio({
+    id: 'applications.results',
+    what: `items/s with results over without a child, ${CALLERS} callers`,
+    ...measured.ratio('without a child', 'with results'),
+    goal: atLeast(0.5),
+  });
+}
+
+async function reads(on: Measuring, clients: Clients): Promise<void> {
+  const sides = Object.entries(clients).flatMap(([at, client]) => [
+    { name: `submission at the ${at}`, work: async () => void (await submit(client)) },
+    { name: `read at the ${at}`, work: async () => void (await client.query(null)) },
+    { name: `read with after at the ${at}`, work: async () => void (await client.query(null, { after: 1 })) },
+  ]);
+  const measured = await interleave(sides, { rounds: on.pick(8, 4), perRound: 200, warm: 3, say: on.say });
+  on.table({ title: '1 caller: ms a call', unit: 'ms', rows: measured.rows });
+  for (const at of Object.keys(clients))
+    on.ratio({
+      id: `applications.read.${at}`,
+      what: `p50 of a linearizable read over a submission's, at the ${at}`,
+      ...measured.ratio(`submission at the ${at}`, `read at the ${at}`),
+      goal: atMost(1),
+    });
+}
+
+export const bench: Bench = {
+  title: 'results and reads of a state machine',
+  limitS: 120,
+  run: (on) =>
+    withCluster(['--apply', '--', process.execPath, TALLY], async (applying) => {
+      if (on.wants('results')) await withCluster([], (plain) => results(on, plain, applying));
+      if (on.wants('reads')) await reads(on, applying);
+    }),
+};

@@ -1,0 +1,175 @@
+// The child of `seq run --apply` as a real process: what it is told, and what becomes of its results and answers.
+import { fileURLToPath } from 'node:url';
+import { afterEach, expect, test, vi } from 'vitest';
+import { applyProducer } from '../../src/core/adapters/produce/apply.js';
+import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import type { MachineOptions } from '../../src/core/adapters/produce/child-machine.js';
+import type { Producer } from '../../src/core/base/ports.js';
+import { makeBlock } from '../../src/core/format/block.js';
+import { encodeExec, encodeItems } from '../../src/core/format/items.js';
+import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { MemoryStore } from '../support/memory-store.js';
+
+const CHILD = fileURLToPath(new URL('../support/apply-child.mjs', import.meta.url));
+const LIMIT_MS = 120_000;
+const producers: Producer[] = [];
+afterEach(() => Promise.all(producers.splice(0).map((producer) => producer.close())));
+
+const until = (check: () => void) => vi.waitFor(check, { timeout: LIMIT_MS, interval: 5 });
+
+function hostOf(plan: object = {}, manyLanes = false): ChildHost {
+  const child = { command: process.execPath, args: [CHILD, JSON.stringify(plan)], killAfterMs: 100, log: () => {} };
+  return new ChildHost({ ...child, id: 'seq-a', manyLanes, applies: true, clock: systemClock, maxBlockBytes: 4096 });
+}
+
+/** `before`: the data of the blocks that the store has when the child starts. */
+async function start(host = hostOf(), options: Partial<MachineOptions> = {}, before: Uint8Array[] = []) {
+  const store = new MemoryStore({ cluster: 'c1', lane: '', clock: systemClock });
+  const append = async (data: Uint8Array) => {
+    const { height, hash } = store.head();
+    const block = { ...makeBlock({ height: height + 1, parent: hash, timestamp: 1000 + height, data }), epoch: 1 };
+    await store.append(block);
+    return block;
+  };
+  for (const data of before) await append(data);
+  const [failures, warnings]: [string[], string[]] = [[], []];
+  const producer = applyProducer({
+    ...{ host, identity: { cluster: 'c1.1', lane: '' }, clock: systemClock, chain: store, maxBlockBytes: 4096 },
+    ...{ restartMs: 1, warn: (text: string) => warnings.push(text), ...options },
+  });
+  producers.push(producer);
+  producer.onFailure((why) => failures.push(why));
+  const { machine } = producer;
+  return {
+    ...{ machine, failures, warnings },
+    ready: () => until(() => expect(machine.ready()).toEqual({ ready: true })),
+    ask: (query: unknown) => machine.query(JSON.stringify(query), store.head().height, LIMIT_MS),
+    resultAt: async (height: number) => (await machine.results([{ height, index: 0 }], LIMIT_MS))[0],
+    async commit(...items: string[]) {
+      const block = await append(batch(...items));
+      await producer.committed(block);
+      const places = items.map((_, index) => ({ height: block.height, index }));
+      return { block, results: await machine.results(places, LIMIT_MS) };
+    },
+  };
+}
+
+const batch = (...items: string[]) => encodeItems(items.map((item) => ({ key: item, data: Buffer.from(item) })));
+const answerOf = (outcome: object): unknown => JSON.parse((outcome as { json: string }).json);
+const unknown = (why: RegExp) => ({ unknown: expect.stringMatching(why) as string });
+
+test('apply: a long chain of mostly empty blocks → only items reach the child; the state is at the head', async () => {
+  const lane = await start(hostOf(), {}, [batch('a'), ...Array.from({ length: 2500 }, () => batch())]);
+  await lane.ready();
+  const { block, results } = await lane.commit('b', 'c');
+  await lane.commit();
+  expect(results).toEqual([{ json: '{"count":2,"item":"b"}' }, { json: '{"count":3,"item":"c"}' }]);
+  expect(await lane.resultAt(1)).toEqual({ json: '{"count":1,"item":"a"}' });
+  const outcome = await lane.ask('heard');
+  expect(outcome).toMatchObject({ outcome: 'answered', height: 2503 });
+  const { height, hash, parent, timestamp } = block;
+  const items = ['b', 'c'].map((key) => ({ key, data: btoa(key) }));
+  expect(answerOf(outcome)).toEqual([
+    expect.objectContaining({ height: 1 }),
+    { type: 'committed', lane: '', height, hash, parent, timestamp, items },
+  ]);
+});
+
+test('apply: the feature empty-blocks → it gets them; without the feature query → it is not asked', async () => {
+  const timers = await start(hostOf({ features: ['query', 'empty-blocks'] }), {}, [batch()]);
+  const mute = await start(hostOf({ features: [] }));
+  await Promise.all([timers.ready(), mute.ready()]);
+  expect(answerOf(await timers.ask('heard'))).toEqual([expect.objectContaining({ height: 1, items: [] })]);
+  expect(await mute.ask('count')).toMatchObject({ outcome: 'unsupported' });
+});
+
+test('apply: results that cannot be used → unknown with the reason, and the child goes on', async () => {
+  const lane = await start();
+  await lane.ready();
+  const cases: [items: string[], results: object[]][] = [
+    [
+      ['large', 'a'],
+      [unknown(/70002 bytes, and at most 65536/), { json: '{"count":2,"item":"a"}' }],
+    ],
+    [
+      ['few', 'b'],
+      [unknown(/1 results for the 2 items of block 2/), unknown(/1 results for the 2 items/)],
+    ],
+    [['text'], [unknown(/no list/)]],
+    [['none'], [unknown(/gave no results/)]],
+    [['huge'], [unknown(/more bytes of results than one line may have/)]],
+    [['2^63-1'], [{ json: '{"count":8,"item":9223372036854775807}' }]],
+  ];
+  for (const [items, results] of cases) expect((await lane.commit(...items)).results).toEqual(results);
+  expect(await lane.ask('larger')).toMatchObject({ outcome: 'too-large' });
+  expect(await lane.ask('huge')).toMatchObject({ outcome: 'too-large' });
+  expect(answerOf(await lane.ask('count'))).toMatchObject({ count: 8 });
+  expect([lane.failures, lane.warnings.length]).toEqual([[], 3]);
+});
+
+test('apply: the child is killed and gives another result the second time → the first one stays', async () => {
+  const lane = await start();
+  await lane.ready();
+  const { results } = await lane.commit('pid');
+  process.kill(answerOf(results[0]!) as number, 'SIGKILL');
+  await until(() => expect(lane.failures).toHaveLength(1));
+  // This one waits for the next child.
+  expect((await lane.commit('a')).results).toEqual([{ json: '{"count":2,"item":"a"}' }]);
+  expect(await lane.resultAt(1)).toEqual(results[0]);
+});
+
+test('apply: the child begins with a later state → earlier results are unknown', async () => {
+  const lane = await start(hostOf({ opened: 1 }), {}, [batch('a')]);
+  expect(await lane.resultAt(1)).toEqual(unknown(/began with a state that included block 1/));
+});
+
+test.each([
+  ['crash', /exit code 3/],
+  ['hang', /did not answer a query within/],
+])('query: %s → it alone fails for good, and after the second time it reaches no child', async (query, why) => {
+  const lane = await start(hostOf(), query === 'hang' ? { answerMs: 1000 } : {});
+  await lane.commit('a');
+  for (const failures of [1, 2]) {
+    await lane.ready();
+    const [bad, innocent] = await Promise.all([lane.ask(query), lane.ask('count')]);
+    expect(bad).toEqual({ outcome: 'failed', why: expect.stringMatching(why) as string });
+    expect([innocent.outcome, lane.failures.length]).toEqual(['down', failures]);
+  }
+  await lane.ready();
+  expect(await lane.ask(query)).toMatchObject({ outcome: 'failed', why: expect.stringContaining('twice') as string });
+  expect([answerOf(await lane.ask('count')), lane.failures.length]).toMatchObject([{ count: 1 }, 2]);
+});
+
+test("query: it hangs the child of two lanes → one new child, and the other lane's query may be repeated", async () => {
+  const host = hostOf({}, true);
+  const laneOf = (lane: string) => start(host, { identity: { cluster: 'c1.1', lane }, answerMs: 1100 });
+  const [a, b] = [await laneOf('a'), await laneOf('b')];
+  await Promise.all([a.ready(), b.ready()]);
+  const outcomes = await Promise.all([a.ask('hang'), b.ask('count')]);
+  expect(outcomes.map(({ outcome }) => outcome)).toEqual(['failed', 'down']);
+  expect(b.failures).toEqual([expect.stringContaining('hangs at a query of lane a')]);
+  await b.ready();
+});
+
+test('query: many slow ones wait → a block overtakes them', async () => {
+  const lane = await start();
+  await lane.ready();
+  const flood = Array.from({ length: 20 }, () => lane.ask('slow'));
+  await lane.commit('a');
+  const counts = (await Promise.all(flood)).map((outcome) => (answerOf(outcome) as { count: number }).count);
+  expect(counts).toEqual([0, ...Array<number>(19).fill(1)]);
+});
+
+test('query: after a height that does not come → behind', async () => {
+  const lane = await start();
+  await lane.ready();
+  expect(await lane.machine.query('1', 5, 10)).toMatchObject({ outcome: 'behind' });
+});
+
+test.each([
+  ['it does not flush', hostOf({ silent: true }), { helloMs: 300 }, /must flush its output/],
+  ['a block of a producing child', hostOf(), {}, /block 1 is not a batch of items/],
+])('apply: %s → it is told so', async (_, host, options, why) => {
+  const lane = await start(host, options, [encodeExec([], Buffer.from('x'))]);
+  await until(() => expect(lane.failures[0]).toMatch(why));
+});
