@@ -41,6 +41,13 @@ export default class Run extends SeqCommand {
       description: 'keep a backup of the store in this directory or s3://BUCKET[/PREFIX]',
     }),
     'backup-every': durationFlag({ description: 'pause between two rounds of the backup (1m)' }),
+    'snapshot-every': Flags.string({
+      helpValue: 'DURATION|BLOCKS|never',
+      description: 'how often a child with the feature snapshot writes one (1h or 100000 blocks, whichever is first)',
+    }),
+    'trust-state': Flags.boolean({
+      description: "after STATE_DIVERGED without a majority: this child's state is the right one (once)",
+    }),
     ttl: durationFlag({ description: 'lease (3s)' }),
     'block-time': durationFlag({ description: 'a block at least this often (1s)' }),
     eager: Flags.boolean({ description: 'make a block at once when there is work' }),

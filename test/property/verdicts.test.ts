@@ -169,7 +169,7 @@ async function readyz(ports: readonly NodePort[], id: string): Promise<boolean> 
     producer: { ready: () => ({ ready: true }) } as never,
     backoff: () => '',
     emit: () => undefined,
-    disk: () => '',
+    trouble: () => '',
     height: () => 9,
     needsPeer: () => undefined,
     pace: () => ({ text: '', tooSlow: false }) as never,

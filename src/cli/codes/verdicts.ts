@@ -19,6 +19,45 @@ export const VERDICTS = {
     causes: ['nodes or network down', 'a limit too short'],
     todo: ['reach the nodes that did not answer', 'raise --node-timeout'],
   },
+  STATE_DIVERGED: {
+    meaning:
+      'The children of two sequencers gave different digests of their state after one block. The chain is intact. A ' +
+      'replica that a majority outvotes does not lead or answer, and its snapshots are not offered. Without a ' +
+      'majority the leader goes on, and the others do not take over.',
+    causes: [
+      'the child reads a clock, draws random numbers, or depends on the order of a map',
+      'two versions of the child that compute different states or digests',
+      'a disk or memory that changed bits',
+    ],
+    todo: [
+      'seq status names the first height that differs, and the digests',
+      'fix the child of the wrong replica, remove any state that the child keeps itself, and restart its sequencer',
+      'without a majority: start one more sequencer with an empty store, whose child applies that block and votes',
+      'or restart the sequencer with the right state once with --trust-state: the others are outvoted then',
+      'if a rebuilt state differs again, give that sequencer an empty store: it takes a snapshot of the others',
+    ],
+  },
+  SNAPSHOT_DAMAGED: {
+    meaning:
+      "A snapshot of a child's state does not match its digests, or is not of this chain. No child gets it: an older " +
+      'one is offered, or one from a peer or the backup.',
+    causes: [
+      'a disk that changed bits',
+      'a child that writes into the folder that it was offered',
+      'a recovery that lost blocks',
+    ],
+    todo: ['seq snapshot takes a new one', 'the damaged one is in the folder set-aside, beside the others'],
+  },
+  SNAPSHOT_FAILED: {
+    meaning: 'A snapshot could not be written or fetched. The earlier ones stay, and commits go on.',
+    causes: ['the child is down or behind', 'the disk is full', 'the child wrote a link', 'a peer does not answer'],
+    todo: ['remove the cause that the message names, and run seq snapshot'],
+  },
+  NO_SNAPSHOTS: {
+    meaning: 'The sequencer was asked for a snapshot, and has no child that can write one.',
+    causes: ['it runs no child', 'the child has not named the feature "snapshot" in its hello'],
+    todo: ['see "Snapshots" in docs/EXEC.md', 'for a copy of the chain itself: seq backup create'],
+  },
   NO_QUORUM: {
     meaning: 'Fewer than floor(N/2)+1 of the configured nodes answer or may vote: nothing can be committed.',
     causes: ['nodes down or unreachable', 'nodes that restarted and are not admitted'],

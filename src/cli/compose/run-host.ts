@@ -24,6 +24,7 @@ import { waitForCluster } from './run-preflight.js';
 import { producersOf } from './run-producers.js';
 import { startRunServer } from './run-server.js';
 import type { RunSettings } from './run-settings.js';
+import { snapshotsOf } from './run-snapshots.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from './service-manager.js';
 
@@ -63,6 +64,7 @@ export async function runHost(
       openStore: store.openStore,
       keepRegistry: store.keepRegistry,
       makeProducer: await producersOf(settings, agreed, log),
+      snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: loopUtilization(),
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { checkTiming, DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../core/base/config.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { stateHome } from '../../core/base/home.js';
+import type { SnapshotEvery } from '../../core/base/snapshots.js';
 import type { HostSettings } from '../../core/host/ports.js';
 import { targetOf } from '../../core/base/http-call.js';
 import type { LogLevel } from '../../core/adapters/log/log.js';
@@ -18,13 +19,24 @@ import { agreedGiven, chosenSettings, type AgreedGiven } from './agreed-settings
 import { checkTarget } from './backups.js';
 import type { BackupSettings } from './run-backup.js';
 import { usageError } from '../support/failure.js';
-import { asCount, asDuration, asList, asSize, asSwitch, asText, setting, type Sources } from '../config/settings.js';
+import {
+  asCount,
+  asDuration,
+  asList,
+  asSize,
+  asSnapshotEvery,
+  asSwitch,
+  asText,
+  setting,
+  type Sources,
+} from '../config/settings.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 
 /** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
 export const FLEET_STORE = '+lanes';
 
 const BACKUP_EVERY_MS = 60_000;
+const SNAPSHOT_EVERY: SnapshotEvery = { blocks: 100_000, ms: 3_600_000 };
 
 export interface RunSettings extends HostSettings {
   storeDir(cluster: string, lane: string): string;
@@ -40,6 +52,7 @@ export interface RunSettings extends HostSettings {
   /** The child. `applies`: it only applies the items of batches (--apply). Otherwise it makes the blocks. */
   exec: { command: string; args: string[]; applies: boolean } | null;
   backup: BackupSettings | null;
+  snapshotEvery: SnapshotEvery;
   bootstrap: boolean;
   /** Settings that the cluster fixes when it is made. */
   agreed: AgreedGiven;
@@ -135,6 +148,8 @@ export async function runSettings(
     retention,
     exec,
     backup: backupOf(get('backup', asText, ''), get('backup-every', asDuration, BACKUP_EVERY_MS)),
+    snapshotEvery: get('snapshot-every', asSnapshotEvery, SNAPSHOT_EVERY),
+    trustsState: sources.flags['trust-state'] === true,
     peers,
     version,
     pid: process.pid,

@@ -1,5 +1,6 @@
 // One rule for every setting: flag → SEQ_* → context → config file → default. The origin is kept, so that `config show
 // --origin` can show it.
+import type { SnapshotEvery } from '../../core/base/snapshots.js';
 import { seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { ConfigFile, ContextEntry } from './config-types.js';
@@ -87,6 +88,14 @@ export const asText = (text: string): string => text;
 export const asDuration = parseDuration;
 export const asSize = parseSize;
 export const asCount = (text: string, what: string): number => parseCount(text, what);
+/** A number of blocks, a duration, or `never`. */
+export const asSnapshotEvery = (text: string, what: string): SnapshotEvery => {
+  const never = { blocks: Infinity, ms: Infinity };
+  if (text === 'never') return never;
+  const every = /^\d+$/.test(text) ? { blocks: parseCount(text, what) } : { ms: parseDuration(text, what) };
+  if (Object.values(every)[0] === 0) throw badValue(what, text, 'a number of blocks above 0, a duration, or never');
+  return { ...never, ...every };
+};
 export const asList = (text: string): string[] =>
   text
     .split(',')
@@ -138,6 +147,7 @@ export const SETTING_READERS: Record<string, (text: string, what: string) => unk
   store: asText,
   backup: asText,
   backupEvery: asDuration,
+  snapshotEvery: asSnapshotEvery,
   http: asText,
   advertise: asText,
   httpTokenFile: asText,

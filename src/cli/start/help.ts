@@ -27,7 +27,7 @@ const GROUPS: [title: string, names: string[]][] = [
   ['START', ['lab', 'context', 'config', 'cluster', 'lane', 'run', 'service', 'submit', 'completion']],
   ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'alerts', 'dashboard', 'explain']],
   ['JUDGE', ['check', 'wait', 'doctor']],
-  ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'store']],
+  ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'snapshot', 'store']],
   ['PROVE', ['chaos', 'bench']],
 ];
 

@@ -49,6 +49,8 @@ export type SeqEvent =
    */
   | { type: 'window'; from: number; to: number; of: number; why: string }
   | { type: 'producer'; state: 'ready' | 'failed' | 'restarted'; why: string }
+  /** Of the child's state. `offered`: to the child, in `open`. */
+  | { type: 'snapshot'; state: 'taken' | 'fetching' | 'offered'; height: Height; why: string }
   | { type: 'request'; id: string; kind: string; outcome: string; by: string }
   | { type: 'fatal-error'; code: ErrorCode; reason: string }
   | { type: 'stopped'; code: StopCode; reason: string };

@@ -15,6 +15,7 @@ import type {
   ReplyTo,
   WriteMode,
 } from '../protocol/types.js';
+import type { SnapshotApi } from './snapshots.js';
 import type { StateMachine } from './state-machine.js';
 
 /** The identity that every call carries. A node of another identity answers WRONG_CLUSTER. */
@@ -377,6 +378,8 @@ export interface BlockTimes {
 }
 
 export interface SequencerApi {
+  /** Of its child's state. Absent: it has no child. */
+  readonly snapshots?: SnapshotApi | undefined;
   /** Absent: it runs without a child. */
   readonly machine?: StateMachine | undefined;
   status(): SequencerStatus;

@@ -1,6 +1,7 @@
 // The port of an application's state: what an item led to, and what the state answers (docs/APPLICATIONS.md).
 // Values are JSON text and are passed on as the application wrote them, so that a 64-bit number keeps its digits.
 import type { Height } from '../protocol/types.js';
+import type { ChildState } from './snapshots.js';
 
 /** The result of one committed item, or why this sequencer does not know it. */
 export type ItemResult = { json: string } | { unknown: string };
@@ -9,12 +10,15 @@ export type QueryOutcome =
   /** `height`: the last block that the answering state had applied. */
   | { outcome: 'answered'; height: Height; json: string }
   /**
-   * After `behind`, `busy` and `down`, another attempt or another sequencer may answer. After `unsupported`,
-   * `too-large` and `failed` (the application hung or crashed at this query), the same query would fare the same.
+   * After `behind`, `busy`, `down` and `diverged`, another attempt or another sequencer may answer. After
+   * `unsupported`, `too-large` and `failed` (the application hung or crashed at this query), the same query would
+   * fare the same.
    */
-  | { outcome: 'behind' | 'busy' | 'down' | 'unsupported' | 'too-large' | 'failed'; why: string };
+  | { outcome: 'behind' | 'busy' | 'down' | 'diverged' | 'unsupported' | 'too-large' | 'failed'; why: string };
 
 export interface StateMachine {
+  /** Its snapshots and digests. */
+  readonly replica?: ChildState;
   /** One for each place. It waits up to `limitMs` for blocks that are not applied yet. */
   results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]>;
   /** Waits until the state includes this block. '' then, and otherwise why it does not. */

@@ -3,6 +3,7 @@
 // operator's order. Every fact is optional, because other releases write fewer or more; a text that does not parse
 // reads as absent. `Presence.extra` holds the texts, and only this file gives them a meaning. Pure.
 import type { Presence } from '../protocol/types.js';
+import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
 
 /** How one fact is written into a record and read from it. */
 interface Fact<Value> {
@@ -33,6 +34,7 @@ const level: Fact<number> = {
   write: String,
   read: (value) => (/^[1-9]\d{0,5}$/.test(value) ? Number(value) : undefined),
 };
+const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
   return { write: (value) => value, read: (value) => words.find((word) => word === value) };
@@ -88,6 +90,8 @@ const SEQUENCER = {
   storeDamaged: text,
   /** A follower's store is about to leave the range that the nodes retain, or has left it. */
   margin: oneOf('falling', 'outside'),
+  /** The digests of its child's state, and its standing among the replicas. */
+  states: stateRecord,
 };
 
 /** What a leader adds about its newest blocks. */

@@ -103,6 +103,8 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
     ...{ identity, nodes, openNode, schedule, clock, random, store, producer, limits, emit },
     inbox: inboxOf(settings, { store, clock, producer, maxBlockBytes }),
     maxItemsBytes: largestItem(maxBlockBytes),
+    snapshots: producer.machine && ports.snapshots?.(identity),
+    trustsState: settings.trustsState,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,

@@ -11,6 +11,7 @@ import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { SequencerOptions } from '../lane/options.js';
+import type { SnapshotPorts } from '../base/snapshots.js';
 import type { LaneDirectory } from './directory.js';
 
 /** What all lanes of a host have alike. */
@@ -31,6 +32,8 @@ export interface LaneSettings {
   /** The producer of this process, as lanes agree on it. '': it is not compared. */
   producer: string;
   adoptProducer: boolean;
+  /** An operator says that its children's states are right, where replicas differ without a majority. */
+  trustsState?: boolean;
   chosen: ChosenSettings;
   /** Addresses of other hosts, for blocks that the nodes have trimmed. */
   peers: readonly string[];
@@ -68,6 +71,8 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
     maxBlockBytes: number;
     emit: EmitEvent;
   }): Producer;
+  /** Where a lane with a child keeps and finds snapshots. */
+  snapshots?(identity: ClusterIdentity): SnapshotPorts;
   /** What adapters add to the presence records, such as the free space of the store. It changes while the host runs. */
   facts: HostFacts;
   /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */

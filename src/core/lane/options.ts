@@ -6,6 +6,7 @@ import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } f
 import type { HostFacts, SequencerFacts } from '../format/presence.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
+import type { SnapshotPorts } from '../base/snapshots.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { Inbox } from './lead/inbox.js';
 
@@ -32,6 +33,10 @@ export interface SequencerOptions {
   store: ChainStore;
   inbox: Inbox;
   producer: Producer;
+  /** Absent: no snapshots are kept, and a verdict on the child's state ends with the process. */
+  snapshots?: SnapshotPorts | undefined;
+  /** An operator says that its child's state is right, in the dispute that its store remembers. */
+  trustsState?: boolean | undefined;
   clock: Clock;
   random: Random;
   timing: Timing;

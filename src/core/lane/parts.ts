@@ -35,6 +35,7 @@ import { OwnPresence } from './own-presence.js';
 import { Presences } from './presence.js';
 import { ProbeReview, type ProbeReviewParts } from './probe-review.js';
 import { Role, type RoleParts } from './role.js';
+import { LaneChild } from './state/lane-child.js';
 import { newsOf, presenceOf, statusOf, type StatusParts } from './status.js';
 import { StoreRepairs } from './store-repairs.js';
 
@@ -52,6 +53,7 @@ export function joinParts(options: SequencerOptions): Parts {
   joinState(options, parts);
   joinNodes(options, parts);
   joinStore(options, parts);
+  parts.child = new LaneChild(options, parts);
   joinFollowing(options, parts);
   joinLeading(options, parts);
   return parts;
@@ -153,7 +155,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     quorum: () => membership.quorum,
     knowsMembers: () => membership.configuration !== null,
     backoff: (seen) => parts.election.backoff(seen),
-    disk: () => parts.disk.why || (store.keysInDoubt === true ? KEYS_IN_DOUBT : ''),
+    trouble: () => parts.disk.why || parts.child.obstacle || (store.keysInDoubt === true ? KEYS_IN_DOUBT : ''),
     height: () => store.head().height,
     pace: (seen) =>
       linkPace(

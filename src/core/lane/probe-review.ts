@@ -25,8 +25,10 @@ import type { Leader } from './leader.js';
 import type { SequencerOptions } from './options.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
+import type { LaneChild } from './state/lane-child.js';
 
 export interface ProbeReviewParts {
+  child: LaneChild;
   clocks: ClockWatch;
   clusterState: ClusterState;
   contradictions: Contradictions;
@@ -69,6 +71,7 @@ export class ProbeReview {
     this.calm = false;
     presences.checkSoon();
     this.learn(seen);
+    this.parts.child.probed(seen);
     role.searchLeader();
     this.keepFloorKnown();
     damage.repeat(seen);

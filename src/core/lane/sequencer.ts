@@ -26,6 +26,10 @@ export class Sequencer implements SequencerApi {
     return this.parts.failure.error;
   }
 
+  get snapshots(): SequencerApi['snapshots'] {
+    return this.parts.child.snapshots;
+  }
+
   get disk(): DiskWatch {
     return this.parts.disk;
   }
@@ -49,6 +53,7 @@ export class Sequencer implements SequencerApi {
     const { requests, presences, follower, addresses, storeRepairs } = this.parts;
     emit({ type: 'started', id, cluster: identity.cluster, lane: identity.lane, height: store.head().height });
     for (const node of nodes) requests.listenTo(node);
+    this.parts.child.start();
     presences.start();
     follower.start();
     if (seeksNodes) addresses.start();

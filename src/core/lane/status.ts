@@ -17,10 +17,12 @@ import type { SequencerOptions } from './options.js';
 import { nodeListDigest, type OwnPresence } from './own-presence.js';
 import type { ProbeReview } from './probe-review.js';
 import type { Role } from './role.js';
+import type { LaneChild } from './state/lane-child.js';
 import type { StoreRepairs } from './store-repairs.js';
 
 export interface StatusParts {
   blockBuilder: BlockBuilder;
+  child: LaneChild;
   clocks: ClockWatch;
   clusterState: ClusterState;
   commits: Commits;
@@ -92,6 +94,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       priority,
       epoch,
       seenAtMs: clock.wall(),
+      states: parts.child.states?.record(),
       ...parts.clocks.facts(),
       ...parts.twin.facts(),
       ...parts.storeRepairs.facts(),
@@ -109,6 +112,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     parts.commits.pipeline.height,
     role.current === 'leader' ? parts.blockBuilder.stalled : asFollower,
     eligibility.margin,
+    parts.child.states?.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
     parts.retention.shortage?.blocks,

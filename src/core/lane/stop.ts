@@ -17,6 +17,7 @@ export async function stop(options: SequencerOptions, parts: Parts, code: StopCo
   role.become('stopping', reason);
   inbox.stop(reason);
   parts.addresses.stop();
+  parts.child.stop();
   const led = election.held !== null;
   await election.held;
   const over = new AbortController();

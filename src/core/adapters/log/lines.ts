@@ -106,6 +106,8 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
         same: sameness(type, event.state, event.why),
       };
+    case 'snapshot':
+      return { level: 'info', message: `snapshot at height ${event.height} ${event.state}: ${event.why}`, fields };
     case 'request': {
       // `id` of a line is the sequencer.
       const { id: request, kind, by, outcome } = event;

@@ -12,6 +12,8 @@ export function applyProducer(
   return {
     ...batchProducer(options),
     machine,
+    neededFrom: () => machine.replica.neededFrom(),
+    prepareStart: () => machine.replica.prepareStart(),
     ready: () => machine.ready(),
     committed: (block) => machine.committed(block),
     onFailure: (listener) => machine.onFailure(listener),

@@ -23,8 +23,8 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
 export interface Session {
   cluster: string;
   lane: string;
-  /** The snapshot that `open` offers. */
-  snapshot(): SnapshotPlace | undefined;
+  /** The snapshot that `open` offers, if any. Null: the session has ended meanwhile. */
+  snapshot(): Promise<SnapshotPlace | undefined | null>;
   hear(message: LaneMessage): void;
   /** The child failed as a whole. `ended` follows when it is gone. */
   broken(why: string): void;
@@ -63,6 +63,8 @@ const LEAST_LIFE_MS = 1000;
 
 export class ChildHost {
   readonly resultMemory = new ResultMemory();
+  /** The lanes whose snapshot the child is writing. It may answer for no lane meanwhile. */
+  readonly snapshotting = new Set<object>();
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -218,9 +220,13 @@ export class ChildHost {
   private greet(run: Run, session: Session): void {
     const { lane, cluster } = session;
     run.opening.set(lane, true);
-    run.unheard.add(lane);
-    const snapshot = this.has('snapshot') ? session.snapshot() : undefined;
-    this.send(session, { type: 'open', cluster, id: this.options.id, ...(snapshot && { snapshot }) });
+    const open = (snapshot?: SnapshotPlace | null): void => {
+      if (snapshot === null) return;
+      run.unheard.add(lane);
+      this.send(session, { type: 'open', cluster, id: this.options.id, ...(snapshot && { snapshot }) });
+    };
+    if (this.has('snapshot')) void session.snapshot().then(open);
+    else open();
   }
 
   private fail(run: Run, why: string): void {

@@ -6,9 +6,10 @@ import { backoffMs } from '../../base/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
 import { decodeBlockData } from '../../format/items.js';
-import type { Hash, Height } from '../../protocol/types.js';
+import type { Height } from '../../protocol/types.js';
 import type { ChildHost, Session } from './child-host.js';
-import type { Feature, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
+import type { Feature, LaneMessage, SeqMessage } from './child-messages.js';
+import { ChildReplica } from './child-replica.js';
 import { Queries } from './queries.js';
 import { Results } from './results.js';
 
@@ -32,8 +33,8 @@ export interface MachineOptions {
   onRestarted?: () => void;
   /** A mistake of the child that does not end it. */
   warn?: (text: string) => void;
-  /** The snapshot that `open` offers to a child with the feature `snapshot`. */
-  snapshotToOpen?: () => SnapshotPlace | undefined;
+  /** Time to write a snapshot. */
+  snapshotMs?: number;
 }
 
 /** The part of a child that makes blocks. A child of `--apply` has none. */
@@ -45,13 +46,7 @@ export interface BlockMaker {
   failed(why: string): void;
 }
 
-/** `state`: the child's digest of its state after this block. */
-export interface AppliedBlock {
-  height: Height;
-  hash: Hash;
-  state: string | undefined;
-}
-
+const HELLO_MS = 10_000;
 const MAX_FAILURES = 5;
 const COOL_DOWN_MS = 30_000;
 const LONGEST_RESTART_MS = 5000;
@@ -62,10 +57,13 @@ const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
 const APPLY_LAG_BLOCKS = 8;
 /** Empty blocks that are passed over in one turn of the event loop. */
 const SKIPPED_AT_ONCE = 1000;
+/** A child gets a millisecond more to open a lane for this much of its snapshot. */
+const LOADED_BYTES_PER_MS = 1000;
 const FLUSH = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
 
 type Phase =
-  | { phase: 'starting' }
+  /** `preparing`: its snapshot is being checked or fetched. */
+  | { phase: 'starting'; preparing?: true }
   /** The child is getting the blocks that it lacked when it started. */
   | { phase: 'catching-up' }
   | { phase: 'up' }
@@ -82,6 +80,7 @@ interface Waiter {
 
 export class ChildMachine implements StateMachine {
   readonly session: Session;
+  readonly replica: ChildReplica;
   /** Highest committed block that the engine has passed on. */
   private target: Height;
   private state: Phase = { phase: 'starting' };
@@ -89,13 +88,14 @@ export class ChildMachine implements StateMachine {
   private openedAt: Height = 0;
   private told: Height = 0;
   private acked: Height = 0;
-  private unacked: { height: Height; hash: Hash; bytes: number; items: number }[] = [];
+  private unacked: { height: Height; bytes: number; items: number }[] = [];
   private unackedBytes = 0;
   private pipeFull = false;
   private readonly waiters = new Set<Waiter>();
   private readonly kept: Results;
   private readonly queries: Queries;
-  private snapshotting: { resolve(): void; reject(error: Error): void } | null = null;
+  /** The child has missed a deadline while it wrote a snapshot, and has said nothing of this lane since. */
+  private isAbsent = false;
   private distrusted = '';
   private failures = 0;
   private restarts = 0;
@@ -104,7 +104,6 @@ export class ChildMachine implements StateMachine {
   private cancelRestart = (): void => {};
   private cancelSkipping = (): void => {};
   private readonly failureListeners: ((why: string) => void)[] = [];
-  private readonly appliedListeners: ((block: AppliedBlock) => void)[] = [];
 
   /** `maker` null: the child only applies items. Call `start` next. */
   constructor(
@@ -121,11 +120,18 @@ export class ChildMachine implements StateMachine {
       applied: () => this.acked,
       send: (id, json) => this.send({ type: 'query', id, json }),
       isBehindOthers: (id) => host.isBehindOthers(this.session, id),
-      hung: (why) => this.fail(why, 'hung'),
+      hung: (why) => this.missed(why, 'hung'),
+    });
+    this.replica = new ChildReplica({
+      ...{ host, clock, snapshotMs: options.snapshotMs },
+      told: () => (this.isOpen ? this.told : null),
+      send: (message) => this.send(message),
+      fail: (why) => this.fail(why),
+      distrust: (why) => this.distrust(why),
     });
     this.session = {
       ...options.identity,
-      snapshot: () => options.snapshotToOpen?.(),
+      snapshot: () => this.prepare(),
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
       drained: () => {
@@ -158,8 +164,10 @@ export class ChildMachine implements StateMachine {
       case 'up':
         return { ready: true };
       case 'starting':
+        if (this.state.preparing) return { ready: false, why: 'the producer is getting its snapshot' };
         return { ready: false, why: 'the producer has not said hello yet' };
       case 'catching-up':
+        if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
         return { ready: false, why: `the producer has applied block ${this.acked} of ${this.target}` };
       case 'down':
         return { ready: false, why: this.state.why };
@@ -194,23 +202,12 @@ export class ChildMachine implements StateMachine {
 
   query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
     const eligibility = this.ready();
-    if (!eligibility.ready && (!this.isOpen || this.distrusted !== ''))
+    if (this.distrusted !== '') return Promise.resolve({ outcome: 'diverged', why: this.distrusted });
+    if (!eligibility.ready && (!this.isOpen || this.isAbsent))
       return Promise.resolve({ outcome: 'down', why: eligibility.why });
     if (!this.has('query'))
       return Promise.resolve({ outcome: 'unsupported', why: 'its child has not named the feature "query" in hello' });
     return this.queries.ask(json, atLeast, limitMs);
-  }
-
-  /**
-   * Lets the child write its state into an empty folder. Resolves with the height of that state when the child has
-   * said `snapshotted`, and rejects when the child fails first. It sets no deadline.
-   */
-  snapshot(path: string): Promise<Height> {
-    if (!this.has('snapshot') || this.snapshotting !== null)
-      return Promise.reject(new Error('the child cannot take a snapshot now'));
-    const height = this.told;
-    this.send({ type: 'snapshot', height, path });
-    return new Promise((resolve, reject) => (this.snapshotting = { resolve: () => resolve(height), reject }));
   }
 
   /** While there is a reason, this state gives no results and no answers, and is not ready. '' ends that. */
@@ -220,10 +217,6 @@ export class ChildMachine implements StateMachine {
     this.kept.clear();
     this.queries.refuseAll(why);
     this.release(() => true);
-  }
-
-  onApplied(listener: (block: AppliedBlock) => void): void {
-    this.appliedListeners.push(listener);
   }
 
   onFailure(listener: (why: string) => void): void {
@@ -241,12 +234,12 @@ export class ChildMachine implements StateMachine {
   }
 
   start(): void {
-    const { clock, host, helloMs = 10_000 } = this.options;
+    const { clock, host, helloMs = HELLO_MS } = this.options;
     this.state = { phase: 'starting' };
     this.startedAt = clock.now();
     this.told = this.acked = this.unackedBytes = 0;
     this.unacked = [];
-    this.pipeFull = false;
+    this.pipeFull = this.isAbsent = false;
     this.cancelSilence = clock.after(helloMs, () =>
       this.fail(`it did not say hello within ${helloMs} ms, or did not answer open; ${FLUSH}`),
     );
@@ -260,6 +253,20 @@ export class ChildMachine implements StateMachine {
   /** The child has done what it is there for: its next failure is the first in a row. */
   worked(): void {
     this.failures = 0;
+  }
+
+  /**
+   * The child has missed a deadline. One that is writing a snapshot loses only its leadership: were it ended, a large
+   * state would never get a snapshot. The snapshot has a deadline of its own.
+   */
+  missed(why: string, how?: 'hung'): void {
+    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why, how);
+    this.watchSilence();
+    if (this.isAbsent) return;
+    this.isAbsent = true;
+    this.state = { phase: 'catching-up' };
+    this.release(({ outlasts }) => !outlasts);
+    for (const listener of this.failureListeners) listener(`the producer is busy with a snapshot: ${why}`);
   }
 
   /** Ends the session. The next one begins when the host says that this one has ended. */
@@ -278,8 +285,24 @@ export class ChildMachine implements StateMachine {
     for (const listener of this.failureListeners) listener(told);
   }
 
+  /** The time that `seq` takes to find the snapshot is not the child's. */
+  private async prepare(): ReturnType<Session['snapshot']> {
+    const { clock, helloMs = HELLO_MS } = this.options;
+    this.cancelSilence();
+    this.state = { phase: 'starting', preparing: true };
+    const offer = await this.replica.offer();
+    if (offer === null) return null;
+    const openMs = helloMs + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS);
+    this.cancelSilence = clock.after(openMs, () => this.fail(`it did not answer open within ${openMs} ms; ${FLUSH}`));
+    return offer && { height: offer.height, path: offer.path };
+  }
+
   private hear(message: LaneMessage): void {
     if (this.state.phase === 'down' || this.state.phase === 'closed') return;
+    if (this.isAbsent) {
+      this.isAbsent = false;
+      this.advance();
+    }
     switch (message.type) {
       case 'garbage':
         return this.fail(`it wrote ${message.why}`);
@@ -295,9 +318,7 @@ export class ChildMachine implements StateMachine {
         if (!this.queries.answered(message.id, message.json)) this.fail(`it answered query ${message.id} unasked`);
         return;
       case 'snapshotted':
-        if (this.snapshotting === null) return this.fail('it said snapshotted unasked');
-        this.snapshotting.resolve();
-        this.snapshotting = null;
+        return this.replica.snapshotted();
     }
   }
 
@@ -311,18 +332,18 @@ export class ChildMachine implements StateMachine {
     this.cancelSilence();
     this.openedAt = this.told = height;
     this.state = { phase: 'catching-up' };
+    this.replica.opened(height);
     this.tell();
   }
 
   private ack({ results, state }: Extract<LaneMessage, { type: 'ack' }>): void {
     const block = this.unacked.shift();
     if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
-    const { height, hash, items } = block;
+    const { height, items } = block;
     this.unackedBytes -= block.bytes;
     if (results !== undefined && this.distrusted === '') this.keepResults(height, items, results);
     this.watchSilence();
-    this.advance();
-    for (const listener of this.appliedListeners) listener({ height, hash, state });
+    this.advance(state === undefined ? undefined : { height, state });
     this.tell();
     this.maker?.applied();
   }
@@ -381,11 +402,11 @@ export class ChildMachine implements StateMachine {
   }
 
   private tellBlock(block: CommittedBlock): void {
-    const { height, hash } = block;
+    const { height } = block;
     const content = decodeBlockData(block.data);
     const items = content.format === 'items' ? content.items : content.format === 'exec' ? content.taken : [];
     const data = content.format === 'exec' ? content.data : block.data;
-    this.unacked.push({ height, hash, bytes: data.length, items: items.length });
+    this.unacked.push({ height, bytes: data.length, items: items.length });
     this.unackedBytes += data.length;
     if (this.maker) this.send({ type: 'committed', block, data });
     else if (content.format === 'items') this.send({ type: 'committed', block, items: content.items });
@@ -394,15 +415,17 @@ export class ChildMachine implements StateMachine {
   }
 
   /** The state includes everything below the oldest block that is not acknowledged. */
-  private advance(): void {
+  private advance(digest?: { height: Height; state: string }): void {
     if (!this.isOpen) return;
     const before = this.acked;
     this.acked = (this.unacked[0]?.height ?? this.told + 1) - 1;
-    if (this.state.phase === 'catching-up' && this.acked >= this.target) {
+    if (this.state.phase === 'catching-up' && this.acked >= this.target && !this.isAbsent) {
       // From now on the child stays ready while it keeps acknowledging. Importing blocks never changes eligibility.
       this.state = { phase: 'up' };
       if (this.restarts > 0) this.options.onRestarted?.();
     }
+    if (digest) this.replica.applied(digest.height, digest.state);
+    this.replica.applied(this.acked, undefined);
     if (this.acked === before) return;
     this.release(({ height }) => height <= this.acked);
     this.queries.applied(before);
@@ -430,7 +453,7 @@ export class ChildMachine implements StateMachine {
     if (oldest === undefined) return;
     const hint = this.acked === this.openedAt ? `; ${FLUSH}` : '';
     this.cancelSilence = clock.after(ackMs, () =>
-      this.fail(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`),
+      this.missed(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`),
     );
   }
 
@@ -438,8 +461,7 @@ export class ChildMachine implements StateMachine {
     this.cancelSilence();
     this.cancelSkipping();
     this.release(({ outlasts }) => !outlasts);
-    this.snapshotting?.reject(new Error(why));
-    this.snapshotting = null;
+    this.replica.ended(why);
   }
 
   private restartLater(): void {

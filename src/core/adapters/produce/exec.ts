@@ -4,7 +4,7 @@ import { advice } from '../../base/steps.js';
 import { encodeExec, execOverhead, itemDigest, type TakenItem } from '../../format/items.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { CommittedBlock, Item, Produced, Producer, ProduceRequest } from '../../base/ports.js';
-import type { Epoch } from '../../protocol/types.js';
+import type { Epoch, Height } from '../../protocol/types.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';
@@ -46,6 +46,14 @@ class ExecProducer implements Producer {
     this.machine.start();
   }
 
+  neededFrom(): Height {
+    return this.machine.replica.neededFrom();
+  }
+
+  prepareStart(): Promise<void> {
+    return this.machine.replica.prepareStart();
+  }
+
   ready(): ReturnType<Producer['ready']> {
     return this.machine.ready();
   }
@@ -55,7 +63,7 @@ class ExecProducer implements Producer {
     if (!eligibility.ready) return Promise.reject(failed(eligibility.why));
     if (this.build !== null) return Promise.reject(failed(`it is still asked for block ${this.build.request.height}`));
     return new Promise((resolve, reject) => {
-      const overdue = (): void => this.machine.fail(this.overdue(request));
+      const overdue = (): void => this.machine.missed(this.overdue(request));
       const cancelDeadline = this.options.clock.after(request.deadlineMs, overdue);
       this.build = { request, offered: this.fitting(request.items), sent: false, resolve, reject, cancelDeadline };
       this.ask();

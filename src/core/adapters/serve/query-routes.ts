@@ -34,6 +34,7 @@ const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer,
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
   behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
   down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no state to answer from' },
+  diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that is outvoted' },
   busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child answers' },
   unsupported: {
     status: 501,

@@ -27,6 +27,7 @@ import { RecentSubmissions } from './recent-submissions.js';
 import { healthRoutes } from './health-routes.js';
 import type { HttpToken, Scope } from './tokens.js';
 import { Shares } from './shares.js';
+import { snapshotRoutes } from './snapshot-routes.js';
 import { submitRoute } from './submit-route.js';
 import { traceRoute } from './trace-route.js';
 import { isLoopback } from '../../base/loopback.js';
@@ -159,6 +160,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     });
     queryRoutes(app, { ...one, ...outgoing, agents, readMs: Math.max(bounds.headMs, bounds.holdMs) });
     traceRoute(app, { ...one, recent });
+    snapshotRoutes(app, { ...one, stallMs: bounds.stallMs });
     submitRoute(app, {
       ...shared,
       bodies,
@@ -332,6 +334,8 @@ function createApp(
           'GET /v1/head',
           'GET /v1/status',
           'GET /v1/trace?key=KEY',
+          'GET /v1/snapshots',
+          'POST /v1/snapshots',
           'GET /v1/lanes',
           'POST /v1/lanes/LANE/submit',
           'GET /livez',

@@ -14,7 +14,9 @@ import { findLane, type FoundLane, type LaneAccess } from '../members/find-lane.
 import type { FleetMember } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 
-export interface SteerOptions extends RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
+type ProcessAccess = RegistryNodes & Pick<LaneAccess, 'openLaneNode'>;
+
+export interface SteerOptions extends ProcessAccess {
   random: Random;
   operator: Operator;
   reason: string;
@@ -42,7 +44,7 @@ const AT_ONCE = 64;
 
 /** Makes one call in PROCESS_LANE on every node. Returns the answers of those that accepted, by node. */
 export async function askProcessLane<C extends NodeCall>(
-  options: SteerOptions,
+  options: ProcessAccess,
   call: C,
 ): Promise<Map<string, CallResult[C['script']]>> {
   const { nodes, limitMs } = options;
@@ -58,13 +60,13 @@ export async function askProcessLane<C extends NodeCall>(
 }
 
 /** Null: fewer than a quorum answered. */
-export async function processViews(options: SteerOptions): Promise<NodeView[] | null> {
+export async function processViews(options: ProcessAccess): Promise<NodeView[] | null> {
   const views = await askProcessLane(options, { script: 'inspect', brief: true });
   return views.size >= quorumOf(options.nodes.length) ? [...views.values()] : null;
 }
 
 /** As `processViews`, before anything is changed. Throws NO_QUORUM. */
-export async function requireProcessViews(options: SteerOptions): Promise<NodeView[]> {
+export async function requireProcessViews(options: ProcessAccess): Promise<NodeView[]> {
   const views = await processViews(options);
   if (views !== null) return views;
   throw new SeqError({

@@ -77,6 +77,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   RETENTION_CLOSING: 'lag',
   RETENTION_LOST: 'lag',
   STORE_DAMAGED: 'stream',
+  STATE_DIVERGED: 'stream',
   BACKUP_BEHIND: 'lag',
 };
 

@@ -58,6 +58,7 @@ export type ReasonCode =
   | 'RETENTION_NARROWED'
   | 'RETENTION_CLOSING'
   | 'RETENTION_LOST'
+  | 'STATE_DIVERGED'
   | 'BACKUP_BEHIND'
   | 'STORE_DAMAGED';
 

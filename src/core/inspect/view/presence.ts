@@ -3,6 +3,7 @@
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import { factOf } from '../../format/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
+import type { Dispute } from '../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
 export interface SequencerRow {
@@ -27,6 +28,8 @@ export interface SequencerRow {
   storeDamaged: string;
   /** Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none. */
   backupBehind?: string;
+  /** Present while its child's state is not that of a majority. */
+  dispute?: Dispute;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
@@ -73,6 +76,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
       const restMs = factOf(presence, 'restMs');
       const backupBehind = factOf(presence, 'backupBehind');
+      const dispute = factOf(presence, 'states')?.dispute;
       const unreached = factOf(presence, 'unreached');
       const unable = unsaidObstacle(presence, level);
       return {
@@ -91,6 +95,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...(backupBehind ? { backupBehind } : {}),
+        ...(dispute ? { dispute } : {}),
         ...(unreached ? { unreached } : {}),
         producer: factOf(presence, 'producer') ?? '',
         margin: factOf(presence, 'margin') ?? 'inside',

@@ -19,8 +19,8 @@ export interface EligibilityOptions {
   /** Why the election holds attempts back; '' when it does not. */
   backoff(seen: ProbeResult): string;
   emit: EmitEvent;
-  /** What its disk does not do; '' while the disk syncs. */
-  disk(): string;
+  /** What is wrong with its disk, its store or its child's state; '' while nothing is. */
+  trouble(): string;
   /** Its store's head. */
   height(): Height;
   /** Only a peer has what it needs next. */
@@ -59,7 +59,7 @@ export class Eligibility {
 
   /** `why`: what the nodes that would not have it lead say. */
   judge(seen: ProbeResult, why: string): void {
-    const { producer, backoff, height, disk } = this.options;
+    const { producer, backoff, height, trouble } = this.options;
     const quorum = this.options.quorum();
     const head = height();
     const heads = seenHeads(seen, head);
@@ -81,8 +81,8 @@ export class Eligibility {
       this.reason = missing;
     } else if (!this.options.knowsMembers()) {
       this.reason = why;
-    } else if (disk() !== '') {
-      this.reason = disk();
+    } else if (trouble() !== '') {
+      this.reason = trouble();
     } else if (!producing.ready) {
       this.reason = `its producer is not ready: ${producing.why}`;
     } else {

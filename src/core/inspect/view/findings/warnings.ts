@@ -6,9 +6,11 @@ import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
 import { list, members, warning, type Facts } from './facts.js';
 import { standbyFindings } from './leader.js';
+import { stateFindings } from './states.js';
 
 export function softFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   return [
+    ...stateFindings(facts),
     ...standbyFindings(facts, options),
     ...pendingFindings(facts),
     ...holdFindings(facts),

@@ -1,0 +1,55 @@
+// Where the lanes of `seq run` keep their children's snapshots, and where they can fetch one.
+import { chainFolder } from '../../core/adapters/backup/files.js';
+import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
+import type { BackupTarget } from '../../core/adapters/backup/target.js';
+import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
+import { peerSnapshots } from '../../core/adapters/snapshot/peer.js';
+import type { InTurn } from '../../core/base/snapshots.js';
+import { familyOf } from '../../core/format/generation.js';
+import type { HostPorts } from '../../core/host/ports.js';
+import { openTarget } from './backups.js';
+import type { RunSettings } from './run-settings.js';
+
+/** Node has four threads for files, and the store's syncs must always find one. */
+const AT_ONCE = 2;
+
+export function snapshotsOf(
+  { backup, files, snapshotEvery }: RunSettings,
+  host: { dir: string; signal: AbortSignal; onClose(close: () => Promise<void> | void): void },
+): NonNullable<HostPorts['snapshots']> {
+  const turns = { child: inTurns(AT_ONCE), disk: inTurns(AT_ONCE) };
+  let target: Promise<BackupTarget> | undefined;
+  return ({ cluster, lane }) => {
+    const chain = { cluster: familyOf(cluster), lane };
+    const inBackup = async (name: string): Promise<BackedSnapshots> =>
+      new BackedSnapshots(await (target ??= openTarget(name, host.signal, host.onClose)), chainFolder(chain));
+    return {
+      folder: snapshotFolder(host.dir, chain),
+      every: snapshotEvery,
+      turns,
+      peer: (url, signal) =>
+        peerSnapshots(
+          url,
+          { tls: files.outgoing, ...(files.tokens && { token: files.tokens.current()[0].token }) },
+          signal,
+        ),
+      backup: backup ? () => inBackup(backup.target) : undefined,
+    };
+  };
+}
+
+function inTurns(most: number): InTurn {
+  const waiting: (() => void)[] = [];
+  let running = 0;
+  return async (work) => {
+    if (running < most) running++;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    try {
+      return await work();
+    } finally {
+      const next = waiting.shift();
+      if (next) next();
+      else running--;
+    }
+  };
+}

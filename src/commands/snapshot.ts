@@ -1,0 +1,77 @@
+import { Flags } from '@oclif/core';
+import { SeqCommand } from '../cli/command/base-command.js';
+import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { requireLane } from '../cli/compose/require-lane.js';
+import { fleetOf } from '../cli/compose/lanes.js';
+import { askOptions } from '../cli/compose/target.js';
+import type { Result } from '../cli/present/result.js';
+import { presentSnapshots } from '../cli/present/snapshot.js';
+import { announcedAddresses } from '../cli/submit/addresses.js';
+import { usageError } from '../cli/support/failure.js';
+import { targetOf } from '../core/base/http-call.js';
+import { advice } from '../core/base/steps.js';
+import { requireProcessViews } from '../core/change/steer/fleet-state.js';
+import { takeSnapshots } from '../core/change/take-snapshots.js';
+import { lanePattern } from '../core/fleet/pattern.js';
+import { liveProcesses } from '../core/fleet/processes.js';
+import { inspectCluster } from '../core/inspect/view/inspect.js';
+import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+
+export default class Snapshot extends SeqCommand {
+  static override summary = "Take a snapshot of the children's state now";
+  static override description = [
+    'Asks every sequencer of the lane, or those of --http, and waits until each snapshot is on disk. The child must ' +
+      'name the feature "snapshot" (docs/EXEC.md). For regular snapshots: seq run --snapshot-every.',
+    'Exit code 1: some took one, and others did not.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> snapshot -c prod',
+    "<%= config.bin %> snapshot -c prod --lanes 'tile-*'",
+    '<%= config.bin %> snapshot --http http://10.0.0.5:7070 --http-token-file token',
+  ];
+  static override flags = {
+    http: Flags.string({
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: 'URL',
+      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
+    }),
+    lanes: Flags.string({
+      helpValue: 'PATTERN[,PATTERN]',
+      exclusive: ['lane'],
+      description: 'every lane that fits, in processes of seq run --lanes',
+    }),
+    ...CALLER_FLAGS,
+  };
+  static override deadline = false;
+  protected readonly kind = 'snapshot';
+
+  protected async perform(): Promise<Result> {
+    const { flags } = await this.parse(Snapshot);
+    for (const url of flags.http ?? []) {
+      const target = targetOf(url, '/');
+      if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
+    }
+    const wanted = lanePattern(flags.lanes ?? '*');
+    const access = await this.callerAccess();
+    const { urls, lane } = flags.http ? { urls: flags.http, lane: flags.lane } : await this.announced(flags.lanes);
+    this.step('waiting for the snapshots');
+    const { at: progress } = this.longReading('taken', 'snapshots');
+    const order = { urls, access: { ...access, lane }, wanted, signal: this.signal, progress };
+    return presentSnapshots(await takeSnapshots(order));
+  }
+
+  private async announced(lanes: string | undefined): Promise<{ urls: string[]; lane: string | undefined }> {
+    const cluster = await this.cluster();
+    this.step('asking the nodes for the addresses of the sequencers');
+    if (lanes !== undefined) {
+      const processes = liveProcesses(await requireProcessViews(await fleetOf(cluster)));
+      return { urls: processes.flatMap(({ record }) => record.url || []), lane: undefined };
+    }
+    await requireLane(cluster, () => this.surroundings(''));
+    const { nodes, nodeTimeoutMs, settings } = cluster;
+    const { urls, nodesAnswered } = await announcedAddresses(nodes, nodeTimeoutMs, []);
+    if (urls.length + nodesAnswered === 0) refuseNoAnswer(await inspectCluster(askOptions(cluster)));
+    return { urls: urls.length > 0 ? urls : [...settings.sequencers], lane: settings.lane };
+  }
+}

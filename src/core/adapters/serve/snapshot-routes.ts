@@ -1,0 +1,74 @@
+// A lane's snapshots over HTTP (docs/HTTP.md): a caller takes one, and a new sequencer or a backup downloads one.
+import { Readable } from 'node:stream';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { EXIT, SeqError } from '../../base/errors.js';
+import type { SequencerApi } from '../../base/ports.js';
+import type { SnapshotApi } from '../../base/snapshots.js';
+import { digestOfSnapshot, heightOfSnapshot, noSnapshots } from '../../format/snapshot.js';
+import { failureFrom, HttpError, unavailable } from './envelope.js';
+
+/** Each download keeps a thread of the process busy now and then, and the store's syncs need those threads. */
+const MOST_DOWNLOADS = 8;
+
+export interface SnapshotRouteOptions {
+  apiOf(request: FastifyRequest): SequencerApi;
+  prefix: string;
+  /** A reader that takes nothing for this long is dropped. */
+  stallMs: number;
+}
+
+export function snapshotRoutes(app: FastifyInstance, { apiOf, prefix, stallMs }: SnapshotRouteOptions): void {
+  const path = `${prefix}/snapshots`;
+  let downloads = 0;
+
+  /** Only an id that the lane gives out ever reaches the disk. */
+  async function wanted(request: FastifyRequest): Promise<{ snapshots: SnapshotApi; id: string }> {
+    const { snapshots } = apiOf(request);
+    const { id } = request.params as { id: string };
+    if (snapshots && (await snapshots.list()).includes(id)) return { snapshots, id };
+    throw new HttpError({
+      status: 404,
+      code: 'NOT_FOUND',
+      message: 'there is no such snapshot here',
+      why: 'newer ones have replaced it, or its state is in doubt',
+      next: ['GET /v1/snapshots names those that can be had'],
+      retryable: false,
+    });
+  }
+
+  app.get(path, async (request) => {
+    const ids = (await apiOf(request).snapshots?.list()) ?? [];
+    return { snapshots: ids.map((id) => ({ id, height: heightOfSnapshot(id), digest: digestOfSnapshot(id) })) };
+  });
+
+  app.post(path, async (request) => {
+    const { snapshots } = apiOf(request);
+    try {
+      if (snapshots === undefined) throw noSnapshots('it runs no child');
+      const taken = await snapshots.take();
+      return { ...taken, digest: digestOfSnapshot(taken.id) };
+    } catch (error) {
+      if (!(error instanceof SeqError) || error.exit !== EXIT.precondition) throw error;
+      throw new HttpError({ ...failureFrom(error), status: 409 });
+    }
+  });
+
+  app.get(`${path}/:id`, async (request, reply) => {
+    const { snapshots, id } = await wanted(request);
+    return reply.type('application/json').send(await snapshots.manifest(id).catch(asOwnFault));
+  });
+
+  app.get(`${path}/:id/content`, { exposeHeadRoute: false }, async (request, reply) => {
+    const { snapshots, id } = await wanted(request);
+    if (downloads >= MOST_DOWNLOADS)
+      throw unavailable('BUSY', `${downloads} snapshots are being downloaded`, 'more would slow down commits');
+    downloads++;
+    const content = Readable.from(snapshots.content(id), { objectMode: false }).once('close', () => downloads--);
+    reply.raw.setTimeout(stallMs, () => reply.raw.destroy());
+    return reply.type('application/octet-stream').send(content);
+  });
+}
+
+function asOwnFault(error: unknown): never {
+  throw new HttpError({ ...failureFrom(error), status: 500 });
+}

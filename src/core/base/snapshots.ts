@@ -1,0 +1,111 @@
+// The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
+import type { SnapshotManifest } from '../format/snapshot.js';
+import type { Dispute } from '../protocol/divergence.js';
+import type { Height } from '../protocol/types.js';
+
+/** The snapshots of one lane in a store, at a peer or in a backup. Nothing that it gives is proven yet. */
+export interface SnapshotSource {
+  /** For the log. */
+  readonly name: string;
+  /** The ids of those that it gives out, the newest first. */
+  list(): Promise<string[]>;
+  manifest(id: string): Promise<Buffer>;
+  /** The bytes of all files, in the order of the manifest. */
+  content(id: string): AsyncIterable<Uint8Array>;
+}
+
+export interface SnapshotInfo {
+  id: string;
+  height: Height;
+  files: number;
+  bytes: number;
+}
+
+/** A snapshot that is being written. Nobody finds it before `publish` has resolved. */
+export interface SnapshotDraft {
+  /** The empty folder for the child. */
+  readonly path: string;
+  /** Computes the digests, and syncs every file. */
+  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by'>): Promise<SnapshotInfo>;
+  /** Does nothing after `publish`. */
+  discard(): Promise<void>;
+}
+
+/** A lane's own snapshots, beside its chain. */
+export interface SnapshotFolder extends SnapshotSource {
+  /** The ids of all that it holds, the newest first. */
+  held(): Promise<string[]>;
+  /** The folder that a child loads. */
+  pathOf(id: string): string;
+  /** Reads every file. Throws SNAPSHOT_DAMAGED or FORMAT_NEWER. */
+  prove(id: string): Promise<SnapshotManifest>;
+  /** One draft at a time: it removes what an earlier one has left. */
+  draft(): Promise<SnapshotDraft>;
+  /** Copies and proves a snapshot, as a draft. Throws SNAPSHOT_DAMAGED, FORMAT_NEWER, or what the source throws. */
+  install(source: SnapshotSource, id: string): Promise<void>;
+  remove(id: string): Promise<void>;
+  /** Keeps it for a person to look at, in place of the one that was set aside before. */
+  setAside(id: string): Promise<void>;
+  /** Throws FORMAT_NEWER, or an Error when the file cannot be read. */
+  readDispute(): Dispute | null;
+  keepDispute(dispute: Dispute | null): Promise<void>;
+}
+
+/** A snapshot is due after so many blocks or so much time, whichever comes first. */
+export interface SnapshotEvery {
+  blocks: number;
+  ms: number;
+}
+
+export interface SnapshotPorts {
+  folder: SnapshotFolder;
+  every: SnapshotEvery;
+  peer(url: string, signal: AbortSignal): SnapshotSource;
+  backup?: (() => Promise<SnapshotSource>) | undefined;
+  /** The lanes of a process take turns with its one child, and with its disk. */
+  turns: { child: InTurn; disk: InTurn };
+}
+
+/** Runs `work` when few others run. */
+export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
+
+/** What the HTTP server may do with a lane's snapshots. */
+export interface SnapshotApi extends SnapshotSource {
+  /** Of the state as it is now. Throws SNAPSHOT_FAILED, NO_SNAPSHOTS or STATE_DIVERGED. */
+  take(): Promise<SnapshotInfo>;
+}
+
+/** A snapshot as `open` names it. `bytes` decides how long the child may take to load it. */
+export interface SnapshotOffer {
+  height: Height;
+  path: string;
+  bytes: number;
+}
+
+/** How a lane learns of its child's state. */
+export interface ChildWatcher {
+  /** Asked before each `open` to a child with the feature `snapshot`. `signal`: that child has ended. */
+  offer(signal: AbortSignal): Promise<SnapshotOffer | undefined>;
+  opened(height: Height): void;
+  /** The state includes this block. It may be told twice: first with the digest that the child gave. */
+  applied(height: Height, digest: string | undefined): void;
+  /** The lowest block that the child needs, now or at its next start. */
+  neededFrom(): Height;
+  /** Called before each attempt to fill a store that may begin anew. Resolves when `neededFrom` is known. */
+  prepared(): Promise<void>;
+}
+
+/** The state of a lane in its child process. */
+export interface ChildState {
+  watch(watcher: ChildWatcher): void;
+  /** The last block that the child was sent. Null while no child has the lane open. */
+  readonly toldHeight: Height | null;
+  /** The open child has named the feature `snapshot`. */
+  readonly takesSnapshots: boolean;
+  /** Lets it write its state as of `toldHeight` into an empty folder. Rejects when the child fails or is late. */
+  snapshot(path: string): Promise<Height>;
+  /** Ends the child's session, so that the next one begins with another snapshot. */
+  reopen(why: string): void;
+  /** While there is a reason, this state gives no results and no answers. '' ends that. */
+  distrust(why: string): void;
+}

@@ -1,0 +1,177 @@
+// A snapshot of a child's state (docs/EXEC.md, "Snapshots"): a manifest, and the bytes of its files one after the
+// other. Its id ends in the digest of the manifest, which has the digest of every file. So one check covers a snapshot
+// on disk, from a peer and from a backup, and no name in it can lead out of its folder.
+import { createHash, type Hash as Hasher } from 'node:crypto';
+import { EXIT, SeqError } from '../base/errors.js';
+import { parseObject } from '../base/http-answer.js';
+import { advice } from '../base/steps.js';
+import type { Dispute } from '../protocol/divergence.js';
+import type { Hash, Height } from '../protocol/types.js';
+import { formatNewer } from './newer.js';
+
+const SNAPSHOT_FORMAT = 1;
+export const MOST_MANIFEST_BYTES: number = 16 * 1024 ** 2;
+/** `HEIGHT-DIGEST`. Ids sort by height. */
+export const SNAPSHOT_ID = '\\d{16}-[0-9a-f]{32}';
+const MOST_PATH_BYTES = 1024;
+
+export interface SnapshotFile {
+  /** Relative, with `/` between its parts. */
+  path: string;
+  bytes: number;
+  sha256: string;
+}
+
+export interface SnapshotManifest {
+  /** The cluster's id without its generation. */
+  cluster: string;
+  lane: string;
+  /** The state is the one after this block. */
+  height: Height;
+  hash: Hash;
+  /** The sequencer whose child wrote it. */
+  by: string;
+  folders: string[];
+  files: SnapshotFile[];
+}
+
+export const isSnapshotId = (text: unknown): text is string =>
+  typeof text === 'string' && new RegExp(`^${SNAPSHOT_ID}$`).test(text);
+export const heightOfSnapshot = (id: string): Height => Number(id.slice(0, 16));
+export const digestOfSnapshot = (id: string): string => id.slice(17);
+export const newestFirst = (ids: readonly string[]): string[] => [...ids].sort().reverse();
+export const bytesOf = ({ files }: SnapshotManifest): number => files.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** Those that peers and backups may have. A state that is in doubt must not spread. */
+export function givenOut(ids: readonly string[], dispute: Dispute | null): string[] {
+  if (dispute === null || dispute.standing === 'trusted') return [...ids];
+  return dispute.standing === 'outvoted' ? [] : ids.filter((id) => heightOfSnapshot(id) < dispute.height);
+}
+
+export function encodeManifest(manifest: SnapshotManifest): { id: string; bytes: Buffer } {
+  const bytes = Buffer.from(`${JSON.stringify({ format: SNAPSHOT_FORMAT, ...manifest })}\n`);
+  return { id: idOf(manifest.height, bytes), bytes };
+}
+
+function idOf(height: Height, manifest: Uint8Array): string {
+  return `${String(height).padStart(16, '0')}-${createHash('sha256').update(manifest).digest('hex').slice(0, 32)}`;
+}
+
+/** Throws SNAPSHOT_DAMAGED (65) or FORMAT_NEWER (78). */
+export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
+  if (idOf(heightOfSnapshot(id), bytes) !== id) throw snapshotDamaged(id, 'its manifest does not match its digest');
+  const { format, ...fields } = parseObject(bytes) ?? {};
+  if (typeof format === 'number' && format > SNAPSHOT_FORMAT)
+    throw formatNewer(`snapshot ${id} has format ${format}; this version knows ${SNAPSHOT_FORMAT}`);
+  const manifest = fields as Partial<SnapshotManifest>;
+  const { cluster, lane, height, hash, by, folders, files } = manifest;
+  const isWhole =
+    [cluster, lane, hash, by].every((text) => typeof text === 'string') &&
+    height === heightOfSnapshot(id) &&
+    Array.isArray(folders) &&
+    Array.isArray(files) &&
+    files.every(isFile);
+  if (!isWhole) throw snapshotDamaged(id, 'its manifest is not one of a snapshot');
+  const paths = new Set<string>();
+  for (const path of [...folders, ...files.map((file) => file.path)]) {
+    if (!isSafePath(path) || paths.has(path)) throw snapshotDamaged(id, `it names a file ${quoted(path)}`);
+    paths.add(path);
+  }
+  return manifest as SnapshotManifest;
+}
+
+function isFile(value: unknown): boolean {
+  const { bytes, sha256 } = (value ?? {}) as Partial<SnapshotFile>;
+  return Number.isSafeInteger(bytes) && bytes! >= 0 && typeof sha256 === 'string';
+}
+
+/** It stays below the folder that it is joined to. */
+export function isSafePath(path: unknown): boolean {
+  if (typeof path !== 'string' || Buffer.byteLength(path) > MOST_PATH_BYTES || /[\\\p{Cc}\ufffd]/u.test(path))
+    return false;
+  return path.split('/').every((part) => part !== '' && part !== '.' && part !== '..');
+}
+
+export const quoted = (path: unknown): string => String(JSON.stringify(path)).slice(0, 200);
+
+/**
+ * Splits the content of a snapshot into its files. Every file comes at least once, and the last piece of a file comes
+ * only when its digest is right. Throws SNAPSHOT_DAMAGED (65).
+ */
+export async function* provenContent(
+  id: string,
+  { files }: SnapshotManifest,
+  content: AsyncIterable<Uint8Array>,
+): AsyncGenerator<{ file: SnapshotFile; piece: Uint8Array }> {
+  const chunks = content[Symbol.asyncIterator]();
+  let rest: Uint8Array = new Uint8Array(0);
+  const hasMore = async (): Promise<boolean> => {
+    while (rest.length === 0) {
+      const next = await chunks.next();
+      if (next.done) return false;
+      rest = next.value;
+    }
+    return true;
+  };
+  try {
+    for (const file of files) {
+      const hasher = createHash('sha256');
+      let left = file.bytes;
+      do {
+        if (left > 0 && !(await hasMore())) throw snapshotDamaged(id, `it ends in the file ${quoted(file.path)}`);
+        const piece = rest.subarray(0, left);
+        [rest, left] = [rest.subarray(piece.length), left - piece.length];
+        hasher.update(piece);
+        if (left === 0) requireDigest(id, file, hasher);
+        yield { file, piece };
+      } while (left > 0);
+    }
+    if (await hasMore()) throw snapshotDamaged(id, 'it has more bytes than its files');
+  } finally {
+    await chunks.return?.();
+  }
+}
+
+function requireDigest(id: string, { path, sha256 }: SnapshotFile, hasher: Hasher): void {
+  if (hasher.digest('hex') !== sha256) throw snapshotDamaged(id, `the file ${quoted(path)} does not match its digest`);
+}
+
+/** Reads all of it. Throws SNAPSHOT_DAMAGED (65). */
+export async function proveContent(...snapshot: Parameters<typeof provenContent>): Promise<void> {
+  const pieces = provenContent(...snapshot);
+  while (!(await pieces.next()).done);
+}
+
+export function snapshotDamaged(id: string, why: string): SeqError {
+  return new SeqError({
+    code: 'SNAPSHOT_DAMAGED',
+    exit: EXIT.data,
+    message: `the snapshot at height ${heightOfSnapshot(id)} is damaged`,
+    why,
+    changed: 'nothing',
+    next: [advice('take a new snapshot with seq snapshot: a damaged one is given to nobody')],
+  });
+}
+
+export function snapshotFailed(why: string): SeqError {
+  return new SeqError({
+    code: 'SNAPSHOT_FAILED',
+    exit: EXIT.tryAgain,
+    message: 'no snapshot was taken',
+    why,
+    changed: 'nothing',
+    next: [advice('remove that cause, and ask again: the earlier snapshots stay')],
+    retryable: true,
+  });
+}
+
+export function noSnapshots(why: string): SeqError {
+  return new SeqError({
+    code: 'NO_SNAPSHOTS',
+    exit: EXIT.precondition,
+    message: 'this sequencer takes no snapshots',
+    why,
+    changed: 'nothing',
+    next: [advice('run a child that says "features":["snapshot"] in its hello (docs/EXEC.md)')],
+  });
+}

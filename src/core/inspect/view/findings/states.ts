@@ -1,0 +1,47 @@
+// Do the children of the sequencers have one state? Each sequencer judges its own (protocol/divergence.ts), and this
+// finding tells what they say. Pure.
+import { advice, seq } from '../../../base/steps.js';
+import { describeVotes } from '../../../format/state-record.js';
+import type { StateStanding, StateVote } from '../../../protocol/divergence.js';
+import type { Finding } from '../cluster-view.js';
+import { crit, list, warning, type Facts } from './facts.js';
+
+export function stateFindings({ sequencers, leader }: Facts): Finding[] {
+  const disputes = sequencers.flatMap(({ id, dispute }) =>
+    dispute === undefined || dispute.standing === 'trusted' ? [] : { id, ...dispute },
+  );
+  if (disputes.length === 0) return [];
+  const height = Math.min(...disputes.map((one) => one.height));
+  const votes = new Map<string, StateVote>();
+  for (const vote of disputes.flatMap((one) => (one.height === height ? one.votes : [])))
+    if (votes.get(vote.id)?.digest === undefined) votes.set(vote.id, vote);
+  const those = (standing: StateStanding): string[] =>
+    disputes.flatMap((one) => (one.standing === standing ? one.id : []));
+  const [outvoted, undecided] = [those('outvoted'), those('undecided')];
+  const differ = `the states first differ at height ${height} (${describeVotes([...votes.values()])})`;
+  const explain = seq('explain', 'STATE_DIVERGED');
+  const rebuild = (who: string) =>
+    advice(`fix the child of ${who}, remove any state that the child keeps itself, and restart that sequencer`);
+  if (outvoted.length === disputes.length) {
+    const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
+    const reason = `${differ}: ${list(outvoted)} ${outcome} lead or answer`;
+    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), explain)];
+  }
+  const outcomes = [
+    'there is no majority',
+    ...(leader === null ? [] : [`${leader.id} goes on`]),
+    ...(undecided.length === 0 ? [] : [`${list(undecided)} will not take over`]),
+  ];
+  return [
+    crit(
+      'STATE_DIVERGED',
+      `${differ}: ${outcomes.join('; ')}`,
+      [],
+      [
+        advice('start one more sequencer with an empty store: its child applies that block, and votes'),
+        advice('or, if you know which state is right, restart its sequencer once with --trust-state'),
+        explain,
+      ],
+    ),
+  ];
+}

@@ -1,0 +1,125 @@
+// Fetches a snapshot for a sequencer that has none: from the peer with the newest one, or else from the backup. A store
+// that is empty waits for the outcome, because the snapshot decides where its chain begins.
+import { SeqError } from '../../base/errors.js';
+import type { SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
+import { TIMES } from '../../base/times.js';
+import { heightOfSnapshot } from '../../format/snapshot.js';
+import { pause } from '../../nodes/pause.js';
+import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
+import type { Height } from '../../protocol/types.js';
+import type { SequencerOptions } from '../options.js';
+
+export class SnapshotFetch {
+  private height: Height = 0;
+  /** What the last probe of a quorum showed. */
+  private cluster: { head: Height; peers: string[] } | null = null;
+  private decided = new AbortController();
+  private readonly rejected = new Set<string>();
+
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly ports: SnapshotPorts,
+    private readonly stopping: AbortSignal,
+  ) {
+    if (options.store.head().height > 0) this.decided.abort();
+  }
+
+  /** The height of the snapshot whose blocks the store has yet to get. 0: there is none. */
+  get awaited(): Height {
+    return this.height > this.options.store.head().height ? this.height : 0;
+  }
+
+  /** The store was empty at the start or cannot go on, and nobody has looked for a snapshot yet. */
+  get isWanted(): boolean {
+    return !this.decided.signal.aborted;
+  }
+
+  /** Resolves when it is known whether the child begins from a snapshot. */
+  async outcome(): Promise<void> {
+    while (this.isWanted && !this.stopping.aborted) await pause(this.options.clock, TIMES.turnMs, this.decided.signal);
+  }
+
+  /** The next child looks for a snapshot again, and the store waits for it. */
+  again(): void {
+    this.decided = new AbortController();
+  }
+
+  /** The child has opened the lane or has failed, so the store waits no longer. */
+  giveUp(): void {
+    this.decided.abort();
+  }
+
+  probed(seen: ProbeResult, quorum: number): void {
+    const views = admittedViews(seen);
+    if (views.length < quorum) return;
+    const running = views.flatMap((view) => view.sequencers).filter(({ role }) => role !== 'stopping');
+    this.cluster = { head: Math.max(...views.map(({ head }) => head)), peers: running.map(({ url }) => url) };
+  }
+
+  /** This one is of no use here, whoever has it. */
+  reject(id: string): void {
+    this.rejected.add(id);
+    if (this.height === heightOfSnapshot(id)) this.height = 0;
+  }
+
+  /** Lets an empty store begin behind the snapshot at this height. Resolves when the nodes have shown their head. */
+  async awaitBlocks(height: Height, ended: AbortSignal): Promise<void> {
+    await this.probe(ended);
+    if (height > (this.cluster?.head ?? 0)) return;
+    this.height = height;
+    this.decided.abort();
+  }
+
+  /** Installs the newest snapshot that can be had, if it is newer than the own ones. It logs what went wrong. */
+  async newest(ended: AbortSignal): Promise<void> {
+    const { store, emit } = this.options;
+    const { folder, turns } = this.ports;
+    await this.probe(ended);
+    for await (const { source, id, height } of this.offered(store.first() - 1, ended, true)) {
+      try {
+        emit({ type: 'snapshot', state: 'fetching', height, why: `from ${source.name}` });
+        return await turns.disk(() => folder.install(source, id));
+      } catch (error) {
+        if (ended.aborted) return;
+        this.warn(source.name, error);
+      }
+    }
+  }
+
+  /** Somebody has a snapshot above this store's head, and above its own ones. */
+  async hasNewer(): Promise<boolean> {
+    const { done } = await this.offered(this.options.store.head().height + 1, this.stopping, false).next();
+    return done !== true;
+  }
+
+  private async probe(ended: AbortSignal): Promise<void> {
+    while (this.cluster === null && !ended.aborted) await pause(this.options.clock, TIMES.turnMs, ended);
+  }
+
+  /** Those of the peers, the newest first. The backup is listed only when none of them has served. */
+  private async *offered(
+    lowest: Height,
+    ended: AbortSignal,
+    logs: boolean,
+  ): AsyncGenerator<{ source: SnapshotSource; id: string; height: Height }> {
+    const { peers, url } = this.options;
+    const { peer, backup, folder } = this.ports;
+    if (this.cluster === null || this.cluster.head === 0) return;
+    const own = heightOfSnapshot((await folder.held())[0] ?? '0');
+    const failed = (name: string) => (error: unknown) => (logs && !ended.aborted ? this.warn(name, error) : undefined);
+    const listed = async (source: SnapshotSource | undefined) =>
+      ((await source?.list().catch(failed(source.name))) ?? [])
+        .map((id) => ({ source: source!, id, height: heightOfSnapshot(id) }))
+        .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id));
+    const urls = [...new Set([...peers, ...this.cluster.peers])].filter((one) => one !== '' && one !== url);
+    const ofPeers = await Promise.all(urls.map((one) => listed(peer(one, ended))));
+    yield* ofPeers.flat().sort((a, b) => b.height - a.height);
+    if (!ended.aborted) yield* await listed(await backup?.().catch(failed('the backup')));
+  }
+
+  private warn(source: string, error: unknown): undefined {
+    const known = error instanceof SeqError ? error : undefined;
+    const reason = `no snapshot came from ${source}: ${(error as Error).message}${known ? `: ${known.why}` : ''}`;
+    this.options.emit({ type: 'alarm', code: known?.code ?? 'SNAPSHOT_FAILED', reason });
+  }
+}

@@ -1,0 +1,302 @@
+// The snapshots of one lane's child (docs/EXEC.md, "Snapshots"): when one is taken, which are kept, and which one a
+// child is offered. A snapshot is offered only when its files match their digests, its block is in this chain, and
+// the state that it was made from is not in doubt.
+import { EXIT, SeqError } from '../../base/errors.js';
+import type { Cancel } from '../../base/schedule.js';
+import type {
+  ChildState,
+  SnapshotApi,
+  SnapshotDraft,
+  SnapshotInfo,
+  SnapshotOffer,
+  SnapshotPorts,
+} from '../../base/snapshots.js';
+import { seq } from '../../base/steps.js';
+import { TIMES } from '../../base/times.js';
+import {
+  bytesOf,
+  decodeManifest,
+  heightOfSnapshot,
+  noSnapshots,
+  snapshotDamaged,
+  snapshotFailed,
+} from '../../format/snapshot.js';
+import { pause } from '../../nodes/pause.js';
+import { mayLead } from '../../protocol/divergence.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import type { SequencerOptions } from '../options.js';
+import { SnapshotFetch } from './snapshot-fetch.js';
+import type { StateWatch } from './state-watch.js';
+
+const KEPT = 3;
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+/** Snapshots by time come up to this share early, so that lanes and replicas do not all write at once. */
+const SPREAD = 0.1;
+
+export interface SnapshotsParts {
+  commits: { pipeline: { readonly height: Height } };
+  clusterState: { readonly height: Height };
+  role: { readonly stopping: AbortSignal };
+}
+
+export class Snapshots implements SnapshotApi {
+  readonly fetch: SnapshotFetch;
+  private readonly child: ChildState;
+  /** The heights of the snapshots that are believed to be sound, the newest first. */
+  private heights: Height[] = [];
+  /** Where the last snapshot was taken or attempted, and when by the wall clock. */
+  private last: { height: Height; atMs: number } | null = null;
+  private taking: Promise<SnapshotInfo> | null = null;
+  /** A child with the feature has been greeted. */
+  private wasAsked = false;
+  private attempts = 0;
+  private cancelTimer: Cancel | null = null;
+  /** Changes of the folder happen one after the other. */
+  private changes: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly ports: SnapshotPorts,
+    private readonly parts: SnapshotsParts & { child: ChildState; states: StateWatch },
+  ) {
+    this.child = parts.child;
+    this.fetch = new SnapshotFetch(options, ports, parts.role.stopping);
+  }
+
+  get name(): string {
+    return this.ports.folder.name;
+  }
+
+  async list(): Promise<string[]> {
+    await this.parts.states.stored();
+    const ids = await this.ports.folder.list();
+    return ids.filter((id) => this.heights.includes(heightOfSnapshot(id)));
+  }
+
+  manifest(id: string): Promise<Buffer> {
+    return this.ports.folder.manifest(id);
+  }
+
+  content(id: string): AsyncIterable<Uint8Array> {
+    return this.ports.folder.content(id);
+  }
+
+  /** The lowest block that the child needs now, or at its next start. */
+  neededFrom(): Height {
+    const { dispute } = this.parts.states;
+    // A state that is in doubt may have to be made anew from below the difference.
+    const below = dispute === null || dispute.standing === 'trusted' ? Infinity : dispute.height;
+    const base = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
+    const { toldHeight, takesSnapshots } = this.child;
+    if (toldHeight === null) return base + 1;
+    return takesSnapshots ? Math.min(base, toldHeight) + 1 : 1;
+  }
+
+  offer(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
+    this.wasAsked = true;
+    return this.change(async () => {
+      await this.dropDoubted();
+      if (this.fetch.isWanted) await this.fetch.newest(ended);
+      const own = await this.newestSound(ended);
+      // Without a snapshot the child needs blocks that this store no longer has.
+      if (own !== undefined || ended.aborted || this.options.store.first() === 1) return own;
+      await this.fetch.newest(ended);
+      return this.newestSound(ended);
+    });
+  }
+
+  /** When an attempt to fill the store has failed, the blocks may be trimmed. A later snapshot may have come since. */
+  async prepared(): Promise<void> {
+    if (this.attempts++ > 0 && this.wasAsked && (await this.fetch.hasNewer())) {
+      this.child.reopen('it begins anew from a later snapshot, because its next blocks could not be had');
+      this.fetch.again();
+    }
+    await this.fetch.outcome();
+  }
+
+  /** The child has a new block: a snapshot may be due. */
+  advanced(): void {
+    const { toldHeight, takesSnapshots } = this.child;
+    if (!takesSnapshots || toldHeight === null || this.taking !== null || this.parts.role.stopping.aborted) return;
+    const { clock, random, store } = this.options;
+    const { blocks, ms } = this.ports.every;
+    const height = this.heights[0] ?? 0;
+    if (toldHeight <= (this.last?.height ?? height) || !this.mayTake) return;
+    this.last ??= { height, atMs: Math.min(clock.wall(), store.header(height + 1)?.timestamp ?? Infinity) };
+    if (toldHeight - this.last.height >= blocks) return this.takeUnasked();
+    if (this.cancelTimer !== null || ms === Infinity) return;
+    const dueInMs = Math.min(ms, this.last.atMs + ms - clock.wall()) - ms * SPREAD * random.unit();
+    this.cancelTimer = clock.after(Math.min(LONGEST_TIMER_MS, Math.max(0, dueInMs)), () => this.takeUnasked());
+  }
+
+  /** One that is under way may be of an older state than the caller has seen, so the caller gets the next one. */
+  async take(): Promise<SnapshotInfo> {
+    await this.taking?.catch(() => undefined);
+    return (this.taking ??= this.change(() => this.takeNow()).finally(() => {
+      this.taking = null;
+      this.advanced();
+    }));
+  }
+
+  /** Removes what this sequencer's child wrote from a state that is outvoted. */
+  outvoted(): void {
+    this.change(() => this.dropDoubted()).catch((error: unknown) => this.warn(error));
+  }
+
+  stop(): void {
+    this.cancelTimer?.();
+  }
+
+  private takeUnasked(): void {
+    this.cancelTimer?.();
+    this.cancelTimer = null;
+    if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
+  }
+
+  private get mayTake(): boolean {
+    return this.options.producer.ready().ready && mayLead(this.parts.states.dispute);
+  }
+
+  private refusal(): SeqError | undefined {
+    const { obstacle } = this.parts.states;
+    const readiness = this.options.producer.ready();
+    if (obstacle !== '') return stateInDoubt(obstacle);
+    if (this.child.toldHeight !== null && !this.child.takesSnapshots)
+      return noSnapshots('its child has not named the feature "snapshot" in hello');
+    if (!readiness.ready) return snapshotFailed(readiness.why);
+    return this.child.toldHeight === 0 ? snapshotFailed('the chain has no block yet') : undefined;
+  }
+
+  private async takeNow(): Promise<SnapshotInfo> {
+    const { clock, emit } = this.options;
+    this.throwRefusal();
+    const startedAt = clock.now();
+    this.cancelTimer?.();
+    this.cancelTimer = null;
+    // After a failure the next attempt waits as long as after a success.
+    this.last = { height: this.child.toldHeight!, atMs: clock.wall() };
+    try {
+      const taken = await this.write(await this.ports.folder.draft());
+      this.last.height = taken.height;
+      await this.prune(taken.id);
+      const why = `${taken.bytes} bytes, in ${Math.round(clock.now() - startedAt)} ms`;
+      emit({ type: 'snapshot', state: 'taken', height: taken.height, why });
+      return taken;
+    } catch (error) {
+      throw error instanceof SeqError ? error : snapshotFailed((error as Error).message);
+    }
+  }
+
+  private async write(draft: SnapshotDraft): Promise<SnapshotInfo> {
+    const { turns } = this.ports;
+    try {
+      const about = await turns.child(async () => {
+        this.throwRefusal();
+        const hash = this.hashAt(this.child.toldHeight!) ?? '';
+        return { height: await this.child.snapshot(draft.path), hash, by: this.options.id };
+      });
+      // A wrong state must not reach a peer or a backup before anybody could notice it.
+      await this.parts.states.compared(about.height);
+      if (this.parts.states.obstacle !== '') throw stateInDoubt(this.parts.states.obstacle);
+      return await turns.disk(() => draft.publish(about));
+    } finally {
+      await draft.discard();
+    }
+  }
+
+  private throwRefusal(): void {
+    const refusal = this.parts.role.stopping.aborted ? snapshotFailed('the sequencer is stopping') : this.refusal();
+    if (refusal) throw refusal;
+  }
+
+  /** Keeps the newest few, one for each height, and the last one below a difference. */
+  private async prune(taken: string): Promise<void> {
+    const { folder } = this.ports;
+    const held = await folder.held();
+    const older = held.filter((id) => heightOfSnapshot(id) < heightOfSnapshot(taken));
+    const undisputed = older.find((id) => heightOfSnapshot(id) < (this.parts.states.dispute?.height ?? 0));
+    const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed)];
+    this.heights = kept.map(heightOfSnapshot);
+    for (const id of held) if (!kept.includes(id)) await folder.remove(id);
+  }
+
+  private async dropDoubted(): Promise<void> {
+    const { dispute } = this.parts.states;
+    const { folder } = this.ports;
+    if (dispute === null || mayLead(dispute)) return;
+    for (const id of (await folder.held()).filter((one) => heightOfSnapshot(one) >= dispute.height).reverse()) {
+      const manifest = await folder
+        .manifest(id)
+        .then((bytes) => decodeManifest(id, bytes))
+        .catch(() => undefined);
+      if (manifest?.by !== this.options.id) continue;
+      this.heights = this.heights.filter((height) => height !== manifest.height);
+      await folder.setAside(id);
+    }
+  }
+
+  private async newestSound(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
+    const { folder } = this.ports;
+    const held = await folder.held();
+    for (const [index, id] of held.entries()) {
+      const offer = await this.sound(id, ended).catch(async (error: unknown) => {
+        // What a later release wrote stays as it is. After any other error nobody knows that the snapshot is bad.
+        const { code } = error as Partial<SeqError>;
+        if (code !== 'SNAPSHOT_DAMAGED' && code !== 'FORMAT_NEWER') throw error;
+        this.warn(error);
+        if (code === 'SNAPSHOT_DAMAGED') await folder.setAside(id);
+      });
+      if (ended.aborted) return undefined;
+      if (!offer) continue;
+      this.heights = held.slice(index).map(heightOfSnapshot);
+      this.options.emit({ type: 'snapshot', state: 'offered', height: offer.height, why: offer.path });
+      return offer;
+    }
+    this.heights = [];
+    return undefined;
+  }
+
+  /** Undefined: the blocks after it are trimmed, or the child has ended. */
+  private async sound(id: string, ended: AbortSignal): Promise<SnapshotOffer | undefined> {
+    const { clock, store } = this.options;
+    const { folder, turns } = this.ports;
+    const { commits, clusterState } = this.parts;
+    const manifest = await turns.disk(() => folder.prove(id));
+    const { height } = manifest;
+    // The blocks of a fetched snapshot may still be on their way.
+    if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
+    while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted)
+      await pause(clock, TIMES.turnMs, ended);
+    if (ended.aborted || height + 1 < store.first()) return undefined;
+    if (this.hashAt(height) === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest) };
+    this.fetch.reject(id);
+    throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
+  }
+
+  private hashAt(height: Height): Hash | undefined {
+    const { store } = this.options;
+    return store.header(height)?.hash ?? store.header(height + 1)?.parent;
+  }
+
+  private change<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.changes.then(work);
+    this.changes = done.catch(() => undefined);
+    return done;
+  }
+
+  private warn(error: unknown): void {
+    const { code, message, why } = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
+    if (!this.parts.role.stopping.aborted) this.options.emit({ type: 'alarm', code, reason: `${message}: ${why}` });
+  }
+}
+
+function stateInDoubt(why: string): SeqError {
+  return new SeqError({
+    code: 'STATE_DIVERGED',
+    exit: EXIT.precondition,
+    message: 'no snapshot is taken of a state that is in doubt',
+    why,
+    changed: 'nothing',
+    next: [seq('explain', 'STATE_DIVERGED')],
+  });
+}

@@ -1,0 +1,250 @@
+// Finds out whether this sequencer's child has the state that the others have, and acts on the verdict (docs/EXEC.md,
+// "Divergence"). It decides when the presence records are read: a leader and a resting follower would not read them by
+// themselves. A child that gives no digests costs nothing here.
+import { backoffMs } from '../../base/backoff.js';
+import type { Cancel } from '../../base/schedule.js';
+import { TIMES } from '../../base/times.js';
+import { factOf } from '../../format/presence.js';
+import { describeVotes, type StateRecord } from '../../format/state-record.js';
+import { pause } from '../../nodes/pause.js';
+import { admittedViews, askMembers, leaderOf, type Members, type ProbeResult } from '../../nodes/probe.js';
+import { mayLead, type Dispute } from '../../protocol/divergence.js';
+import type { Height, Presence } from '../../protocol/types.js';
+import type { SequencerOptions } from '../options.js';
+import { Comparison } from './comparison.js';
+import { DigestTrail } from './digest-trail.js';
+
+/** A print stays in the record for this many polls: one until it is written, one until it is read, and one to spare. */
+const SHOWN_POLLS = 3;
+/** A snapshot waits this many polls for the others' digests of its block. */
+const AWAITED_POLLS = 6;
+/** Old digests are kept for this many times as many blocks as are traced. */
+const KEPT_PER_TRACED = 4;
+
+export interface StateWatchParts {
+  membership: Members['membership'];
+  presences: { announceSoon(): void; checkSoon(): void };
+  role: { readonly current: string; readonly stopping: AbortSignal };
+}
+
+export class StateWatch {
+  private current: Dispute | null = null;
+  private comparison: Comparison;
+  private ledLast: boolean;
+  private started = false;
+  private lastNews: string;
+  /** Readings in a row that showed nothing new. */
+  private calmReadings = Infinity;
+  private next: { at: number; cancel: Cancel } | null = null;
+  private kept: Promise<void> = Promise.resolve();
+
+  /** `standingChanged`: whether it may lead or answer has changed. */
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly parts: StateWatchParts,
+    private readonly standingChanged: () => void,
+  ) {
+    this.current = this.remembered();
+    this.ledLast = this.current?.standing === 'leading';
+    this.comparison = this.newComparison(0);
+    this.lastNews = this.comparison.news(null);
+  }
+
+  get dispute(): Dispute | null {
+    return this.current;
+  }
+
+  /** Why this sequencer must not take over; '' when it may. */
+  get obstacle(): string {
+    return mayLead(this.current) ? '' : describeDispute(this.current!);
+  }
+
+  /** Changes when the presence record must be written again. */
+  get news(): string {
+    const { life, newest } = this.comparison.trail;
+    return newest === undefined ? '' : `${life} ${newest.height}`;
+  }
+
+  start(): void {
+    this.started = true;
+    if (this.current === null) return;
+    this.tell(this.current);
+    this.standingChanged();
+    this.readWithin(this.options.timing.pollMs);
+  }
+
+  stop(): void {
+    this.next?.cancel();
+  }
+
+  /** Resolves when the verdict is on disk. */
+  stored(): Promise<void> {
+    return this.kept;
+  }
+
+  opened(height: Height): void {
+    this.comparison = this.newComparison(height);
+  }
+
+  applied(height: Height, digest: string | undefined): void {
+    const { clock, timing } = this.options;
+    // Every term begins with a block, so no leadership is missed.
+    this.ledLast ||= this.parts.role.current === 'leader';
+    this.comparison.trail.add(height, digest, clock.now());
+    if (digest === undefined) return;
+    this.parts.presences.checkSoon();
+    this.calmReadings = Math.min(this.calmReadings, this.readingsUntil(timing.pollMs));
+    this.readWithin(timing.pollMs);
+  }
+
+  /** For the presence record. Undefined while the child has given no digest. */
+  record(): StateRecord | undefined {
+    return this.isActive ? this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs) : undefined;
+  }
+
+  /** Resolves when the others have been compared up to this block, or after a few polls. */
+  async compared(height: Height): Promise<void> {
+    const { clock, timing } = this.options;
+    const { stopping } = this.parts.role;
+    const until = clock.now() + AWAITED_POLLS * timing.pollMs;
+    const last = (): Height => Math.min(height, this.comparison.trail.newest?.height ?? 0);
+    while (!this.comparison.covers(last()) && clock.now() < until && !stopping.aborted)
+      await pause(clock, TIMES.takeoverMs, stopping);
+  }
+
+  /** Takes the records of any probe. */
+  read(seen: ProbeResult): void {
+    const { id } = this.options;
+    const { membership, role } = this.parts;
+    const leader = leaderOf(seen, membership.quorum);
+    if (role.current === 'leader') this.ledLast = true;
+    else if (leader !== null && leader.id !== id) this.ledLast = false;
+    // Fewer nodes may lack the record of a voter.
+    if (!this.isActive || admittedViews(seen).length < membership.quorum) return;
+    const { comparison } = this;
+    comparison.take(recordsOf(seen, id));
+    this.adopt(comparison.judge(this.current, this.ledLast));
+    const news = comparison.news(this.current);
+    if (news !== this.lastNews) {
+      this.calmReadings = 0;
+      this.parts.presences.announceSoon();
+    }
+    this.lastNews = news;
+    this.planReading();
+  }
+
+  private get isActive(): boolean {
+    return this.comparison.trail.newest !== undefined || this.current !== null;
+  }
+
+  private newComparison(openedAt: Height): Comparison {
+    const { id, schedule, random } = this.options;
+    return new Comparison(id, new DigestTrail(random.hex(4), openedAt, KEPT_PER_TRACED * schedule.tracedBlocks));
+  }
+
+  /** Readings follow each other quickly while a difference is narrowed down, and ever more slowly afterwards. */
+  private planReading(): void {
+    const { timing, schedule } = this.options;
+    const { comparison, current } = this;
+    const idleMs = Math.max(timing.pollMs, schedule.times.settledProbeMs);
+    const mostMs = current === null ? idleMs : Math.min(idleMs, TIMES.newsCheckMs);
+    const isDone = current === null && comparison.covers(comparison.trail.newest?.height ?? 0);
+    const pauseMs = backoffMs({ firstMs: TIMES.takeoverMs, mostMs }, ++this.calmReadings);
+    this.next?.cancel();
+    this.next = null;
+    this.readWithin(isDone && pauseMs >= timing.pollMs ? idleMs : pauseMs);
+  }
+
+  private readingsUntil(pauseMs: number): number {
+    return Math.floor(Math.log2(pauseMs / TIMES.takeoverMs));
+  }
+
+  private readWithin(ms: number): void {
+    const { clock, schedule } = this.options;
+    const at = clock.now() + ms;
+    if (!this.started || this.parts.role.stopping.aborted || (this.next !== null && this.next.at <= at)) return;
+    this.next?.cancel();
+    const cancel = clock.after(ms, () => {
+      const next = (this.next = { at, cancel: (): void => {} });
+      next.cancel = schedule.probe(() => this.ask(), 'routine');
+    });
+    this.next = { at, cancel };
+  }
+
+  private async ask(): Promise<void> {
+    const { nodes, clock, timing, schedule } = this.options;
+    const { membership, role } = this.parts;
+    const members = { nodes, clock, membership, nodeTimeoutMs: timing.nodeTimeoutMs };
+    const seen = await askMembers({ script: 'inspect', brief: true }, members, schedule.times.graceMs);
+    if (role.stopping.aborted) return;
+    this.next?.cancel();
+    this.next = null;
+    this.read(seen);
+    if (this.next === null && this.isActive) this.readWithin(timing.pollMs);
+  }
+
+  private adopt(dispute: Dispute | null): void {
+    const before = this.current;
+    if (JSON.stringify(dispute) === JSON.stringify(before)) return;
+    this.current = dispute;
+    this.keep(dispute);
+    this.tell(dispute);
+    if (dispute?.standing !== before?.standing || dispute?.height !== before?.height) this.standingChanged();
+  }
+
+  private tell(dispute: Dispute | null): void {
+    const { emit } = this.options;
+    if (dispute === null || dispute.standing === 'trusted')
+      return emit({ type: 'producer', state: 'ready', why: 'its state is no longer in doubt' });
+    emit({ type: 'alarm', code: 'STATE_DIVERGED', reason: describeDispute(dispute), height: dispute.height });
+  }
+
+  private keep(dispute: Dispute | null): void {
+    const { snapshots, emit } = this.options;
+    this.kept = this.kept
+      .then(() => (dispute === this.current ? snapshots?.folder.keepDispute(dispute) : undefined))
+      .catch(({ message }: Error) =>
+        emit({ type: 'alarm', code: 'STATE_DIVERGED', reason: `the verdict will not outlive a restart: ${message}` }),
+      );
+  }
+
+  private remembered(): Dispute | null {
+    const { id, snapshots, store, trustsState, emit } = this.options;
+    let dispute: Dispute | null = null;
+    try {
+      dispute = snapshots?.folder.readDispute() ?? null;
+    } catch (error) {
+      if ((error as { code?: string }).code === 'FORMAT_NEWER') throw error;
+      const reason = `an earlier verdict is lost, and the states are compared anew: ${(error as Error).message}`;
+      emit({ type: 'alarm', code: 'STATE_DIVERGED', reason });
+    }
+    // A store that was restored to an earlier block no longer has the one in question.
+    if (dispute === null || dispute.height > store.head().height) return null;
+    if (trustsState !== true) return dispute;
+    // Voters that have gone cannot outvote the operator. Those that live vote again.
+    const own = dispute.votes.filter((vote) => vote.id === id);
+    const other = dispute.votes.filter(({ print }) => print !== own[0]?.print).slice(0, 1);
+    this.current = { height: dispute.height, standing: 'trusted', votes: [...own, ...other] };
+    this.keep(this.current);
+    return this.current;
+  }
+}
+
+/** The newest record of every other sequencer that runs. */
+function recordsOf(seen: ProbeResult, own: string): Map<string, StateRecord> {
+  const newest = new Map<string, Presence>();
+  const writtenAt = (record: Presence | undefined): number => factOf(record, 'seenAtMs') ?? -1;
+  for (const record of admittedViews(seen).flatMap((view) => view.sequencers))
+    if (record.id !== own && writtenAt(record) > writtenAt(newest.get(record.id))) newest.set(record.id, record);
+  const records = new Map<string, StateRecord>();
+  for (const [id, record] of newest) {
+    const states = record.role === 'stopping' ? undefined : factOf(record, 'states');
+    if (states !== undefined) records.set(id, states);
+  }
+  return records;
+}
+
+function describeDispute({ height, standing, votes }: Dispute): string {
+  const outcome = standing === 'outvoted' ? 'it is outvoted' : 'there is no majority';
+  return `its state differs from another's after block ${height}, and ${outcome} (${describeVotes(votes)})`;
+}
