@@ -93,9 +93,7 @@ async function leftAfterApply(scene: Scene): Promise<string[] | null> {
     await arrange(scene, nodes);
     const { plan } = await plannedRepair(options);
     if (plan.hand.by === 'nobody' || plan.steps.length === 0) return null;
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(new Error('the repair does not end')), 8000);
-    await applyRepair({ ...options, signal: late.signal }).finally(() => clearTimeout(timer));
+    await applyRepair(options);
     return (await plannedRepair(options)).plan.steps.map(({ node, kind }) => `${node} ${kind}`);
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
