@@ -110,6 +110,7 @@ function run(
     });
   }
   if (call.script === 'recover_node') return recoverNode(s, call, identity, nodeId);
+  if (call.script === 'post_roster') return postRoster(s, call, now);
   if (call.script === 'forget_lane') return forgetLane(s, identity, nodeId);
   const foreign = wrongCluster(s, identity, nodeId);
   if (foreign !== null) return foreign;
@@ -905,6 +906,28 @@ function laneRank(text: string | undefined): { version: number; writer: string }
 function readLanes(s: MemoryNodeState, { config }: MemoryRecord): Reply<'read_lanes'> {
   const entries = [...s.lanes].map(([name, text]) => ({ name, text }));
   return accepted(s, { epoch: s.epoch as Epoch, config, mark: s.lanesMark, entries });
+}
+
+function postRoster(s: MemoryNodeState, call: Call<'post_roster'>, now: number): Reply<'post_roster'> {
+  const { id, digest, known, drop, founds } = call;
+  if (!/^[a-z0-9]*$/i.test(id)) return refused('BAD_ARGUMENT', { why: 'id' });
+  if (id !== '' && !/^[0-9a-f]+$/i.test(digest)) return refused('BAD_ARGUMENT', { why: 'digest' });
+  const text = id === '' ? '' : call.text || (s.posts.get(id)?.digest === digest ? s.posts.get(id)!.text : '');
+  if (text !== '') s.posts = new Map(s.posts).set(id, { digest, text, atMs: now });
+  if (founds !== '') s.founding = { cluster: founds, runId: s.runId };
+  if (text !== '' || founds !== '') s.posts = new Map([...s.posts].filter(([other]) => !drop.includes(other)));
+  const posts = [...s.posts].map(([other, post]) => ({
+    id: other,
+    digest: post.digest,
+    ageMs: Math.floor(Math.abs(now - post.atMs)),
+    text: known.includes(post.digest) ? '' : post.text,
+  }));
+  const founding = s.founding?.runId === s.runId ? s.founding.cluster : '';
+  return {
+    outcome: 'accepted',
+    incarnation: '',
+    value: { founding, posts: posts.sort((a, b) => (a.id < b.id ? -1 : 1)) },
+  };
 }
 
 function noteLanes(

@@ -76,6 +76,9 @@ export interface MemoryNodeState {
   lanes: ReadonlyMap<string, string>;
   /** The memory that the lane registry belongs to. */
   lanesMark: string;
+  /** `seq:roster`. */
+  posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;
+  founding: { readonly cluster: string; readonly runId: string } | null;
   /** The same server in PROCESS_LANE, where a test runs fleets. Wipes and restarts leave the link. */
   processes?: MemoryNodeState;
 }
@@ -99,6 +102,8 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     audit: [],
     lanes: new Map(),
     lanesMark: '',
+    posts: new Map(),
+    founding: null,
   };
 }
 
@@ -183,6 +188,8 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     audit: s.audit,
     lanes: s.lanes,
     lanesMark: s.lanesMark,
+    posts: s.posts,
+    founding: s.founding,
   };
 }
 

@@ -71,7 +71,11 @@ export function firstSettings(given: AgreedGiven): AgreedSettings {
  * The settings by which a sequencer starts on these nodes. Throws SETTINGS_DIFFER when the cluster has agreed on
  * another value than one that is given here. `adoptProducer`: the lane takes the producer of this sequencer.
  */
-export function agreedBy(given: AgreedGiven, views: readonly NodeView[], adoptProducer: boolean): AgreedSettings {
+export function agreedBy(
+  given: AgreedGiven,
+  views: readonly Pick<NodeView, 'config'>[],
+  adoptProducer: boolean,
+): AgreedSettings {
   const agreed = newest(...views.map(({ config }) => config))?.settings ?? null;
   const chosen = chosenSettings(given);
   const working = workingSettings(agreed, chosen);

@@ -18,7 +18,7 @@ export function clusterReader(
   cluster: Cluster,
   members: () => readonly NodePort[],
   facts: HostFacts,
-  expectedCluster = '',
+  expectedCluster = (): string => '',
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
   return async () => {
@@ -27,7 +27,7 @@ export function clusterReader(
       nodes,
       limitMs: cluster.nodeTimeoutMs,
       clock,
-      expectedCluster,
+      expectedCluster: expectedCluster(),
     });
     const clocks = clockReadings(probes);
     const median = medianClock(clocks.values(), view.quorum);

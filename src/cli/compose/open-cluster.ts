@@ -4,6 +4,8 @@
 import { quorumOf } from '../../core/base/config.js';
 import type { FuelPort } from '../../core/fuel/types.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
+import { continues, familyOf } from '../../core/format/generation.js';
+import { generationThatCounts } from '../../core/inspect/view/cluster-name.js';
 import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
@@ -118,7 +120,7 @@ class Opening {
   private pool: LinePool | undefined;
 
   constructor(
-    readonly settings: ClusterSettings,
+    public settings: ClusterSettings,
     public identity: ClusterIdentity,
     private readonly seeksNodes = true,
   ) {}
@@ -179,6 +181,17 @@ class Opening {
     const { settings } = this;
     const ports = listed.map((entry) => this.port(entry));
     const found = await findIdentity(ports, listed, settings, purpose);
+    // A context crosses a recovery that is recorded as lossless.
+    const now = generationThatCounts(found.replies, familyOf(settings.cluster));
+    if (
+      now !== settings.cluster &&
+      continues({ cluster: now, lossless: found.configuration?.settings.lossless }, settings.cluster)
+    ) {
+      this.settings = { ...settings, cluster: now };
+      this.identity = { cluster: now, lane: settings.lane };
+      await this.open(listed);
+      return this.identify(listed, purpose);
+    }
     listed.forEach((entry, at) => {
       entry.address.id = found.ids[at] as string;
       entry.guessed = found.guessed[at] as boolean;
@@ -316,7 +329,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     const { identity, views, heard } = opening;
     refuseNewerNodes(acceptedViews({ nodes, views }), nodes.length);
     return {
-      settings,
+      settings: opening.settings,
       identity,
       configuration,
       nodes,

@@ -2,6 +2,8 @@
 // and `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed.
 // Doubts need a flag of their own.
 import { laneNamesText } from '../../core/change/members/every-lane.js';
+import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
+import { rosterForRecovery } from '../../core/change/roster.js';
 import { systemRandom } from '../../core/nodes/system-clock.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import type { FolderAtHand } from '../../core/change/recovery/witnesses.js';
@@ -15,7 +17,7 @@ export async function recoveryOf(
   cluster: Cluster,
   dirs: readonly { id: string; dir: string }[],
   onClose: (close: () => Promise<void>) => void,
-): Promise<Pick<RecoveryRequest, 'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'random'>> {
+): Promise<Pick<RecoveryRequest, 'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'random' | 'roster'>> {
   const { lane } = cluster.identity;
   const stores: FolderAtHand[] = [];
   for (const { id, dir } of dirs) {
@@ -28,20 +30,29 @@ export async function recoveryOf(
         folder.lanes[0] ?? '',
         lane,
       );
-    const chainOf: FolderAtHand['chainOf'] = (name) => {
-      const chain = folder.chainOf(name);
-      return chain && { ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
-    };
-    stores.push({ lanes: folder.lanes, registry: folder.registry, chainOf });
+    stores.push(atHand(folder, { id, dir }));
   }
+  const access = await laneAccess(cluster);
   return {
-    access: await laneAccess(cluster),
+    access,
+    roster: await rosterForRecovery(access, cluster.identity.cluster, stores),
     home: lane,
     cluster: cluster.identity.cluster,
     listed: cluster.readdressed.map(({ id, from }) => ({ id, url: from })),
     stores,
     random: systemRandom,
   };
+}
+
+export function atHand(
+  folder: Omit<StoreFolder, 'close' | 'roster'> & Partial<Pick<StoreFolder, 'roster'>>,
+  { id, dir }: { id: string; dir: string },
+): FolderAtHand {
+  const chainOf: FolderAtHand['chainOf'] = (name) => {
+    const chain = folder.chainOf(name);
+    return chain && { ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
+  };
+  return { lanes: folder.lanes, registry: folder.registry, roster: folder.roster, chainOf };
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan without doubts. */

@@ -17,7 +17,7 @@ import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
 import { agreedBy } from './agreed-settings.js';
 import { laneAccess } from './lanes.js';
-import type { Cluster } from './open-cluster.js';
+import { atAddress, openNode, type Cluster } from './open-cluster.js';
 import { reload } from './reload.js';
 import { RunningBackup } from './run-backup.js';
 import { waitForCluster } from './run-preflight.js';
@@ -63,6 +63,7 @@ export async function runHost(
       cluster: await hostCluster(cluster, agreed, settings),
       openStore: store.openStore,
       keepRegistry: store.keepRegistry,
+      roster: store.roster,
       makeProducer: await producersOf(settings, agreed, log),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: loopUtilization(),
@@ -98,6 +99,10 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
   return {
     ...{ identity: cluster.identity, nodes: cluster.nodes, agreed, openLaneNode, limitMs },
     openNode: (member) => cluster.openMember(member),
+    openOwnNode: (identity, { id, url }) => {
+      const address = cluster.addresses.find((one) => one.id === id) ?? cluster.addresses[0]!;
+      return openNode({ ...atAddress(address, url), id }, identity);
+    },
     agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === ''),
   };
 }

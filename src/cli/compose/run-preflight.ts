@@ -24,6 +24,7 @@ import {
 } from './node-faults.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import { firstBootstrap } from './run-first-start.js';
+import { rememberedCluster, type Remembered } from './run-remembered.js';
 import type { RunSettings } from './run-settings.js';
 
 const RETRY_MS = 1000;
@@ -48,7 +49,17 @@ export async function waitForCluster(
       })),
     );
     try {
-      if (await usable(cluster, replies, settings, log, signal)) {
+      const found = await usable(cluster, replies, settings, log, signal);
+      if (typeof found === 'object') {
+        await cluster.close();
+        log.line('warn', `the nodes are empty: it goes on as its store remembers cluster ${found.nodes.cluster}`, {});
+        const remembered = { ...around, clusterSettings: () => found.nodes };
+        return {
+          cluster: await openCluster(remembered, { seeksNodes: settings.seeksNodes, signal }),
+          agreed: agreedBy(settings.agreed, [found], settings.adoptProducer),
+        };
+      }
+      if (found) {
         const views = replies.flatMap(({ reply }) =>
           reply.outcome === 'accepted' && familyOf(reply.value.cluster) === familyOf(cluster.identity.cluster)
             ? [reply.value]
@@ -68,14 +79,14 @@ export async function waitForCluster(
   }
 }
 
-/** False: not yet; ask again. */
+/** False: not yet; ask again. An object: the nodes are empty, and the sequencers will recover them. */
 async function usable(
   cluster: Cluster,
   replies: readonly Answer[],
   settings: RunSettings,
   log: SeqLog,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<boolean | Remembered> {
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
   );
@@ -90,6 +101,8 @@ async function usable(
   if (!sameCluster(seen, log)) return false;
   if (!quorumAnswers(cluster, replies, seen, log)) return false;
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
+    const remembered = await rememberedCluster(cluster.settings, settings);
+    if (remembered !== null) return remembered;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
     if (!settings.bootstrap) throw notInitialised(cluster.identity.lane);

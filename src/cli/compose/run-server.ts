@@ -30,11 +30,12 @@ export interface RunServerOptions {
 export async function startRunServer(options: RunServerOptions): Promise<HostServer & HttpServer> {
   const { settings, listen, cluster, facts, log, lanes, members } = options;
   const { timing, files, admin, version } = settings;
-  const { only } = lanes;
+  const expected = (): string => lanes.only?.status().cluster ?? '';
+  const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
   const http = await startHttpServer({
     lanes,
     listen,
-    metrics: { version, readCluster: clusterReader(cluster, members, facts, only ? cluster.identity.cluster : '') },
+    metrics: { version, readCluster: clusterReader(cluster, members, facts, expected) },
     bounds: { holdMs: Math.min(timing.ttlMs + HOLD_BEYOND_LEASE_MS, HOLD_LIMIT_MS) },
     ...(files.tokens === undefined ? {} : { tokens: () => files.tokens!.current() }),
     ...(files.certificate ? { tls: files.certificate } : {}),
@@ -47,6 +48,6 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   else if (url !== http.url) log.line('info', `other sequencers reach it at ${url}`, { advertised: url });
   log.line('info', `listening on ${http.url}`, { url: http.url });
   if (http.adminUrl !== '') log.line('info', `health and metrics alone on ${http.adminUrl}`, { admin: http.adminUrl });
-  const stopWatching = watchLeaders(settings, () => (only ? [only] : lanes.list().map(({ api }) => api)), facts, log);
+  const stopWatching = watchLeaders(settings, apis, facts, log);
   return { ...http, url, close: () => (stopWatching(), http.close()) };
 }

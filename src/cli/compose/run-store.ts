@@ -1,6 +1,7 @@
 // The one store of `seq run`: where it lies, how its lanes are opened, and how it is closed when its disk hangs.
+import { resolve } from 'node:path';
 import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
-import type { HostPorts } from '../../core/host/ports.js';
+import type { HostPorts, RosterStore } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -9,6 +10,7 @@ import { networkDisk } from '../../core/adapters/store/disk-kind.js';
 import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
+import { atHand } from './recovery.js';
 import { FLEET_STORE, type RunSettings } from './run-settings.js';
 import { takeOverChain } from './take-over-chain.js';
 
@@ -19,6 +21,7 @@ export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
+  roster: RosterStore;
   close(): Promise<void>;
 }
 
@@ -65,6 +68,12 @@ export async function openRunStore(
     dir,
     openStore,
     keepRegistry: (copy) => stores.keepRegistry(copy),
+    roster: {
+      dir: resolve(dir),
+      read: () => stores.readRoster(),
+      write: (text) => stores.writeRoster(text),
+      folder: () => atHand(stores.folder(), { id: settings.id, dir }),
+    },
     close: () => closeInTime(stores, dir, log),
   };
 }

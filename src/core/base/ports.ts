@@ -358,6 +358,8 @@ export interface SequencerStatus {
   nodes: { id: string; state: SeenNodeState; why: string }[];
   /** The configuration that it counts by, as text. A recovery takes the agreed settings from it. */
   config?: string;
+  /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
+  lossless?: string;
   inbox: { items: number; bytes: number; limitBytes: number };
   startedAtMs: number;
   /** Monotonic ms since the last turn of the main loop (livez). */

@@ -58,6 +58,24 @@ export const HOST_TIMES = {
   loopMs: 500,
   /** The pause before a lane that has failed is started again. A lane that ran for the longest pause starts afresh. */
   laneRestart: { firstMs: SECOND, mostMs: MINUTE },
+  recovery: {
+    /** A store renews its post this often, and at the shorter pace while a recovery is near or under way. */
+    turnMs: 500,
+    urgentMs: 50,
+    /** The pause between two surveys of all lanes while some are lost, and while none is. */
+    surveyMs: 200,
+    surveyLaneMs: 10,
+    calmMs: 5 * SECOND,
+    /** A node that is still starting is waited for this long. Later it has to be filled from nothing. */
+    lastNodeMs: SECOND,
+    calls: { firstMs: 200, mostMs: MINUTE },
+    /** A plan that had doubts is made again after this time. */
+    doubtMs: 2 * SECOND,
+    /** What a recovery waits for is logged after this time. */
+    tellMs: 3 * SECOND,
+    /** A drained store waits this long for another one to note that it has left. */
+    leaveMs: 2 * SECOND,
+  },
   /** The registry is read this often. A large one is read less often, because a change asks for a reading anyway. */
   registry: { everyMs: 2 * SECOND, perLaneMs: 10, mostMs: 20 * SECOND },
   /** After a node has changed, the registry is read this often until all nodes remember it. */

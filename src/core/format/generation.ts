@@ -31,6 +31,20 @@ export function generationOf(cluster: string): number {
   return Number(digits ?? 0) <= MAX_GENERATION ? Number(digits ?? 0) : 0;
 }
 
+/** The oldest generation from which only lossless recoveries lead to this one. `lossless`: the agreed setting. */
+export function losslessSince(generation: number, lossless = ''): number {
+  const [, from, to] = /^(\d{1,10})-(\d{1,10})$/.exec(lossless) ?? [];
+  return Number(to) >= generation ? Math.min(Number(from), generation) : generation;
+}
+
+/** Whether `now` is the cluster `named`, or has come from it by recoveries that lost nothing. */
+export function continues(now: { cluster: string; lossless?: string | undefined }, named: string): boolean {
+  if (now.cluster === named) return true;
+  const [generation, before] = [generationOf(now.cluster), generationOf(named)];
+  const isLater = familyOf(now.cluster) === familyOf(named) && before < generation;
+  return isLater && before >= losslessSince(generation, now.lossless);
+}
+
 const RETIRED = /^retired:/;
 /** What `retire_node` notes as the successor when the whole lane was removed (`seq lane rm`). */
 export const REMOVED = 'removed';

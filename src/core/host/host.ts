@@ -13,6 +13,7 @@ import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
+import { RosterKeeper } from './recovery/roster-keeper.js';
 import { RegistryTurns } from './registry-turns.js';
 
 export class Host {
@@ -25,6 +26,9 @@ export class Host {
   private readonly asked = new AbortController();
   /** Aborted with the first SeqError that ends the host. */
   private readonly failed = new AbortController();
+  private readonly roster: RosterKeeper | undefined;
+  /** The newest lane of a host without --lanes. It answers for that lane while the next one is opened. */
+  private only: HostedLane | undefined;
   private server: HostServer | undefined;
   /** Lanes start once the host knows its address. */
   private url: string | null = null;
@@ -51,7 +55,9 @@ export class Host {
       ...{ settings, ports, instance, lanes, turns },
       server: () => this.server,
       fail: (error) => this.fail(error),
+      stopGivenUp: () => this.stopGivenUp(),
     };
+    this.roster = ports.roster && new RosterKeeper(parts, ports.roster);
     this.source = settings.lanes === '' ? new OneLane(parts) : new FleetLanes(parts);
   }
 
@@ -60,13 +66,15 @@ export class Host {
     const { source, lanes } = this;
     try {
       this.noteLoop();
+      if (this.roster) await this.roster.start();
       if (source.only !== undefined) await lanes.want([source.only]);
       this.failed.signal.throwIfAborted();
       this.server = await this.ports.serve?.(this.directory(), () => source.members());
       this.url = this.server?.url ?? '';
-      for (const { lane } of lanes.running()) lane.start(this.url);
+      for (const { lane } of lanes.running()) this.startLane(lane, this.url);
       await this.serveUntilStopped();
     } finally {
+      if (this.roster) await this.roster.stop();
       await this.server?.close();
       await Promise.all(lanes.running().map(({ lane }) => lane.release()));
       await source.close();
@@ -106,18 +114,43 @@ export class Host {
     const reason = asked.aborted ? `${code} received` : 'drained';
     await Promise.all([this.lanes.stop(error?.code ?? code, error?.message ?? reason), watched]);
     if (error) throw error;
+    if (!asked.aborted) await this.roster?.leave();
   }
 
   private async openLane(name: string): Promise<HostedLane> {
-    const { settings, ports, instance } = this;
+    const { settings, ports, instance, roster } = this;
     const seat = await this.source.seat(name);
     const store = await ports.openStore(seat.identity, seat.agreed).catch(async (error: unknown) => {
       await Promise.all(seat.nodes.map((node) => node.close()));
       throw error;
     });
-    const lane = new HostedLane({ settings, ports, instance, seat, store, emit: (event) => this.emit(name, event) });
-    if (this.url !== null) lane.start(this.url);
+    const lane = new HostedLane({
+      settings,
+      ports,
+      instance,
+      seat,
+      store,
+      roster,
+      emit: (event) => this.emit(name, event),
+    });
+    roster?.opened(lane.generation);
+    if (name === this.source.only) this.only = lane;
+    if (this.url !== null) this.startLane(lane, this.url);
     return lane;
+  }
+
+  private startLane(lane: HostedLane, url: string): void {
+    lane.start(url);
+    if (this.isGivenUp(lane)) void lane.giveUp();
+  }
+
+  private async stopGivenUp(): Promise<void> {
+    const givenUp = this.lanes.running().filter(({ lane }) => this.isGivenUp(lane));
+    await Promise.all(givenUp.map(({ lane }) => lane.giveUp()));
+  }
+
+  private isGivenUp({ name, generation }: HostedLane): boolean {
+    return this.roster?.isGivenUp(name, generation) ?? false;
   }
 
   private emit(lane: string, event: SeqEvent): void {
@@ -142,13 +175,16 @@ export class Host {
     const { lanes, source, startedAtMs } = this;
     const { id } = this.settings;
     const { cluster, lane } = this.ports.cluster.identity;
+    const only = (): HostedLane | undefined => this.only;
     return {
       status: () => ({ id, cluster, lane, startedAtMs, loopAgeMs: this.loopAgeMs() }),
-      only: source.only === undefined ? undefined : this.lane(source.only),
+      get only() {
+        return only()?.sequencer;
+      },
       get: (name) => this.lane(name),
       list: () =>
         lanes.running().flatMap((one) => (one.name === '' ? [] : { name: one.name, api: one.lane.sequencer })),
-      maxBlockBytes: (name) => lanes.get(name)!.maxBlockBytes,
+      maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
       wanted: () => lanes.size,
       failed: () => lanes.failed,
       isListed: () => source.isListed(),

@@ -8,6 +8,9 @@ import { largestItem } from '../adapters/produce/batch.js';
 import type { SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
+import { HOST_TIMES } from '../base/times.js';
+import { generationOf } from '../format/generation.js';
+import { pause } from '../nodes/pause.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
@@ -42,19 +45,29 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Of the process. Absent: two processes of one id are not told apart. */
   instance?: string;
+  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings): string } | undefined;
 }
 
 export class HostedLane implements RunningLane {
   readonly sequencer: Sequencer;
   readonly maxBlockBytes: number;
   readonly failure: Promise<SeqError>;
+  readonly name: string;
+  readonly generation: number;
+  /** It has stopped, and waits to be started again in a later generation. */
+  isGivenUp = false;
   private readonly parts: SequencerOptions;
   private started = false;
+  private isReleased = false;
   private cancelPrepare = (): void => undefined;
 
   constructor(private readonly options: HostedLaneOptions) {
     this.maxBlockBytes = options.seat.agreed.maxBlockBytes;
+    const { seat, roster } = options;
+    [this.name, this.generation] = [seat.identity.lane, generationOf(seat.identity.cluster)];
     this.parts = partsOf(options);
+    this.parts.lossless = seat.agreed.lossless;
+    this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
     this.sequencer = new Sequencer(this.parts);
     this.failure = this.sequencer.failure;
   }
@@ -76,8 +89,19 @@ export class HostedLane implements RunningLane {
     if (this.started) await this.sequencer.stop(code, reason);
   }
 
+  /** Resolves when every block that it has taken is synced. It takes no other one. */
+  async giveUp(): Promise<void> {
+    const { store, clock } = this.parts;
+    this.isGivenUp = true;
+    await this.stop('STOPPED', `generation ${this.generation} is given up for a recovery`);
+    // A stop does not wait for a disk that hangs.
+    while (this.sequencer.status().height < store.head().height && !this.isReleased)
+      await pause(clock, HOST_TIMES.recovery.urgentMs);
+  }
+
   /** Closes all but the chain. A process that ends closes its store once, within a time limit. */
   async release(): Promise<void> {
+    this.isReleased = true;
     await this.parts.producer.close();
     await Promise.all(this.parts.nodes.map((node) => node.close()));
   }

@@ -85,6 +85,21 @@ export class LaneSet<L extends RunningLane> {
     await Promise.all(this.starting);
   }
 
+  /** Ends these lanes where they run, and starts those that are wanted at once. */
+  restart(names: readonly string[], reason: string): void {
+    for (const name of names) {
+      const slot = this.slots.get(name);
+      if (this.stopping || slot === undefined || slot.busy !== null) continue;
+      const again = (): void => {
+        slot.retryAt = 0;
+        if (this.wanted.has(name)) this.unstarted.add(name);
+        this.startMore();
+      };
+      if (slot.running === null) again();
+      else void this.end(slot, 'STOPPED', reason).then(again);
+    }
+  }
+
   /** Stops all at once: each releases its lock first. It closes none. */
   async stop(code: StopCode, reason: string): Promise<void> {
     this.stopping = true;

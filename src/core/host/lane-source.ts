@@ -37,4 +37,6 @@ export interface HostParts {
   turns: RegistryTurns;
   server(): HostServer | undefined;
   fail(error: SeqError): void;
+  /** Stops the lanes whose generation the store has given up. Resolves when all their blocks are synced. */
+  stopGivenUp(): Promise<void>;
 }

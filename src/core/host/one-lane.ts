@@ -4,12 +4,17 @@ import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { aborted } from '../nodes/pause.js';
 import type { NodePort, SequencerStatus } from '../base/ports.js';
+import { findLane, memberViews } from '../change/members/find-lane.js';
+import { continues, generationOf } from '../format/generation.js';
+import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
 import { HOST_TIMES } from '../base/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
-import type { HostPorts } from './ports.js';
+import type { HostCluster, HostPorts } from './ports.js';
 import { keepAndTell, RegistryCopier } from './registry-turns.js';
+
+type OwnLane = Pick<HostCluster, 'identity' | 'agreed' | 'nodes' | 'openNode'>;
 
 export class OneLane implements LaneSource {
   readonly only: string;
@@ -19,14 +24,21 @@ export class OneLane implements LaneSource {
   readonly leave = aborted;
   readonly close = (): Promise<void> => Promise.resolve();
 
+  /** The lane as it runs now. A lossless recovery gives it another generation, and other connections. */
+  private now: OwnLane;
+  private wasSeated = false;
+
   constructor(private readonly host: HostParts) {
+    this.now = host.ports.cluster;
     this.only = host.ports.cluster.identity.lane;
   }
 
   async seat(): Promise<LaneSeat> {
     const { id, priority, timing } = this.host.settings;
-    const { clock, cluster } = this.host.ports;
-    const { identity, agreed, nodes, openNode } = cluster;
+    const { clock } = this.host.ports;
+    if (this.wasSeated) this.now = await this.reopened();
+    this.wasSeated = true;
+    const { identity, agreed, nodes, openNode } = this.now;
     return { identity, agreed, nodes, openNode, path: '', schedule: loneSchedule({ id, priority, clock, timing }) };
   }
 
@@ -37,16 +49,17 @@ export class OneLane implements LaneSource {
   /** A sequencer keeps the connections of a node that was removed. Such a node is nobody's concern. */
   members(): readonly NodePort[] {
     const counted = this.status()?.nodes ?? [];
-    return this.host.ports.cluster.nodes.filter((node) => counted.some(({ id }) => id === node.id));
+    return this.now.nodes.filter((node) => counted.some(({ id }) => id === node.id));
   }
 
   /** The registry lives in the memory of the default lane, so that lane's leader keeps it. */
   async watch(over: AbortSignal): Promise<void> {
     if (this.only !== '') return;
     const { ports, turns } = this.host;
-    const at = registryNodes(ports);
+    let [lane, at] = [this.now, registryNodes(this.now, ports)];
     const copy = new RegistryCopier(ports);
     while (!over.aborted) {
+      if (lane !== this.now) [lane, at] = [this.now, registryNodes(this.now, ports)];
       // A cluster without lanes has nothing to say about them, so a failure is a debug line.
       const leads = this.status()?.role === 'leader';
       const read = leads ? await keepAndTell(at, new Map(), ports.log, 'debug') : null;
@@ -55,21 +68,38 @@ export class OneLane implements LaneSource {
     }
   }
 
+  /** Throws CLUSTER_RECOVERED after a recovery that may have lost blocks. */
+  private async reopened(): Promise<OwnLane> {
+    const { clock, cluster } = this.host.ports;
+    const { openLaneNode, limitMs, openOwnNode = openLaneNode } = cluster;
+    const { nodes, identity: before } = this.now;
+    const found = await findLane({ nodes, openLaneNode, limitMs, clock }, this.only);
+    const isLater = generationOf(found.cluster) > generationOf(before.cluster);
+    if (isLater && !continues({ ...found, lossless: found.configuration?.settings.lossless }, before.cluster)) {
+      const reason = `this cluster was recovered: it is ${found.cluster} now, this sequencer ran in ${before.cluster}`;
+      throw fatalError('CLUSTER_RECOVERED', reason, undefined);
+    }
+    const identity = isLater ? { ...before, cluster: found.cluster } : before;
+    const openNode: OwnLane['openNode'] = (member) => openOwnNode(identity, member);
+    const agreed = isLater ? cluster.agreedIn(this.only, memberViews(found)) : this.now.agreed;
+    return { identity, agreed, openNode, nodes: await Promise.all(found.members.map(openNode)) };
+  }
+
   private status(): SequencerStatus | undefined {
     return this.host.lanes.get(this.only)?.sequencer.status();
   }
 }
 
 /** Members that are added or moved while the host runs are opened once, as soon as they can be. */
-function registryNodes({ cluster, clock }: HostPorts): RegistryNodes {
+function registryNodes({ nodes, openNode }: OwnLane, { cluster, clock }: HostPorts): RegistryNodes {
   const opened = new Map<string, Promise<NodePort>>();
   return {
-    nodes: cluster.nodes,
+    nodes,
     limitMs: cluster.limitMs,
     clock,
     openMember: (member) => {
       const key = `${member.id} ${member.url}`;
-      const port = opened.get(key) ?? cluster.openNode(member);
+      const port = opened.get(key) ?? openNode(member);
       opened.set(key, port);
       // A secret that cannot be read now is read again at the next reading.
       port.catch(() => opened.delete(key));

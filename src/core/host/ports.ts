@@ -12,6 +12,7 @@ import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { SequencerOptions } from '../lane/options.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
+import type { FolderAtHand } from '../change/recovery/witnesses.js';
 import type { LaneDirectory } from './directory.js';
 
 /** What all lanes of a host have alike. */
@@ -58,6 +59,8 @@ export interface HostCluster extends Pick<LaneAccess, 'openLaneNode' | 'limitMs'
   nodes: NodePort[];
   /** Opens a member of that lane that is not among `nodes`. */
   openNode(member: Pick<Member, 'id' | 'url'>): Promise<NodePort>;
+  /** Opens a member of that lane on connections of its own, after a recovery. Absent: `openLaneNode` does. */
+  openOwnNode?: LaneAccess['openLaneNode'];
   /** The settings by which a lane runs whose nodes show these views. Throws SETTINGS_DIFFER. */
   agreedIn(lane: string, views: readonly NodeView[]): AgreedSettings;
 }
@@ -88,11 +91,24 @@ export interface HostPorts extends LanePorts {
   openStore(identity: ClusterIdentity, agreed: AgreedSettings): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */
   keepRegistry?(copy: RegistryCopy): Promise<void>;
+  /** Absent: the host takes no part in automatic recovery. */
+  roster?: RosterStore;
   /** Starts the HTTP server. `members`: the nodes that count now. Absent: the host has no address. */
   serve?(lanes: LaneDirectory, members: () => readonly NodePort[]): Promise<HostServer>;
   supervisor?: Supervisor;
   /** The share of the time since the last call in which the event loop had work, 0 to 1. */
   utilization?(): number;
+}
+
+/** The host's store, as the roster needs it (protocol/roster.ts). */
+export interface RosterStore {
+  dir: string;
+  /** `isCopy`: the record was written into another file than this one. */
+  read(): { text: string; isCopy: boolean } | undefined;
+  /** Resolves when it is synced, together with all that was put before. */
+  write(text: string): Promise<void>;
+  /** What is synced of every chain. */
+  folder(): FolderAtHand;
 }
 
 export interface HostServer {

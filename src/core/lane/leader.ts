@@ -46,12 +46,21 @@ export class Leader {
     private readonly parts: LeaderParts,
   ) {}
 
+  /** Why its host does not let it lead under the configuration that it knows; '' when it may. */
+  get barred(): string {
+    const { configuration } = this.parts.membership;
+    return (configuration && this.options.whyBarred?.(configuration.settings)) ?? '';
+  }
+
   /** A term has come to lead. `first`: it is not the renewal of a term that led. */
   leads(first: boolean): void {
     const { inbox, schedule } = this.options;
     const { election, leadership, clusterState, role, blockBuilder } = this.parts;
     election.releaseSlot();
     if (this.endsOnOtherSettings(true)) return;
+    // Its claim may have found a newer configuration than the one that it was judged by.
+    const barred = first ? this.barred : '';
+    if (barred !== '') return leadership.driver?.stepdown('STOPPED', barred);
     if (first) this.begin();
     clusterState.leadsItself();
     const term = leadership.driver?.state;

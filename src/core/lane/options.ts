@@ -4,6 +4,7 @@ import type { Limits, Timing } from '../base/config.js';
 import type { EmitEvent } from '../base/events.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
 import type { HostFacts, SequencerFacts } from '../format/presence.js';
+import type { AgreedSettings } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
@@ -29,6 +30,10 @@ export interface SequencerOptions {
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
   chosen?: ChosenSettings;
+  /** Why its store must not lead a lane with these settings; '' when it may. It is told of every configuration. */
+  whyBarred?: ((settings: AgreedSettings) => string) | undefined;
+  /** The agreed setting of this name, as it was at the start. */
+  lossless?: string | undefined;
   identity: ClusterIdentity;
   store: ChainStore;
   inbox: Inbox;

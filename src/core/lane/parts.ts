@@ -81,7 +81,10 @@ function joinNodes(options: SequencerOptions, parts: Parts): void {
       parts.follower.restart();
       parts.presences.announceSoon();
     },
-    took: (configuration) => parts.window.agreed(configuration),
+    took: (configuration) => {
+      parts.window.agreed(configuration);
+      if (configuration) options.whyBarred?.(configuration.settings);
+    },
     opened: (id) => memberOpened(options, parts, id),
   });
   parts.membership = membership;
@@ -155,7 +158,11 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     quorum: () => membership.quorum,
     knowsMembers: () => membership.configuration !== null,
     backoff: (seen) => parts.election.backoff(seen),
-    trouble: () => parts.disk.why || parts.child.obstacle || (store.keysInDoubt === true ? KEYS_IN_DOUBT : ''),
+    trouble: () =>
+      parts.disk.why ||
+      parts.child.obstacle ||
+      (store.keysInDoubt === true ? KEYS_IN_DOUBT : '') ||
+      parts.leader.barred,
     height: () => store.head().height,
     pace: (seen) =>
       linkPace(

@@ -66,6 +66,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     blocked: term ? '' : parts.review.blocked,
     nodes: clusterState.nodes,
     config: parts.window.text,
+    ...(options.lossless !== undefined && { lossless: options.lossless }),
     inbox: inbox.status(),
     startedAtMs: parts.startedAtMs,
     loopAgeMs: schedule.loopAgeMs(),

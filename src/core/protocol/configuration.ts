@@ -39,12 +39,16 @@ export interface AgreedSettings {
   level?: number;
   /** What is added to an epoch to make a fence (fence.ts). Absent: nothing. Older releases keep it in `other`. */
   fence?: FenceBase;
+  /** Only a store of the roster may lead (roster.ts). */
+  autoRecover?: boolean;
+  /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
+  lossless?: string;
   /** Settings that this version does not know. They are kept, so that an older version of the program drops none. */
   other: Readonly<Record<string, string>>;
 }
 
 export type CountSetting = 'dedupMs' | 'dedupItems' | 'maxBlockBytes';
-export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence'>>>;
+export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless'>>>;
 
 export interface Configuration {
   version: Version;
@@ -75,7 +79,16 @@ const COUNTS = [
 ] as const;
 export const COUNT_SETTINGS: readonly CountSetting[] = COUNTS.map(({ setting }) => setting);
 const [PRODUCER, OPEN, LEVEL, FENCE] = ['producer', 'open', 'format', 'fence'];
-const KNOWN_NAMES: readonly string[] = [...COUNTS.map(({ name }) => name), PRODUCER, OPEN, LEVEL, FENCE];
+const [AUTO, LOSSLESS] = ['auto-recover', 'lossless'];
+const KNOWN_NAMES: readonly string[] = [
+  ...COUNTS.map(({ name }) => name),
+  PRODUCER,
+  OPEN,
+  LEVEL,
+  FENCE,
+  AUTO,
+  LOSSLESS,
+];
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
 const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,256})$/;
 const MEMBER = /^([^\s=@|]{1,255})=([^\s=@|]{1,512})@([^\s|#]{1,512})(?:#(\d{1,16}\.\d{1,6}))?$/;
@@ -157,6 +170,8 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
     ...(open.length > 0 && { open }),
     ...(level !== undefined && { level: Number(level) }),
     ...(fence !== undefined && { fence }),
+    ...(values.has(AUTO) && { autoRecover: true }),
+    ...(values.has(LOSSLESS) && { lossless: values.get(LOSSLESS)! }),
   };
 }
 
@@ -169,6 +184,8 @@ export function settingsText(settings: AgreedSettings): string {
     ...(open.length === 0 ? [] : [`${OPEN}=${open.join(',')}`]),
     ...((settings.level ?? 1) === 1 ? [] : [`${LEVEL}=${settings.level}`]),
     ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
+    ...(settings.autoRecover ? [`${AUTO}=on`] : []),
+    ...(settings.lossless === undefined ? [] : [`${LOSSLESS}=${settings.lossless}`]),
     ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
   ].join(' ');
 }

@@ -229,6 +229,16 @@ export type NodeCall =
    */
   | { script: 'note_lanes'; version: string; entries: readonly LaneText[]; fills?: LanesFill }
   | { script: 'read_lanes' }
+  /** Writes the post of the store `id`, unless that is '', and reads all posts (lua/post_roster.lua). */
+  | {
+      script: 'post_roster';
+      id: string;
+      digest: string;
+      text: string;
+      known: readonly string[];
+      drop: readonly string[];
+      founds: string;
+    }
   /** Deletes what the node holds of a retired lane, except the record. */
   | { script: 'forget_lane' };
 
@@ -288,6 +298,7 @@ export interface CallResult {
    * whether the node can know it.
    */
   read_lanes: { epoch: Epoch; config: string; mark: string; entries: LaneText[] };
+  post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;
 }
 

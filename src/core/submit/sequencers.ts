@@ -1,11 +1,11 @@
 // Which sequencers belong to a caller, and which one gets its items? They are those of one cluster and one lane: what
 // the caller named, or what the first answer said. Another generation of the same cluster is another cluster, because
-// a recovery may have left out blocks.
+// a recovery may have left out blocks. Only a recovery that is recorded as lossless is crossed.
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
-import { familyOf, generationOf } from '../format/generation.js';
+import { continues, familyOf, generationOf } from '../format/generation.js';
 import { Agents, type ClientTls } from '../base/http-call.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
 import {
@@ -55,6 +55,8 @@ export class Sequencers {
   #agents: Agents;
   #wanted: { cluster?: string; lane?: string };
   #pinned = false;
+  /** The record of lossless recoveries that led to the wanted generation. */
+  #lossless: string | undefined;
 
   constructor(
     private readonly options: SequencersOptions,
@@ -137,6 +139,14 @@ export class Sequencers {
   hopeless(answers: readonly StatusAnswer[]): Fault | undefined {
     const silent = answers.filter((answer) => !answer.answered);
     if (silent.length === 0 || silent.length < answers.length) return undefined;
+    // That sequencer crosses the recovery in a moment, too.
+    const ours = { cluster: this.#wanted.cluster ?? '', lossless: this.#lossless };
+    if (
+      silent.some(
+        ({ stranger }) => stranger?.lane === this.#wanted.lane && stranger && continues(ours, stranger.cluster),
+      )
+    )
+      return undefined;
     const removed = silent.find(({ code }) => code === 'LANE_REMOVED');
     if (removed) return laneRemovedFault(removed.url);
     const noOthersCome = this.onlyThese || this.#pinned;
@@ -161,15 +171,16 @@ export class Sequencers {
     if (why !== '') return { url, answered: false, why, stranger: status };
     this.#wanted = { cluster: status.cluster, lane: status.lane };
     this.#pinned = true;
+    this.#lossless = status.lossless;
     return answer;
   }
 
   /** '' for a sequencer of the wanted cluster and lane. */
-  #whyStranger({ id, cluster, lane }: RemoteStatus): string {
+  #whyStranger({ id, cluster, lane, lossless }: RemoteStatus): string {
     const wanted = this.#wanted;
     if (wanted.lane !== undefined && wanted.lane !== lane)
       return `${id} is of lane ${JSON.stringify(lane)}, not ${JSON.stringify(wanted.lane)}`;
-    return wanted.cluster === undefined || wanted.cluster === cluster
+    return wanted.cluster === undefined || continues({ cluster, lossless }, wanted.cluster)
       ? ''
       : `${id} is of cluster ${cluster}, not ${wanted.cluster}`;
   }

@@ -19,6 +19,8 @@ export interface NodeKeys {
   audit: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
+  /** The posts of the stores. They belong to no lane either. */
+  roster: string;
 }
 export type KeyName = keyof NodeKeys;
 
@@ -57,6 +59,7 @@ export function keysOf(lane: string): NodeKeys {
     sequencer: `${prefix}sequencer:`,
     audit: `${prefix}ops:audit`,
     lanes: 'seq:lanes',
+    roster: 'seq:roster',
   };
 }
 

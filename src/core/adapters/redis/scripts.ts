@@ -486,6 +486,18 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       entries: [...record(entries)].map(([name, entry]) => ({ name, text: text(entry) })),
     }),
   },
+  post_roster: {
+    keys: ['roster'],
+    args: ['id', 'digest', 'text', 'known', 'drop', 'founds'],
+    build: (call) => [call.id, call.digest, call.text, call.known.join(' '), call.drop.join(' '), call.founds],
+    parse: ([founding, ...posts]) => ({
+      founding: text(founding),
+      posts: Array.from({ length: Math.ceil(posts.length / 4) }, (_, at) => {
+        const [id, digest, ageMs, post] = posts.slice(4 * at);
+        return { id: text(id), digest: text(digest), ageMs: whole(ageMs), text: text(post) };
+      }).sort((a, b) => (a.id < b.id ? -1 : 1)),
+    }),
+  },
   forget_lane: {
     keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit'],
     args: [],

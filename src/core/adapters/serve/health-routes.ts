@@ -19,7 +19,6 @@ export interface HealthRouteOptions {
 
 export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
   const { lanes, metrics, feeds, loopAgeLimitMs } = options;
-  const { only } = lanes;
   const lanesReady = lanesReadyOf(lanes);
   app.get('/livez', async (_request, reply) => {
     const { loopAgeMs } = lanes.status();
@@ -27,12 +26,14 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
     return health(reply, live, { live, loopAgeMs, limitMs: loopAgeLimitMs, pid: process.pid });
   });
   app.get('/readyz', async (_request, reply) => {
+    const { only } = lanes;
     if (only === undefined) return lanesReady(reply);
     const { ready, why, blocked } = only.status();
     const could = ready && blocked === '';
     return health(reply, could, { ready: could, why: ready ? blocked || why : why });
   });
   app.get('/leader', async (_request, reply) => {
+    const { only } = lanes;
     if (only === undefined) return lanesLed(reply, lanes);
     const { role, leaseMs, epoch, fence, id, leader } = only.status();
     // A leader whose lease has run out is not a leader, even before it knows.

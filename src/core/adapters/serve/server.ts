@@ -124,7 +124,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   if (options.admin) checkListen(options.admin, protection, '--admin');
   const bounds: Bounds = { ...DEFAULT_BOUNDS, ...options.bounds };
   const { lanes: directory, metrics: shown = {} } = options;
-  const { only } = directory;
+  const only = directory.only && { status: () => directory.only!.status() };
   const limitsOf = (api: SequencerApi): HttpLimits => ({
     ...httpLimits(directory.maxBlockBytes(api.status().lane)),
     ...options.limits,
@@ -146,7 +146,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
   for (const one of [
-    { prefix: '/v1', apiOf: () => only ?? laneNeeded() },
+    { prefix: '/v1', apiOf: () => directory.only ?? laneNeeded() },
     { prefix: LANE_PREFIX, apiOf: laneOf(directory) },
   ]) {
     const shared = { ...one, limitsOf, metrics };

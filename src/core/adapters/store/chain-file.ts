@@ -68,6 +68,8 @@ export const META = {
   config: Buffer.from('config'),
   /** In the default lane: the copy of the lane registry (JSON: RegistryCopy). */
   registry: Buffer.from('registry'),
+  /** In the default lane: the store's identity and its roster (roster-record.ts). */
+  roster: Buffer.from('roster'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };

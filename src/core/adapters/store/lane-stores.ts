@@ -3,11 +3,12 @@
 // own window of keys, and its own check when it is opened.
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
-import { parseObject } from '../../base/http-answer.js';
 import { clusterIdOf } from '../../format/generation.js';
-import { META, claimFor, readAbout, readRetained, verifiedHead, written } from './chain-file.js';
+import { META, claimFor, readRetained, verifiedHead, written } from './chain-file.js';
 import { laneFile, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
+import { folderIn } from './lmdb-reader.js';
+import { readRosterRecord, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
 import { cannotBeMade, readFailed } from './store-errors.js';
@@ -78,9 +79,21 @@ export class LaneStores {
 
   /** The id of the cluster whose default lane or list of lanes it holds. '' when it holds neither. */
   get clusterId(): string {
-    const home = laneFile(this.environment, '');
-    const listed = parseObject(home.meta.get(META.registry) ?? Buffer.alloc(0))?.['cluster'];
-    return readAbout(home, this.dir)?.cluster ?? (typeof listed === 'string' ? clusterIdOf(listed) : '');
+    const folder = this.folder();
+    return folder.chainOf('')?.cluster ?? clusterIdOf(folder.registry?.cluster ?? '');
+  }
+
+  /** What is synced of every chain, also of those that are not open. */
+  folder(): ReturnType<typeof folderIn> {
+    return folderIn(this.environment, this.dir);
+  }
+
+  readRoster(): ReturnType<typeof readRosterRecord> {
+    return readRosterRecord(laneFile(this.environment, ''), this.dir);
+  }
+
+  writeRoster(text: string): Promise<void> {
+    return writeRosterRecord(laneFile(this.environment, ''), this.dir, text);
   }
 
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */

@@ -18,8 +18,9 @@ import {
   type About,
   type ChainFile,
 } from './chain-file.js';
-import { laneFile, lanesIn, lanesPath, openEnvironment } from './environment.js';
+import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
+import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 
 export interface StoreReader {
@@ -47,6 +48,8 @@ export interface StoreReader {
 export interface StoreFolder {
   readonly lanes: string[];
   readonly registry: RegistryCopy | undefined;
+  /** Its record of the roster, in a cluster with automatic recovery. */
+  readonly roster: string | undefined;
   chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
   close(): Promise<void>;
 }
@@ -60,6 +63,7 @@ interface Chain {
 export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
+  let roster: string | undefined;
   const closers: (() => Promise<void>)[] = [];
   const close = async (): Promise<void> => void (await Promise.all(closers.map((closer) => closer())));
   try {
@@ -73,6 +77,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       const environment = openEnvironment(dir, lanesPath(dir), { readOnly: true });
       closers.push(() => environment.root.close());
       registry = readRegistryCopy(laneFile(environment, ''));
+      roster = readRosterRecord(laneFile(environment, ''), dir)?.text;
       for (const lane of lanesIn(environment)) {
         const [file, other] = [laneFile(environment, lane), chains.get(lane)];
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
@@ -87,7 +92,18 @@ export function openStoreFolder(dir: string): StoreFolder {
     const chain = chains.get(lane);
     return chain && reader(chain.file, dir, chain.about);
   };
-  return { lanes: [...chains.keys()], registry, chainOf, close };
+  return { lanes: [...chains.keys()], registry, roster, chainOf, close };
+}
+
+/** The same for the writer, whose file is open already. */
+export function folderIn(environment: Environment, dir: string): Omit<StoreFolder, 'close' | 'roster'> {
+  const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
+    const file = laneFile(environment, lane);
+    const about = readAbout(file, dir);
+    return about && reader(file, dir, about);
+  };
+  const lanes = lanesIn(environment).filter((lane) => readAbout(laneFile(environment, lane), dir));
+  return { lanes, registry: readRegistryCopy(laneFile(environment, '')), chainOf };
 }
 
 /** A damaged copy counts as none: the chains do not depend on it. */

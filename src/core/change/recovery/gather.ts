@@ -38,6 +38,8 @@ export interface GatherOptions {
   signal: AbortSignal;
   /** Asks a store in another way than over HTTP. */
   askStore?: (url: string, lowest: number | null, blocks: Gathered['blocks']) => Promise<StoreEvidence>;
+  /** Other stores, as they have reported their heads. Then `peers` are asked only whether they lead. */
+  reported?: readonly StoreEvidence[] | undefined;
   /** Stores on this machine's disk. Their sequencers need not run. */
   stores?: readonly StoreAtHand[];
 }
@@ -73,7 +75,7 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   );
   const urls = new Set(options.peers);
   const atHand = new Set(options.stores?.map((store) => store.id));
-  for (const { view } of nodes)
+  for (const { view } of options.reported ? [] : nodes)
     for (const { id, url } of view?.sequencers ?? []) if (url !== '' && !atHand.has(id)) urls.add(url);
   const tops = nodes.flatMap((node) => (node.chain === null ? [] : [topOf(node.chain).height]));
   const lowest = tops.length === 0 ? null : Math.min(...tops);
@@ -82,9 +84,10 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
     options.askStore ??
     ((url: string, from: number | null, into: Gathered['blocks']) => storeEvidence(url, from, into, options));
   const atHandFrom = Math.min(lowest ?? Infinity, ...(options.stores ?? []).map(headOf).filter((height) => height > 0));
+  const asked = (await Promise.all([...urls].map((url) => ask(url, lowest, blocks)))).filter((store) => store !== null);
   const stores = [
     ...(options.stores ?? []).map((store) => evidenceAtHand(store, atHandFrom, blocks)),
-    ...(await Promise.all([...urls].map((url) => ask(url, lowest, blocks)))).filter((store) => store !== null),
+    ...(options.reported ? [...options.reported, ...asked.filter(({ leads }) => leads)] : asked),
   ];
   return {
     nodes,
@@ -163,6 +166,7 @@ async function storeEvidence(
   const config = typeof answer.status.config === 'string' ? answer.status.config : '';
   if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
     return { id, url, cluster, chain: null, why: 'it leads', leads: true };
+  if (options.reported) return null;
   if (height === 0) return { id, url, cluster, config, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
   const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
   try {

@@ -30,6 +30,7 @@ import {
   type NodeView,
   reached,
 } from '../../protocol/types.js';
+import { firstFreeGeneration, losslessRecord, rosterDoubts, type RosterEvidence } from './roster-evidence.js';
 import { RECOVERY_NONCE, whyStandIn } from './stand-ins.js';
 
 /** A verified block without its payload. */
@@ -70,6 +71,8 @@ export interface StoreEvidence {
   leads?: boolean;
   /** The configuration with the settings that its sequencer last worked by. Stores of release 0.1.0 have none. */
   config?: string | undefined;
+  /** It shows only its head, and a store that is ahead of it has that block. */
+  isLinked?: boolean;
 }
 
 export interface Evidence {
@@ -79,6 +82,8 @@ export interface Evidence {
   oldGone?: readonly string[];
   /** Nodes on which a process of the cluster announces itself, outside this lane. */
   announcedOn?: readonly string[] | undefined;
+  /** What the roster says of this lane, in a cluster that has one. */
+  roster?: RosterEvidence | undefined;
   /** The operator says that fences up to this one may have been given out. */
   fenceAbove?: bigint | undefined;
   /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
@@ -144,7 +149,7 @@ type Chosen = Pick<RecoveryPlan, 'chain' | 'source' | 'emptyChain'>;
 type Shown = NodeEvidence & { view: NodeView };
 
 /** What the evidence says about one cluster. */
-interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove'> {
+interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove' | 'roster'> {
   /** Its name as it is known so far: of any generation, '' when nobody knows it. */
   cluster: string;
   quorum: number;
@@ -174,10 +179,11 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
     const why = ['no node and no reachable store holds a chain that can be verified', ...unasked(scene, 0)];
     return impossible('NOTHING_TO_RECOVER_FROM', why.join('; '));
   }
-  return tooManyStandIns(scene) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
+  // Old servers that are only cut off do no harm when nobody is left who may lead their generation.
+  return (scene.roster?.isVouched ? null : tooManyStandIns(scene)) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
 }
 
-function sceneOf({ nodes: asked, stores: shown, oldGone = [], ...rest }: Evidence, named: string): Scene {
+function sceneOf({ nodes: told, stores: shown, oldGone = [], ...rest }: Evidence, named: string): Scene {
   // A lane that was made anew is of a later generation than the chain that it replaced.
   const [latest] = shown
     .filter((store) => store.chain !== null)
@@ -187,6 +193,12 @@ function sceneOf({ nodes: asked, stores: shown, oldGone = [], ...rest }: Evidenc
     store.chain === null || familyOf(store.cluster) === familyOf(cluster)
       ? store
       : { ...store, chain: null, why: `it belongs to cluster ${store.cluster}` },
+  );
+  // What a node of an older generation holds beyond the stores was never acknowledged, and was left out.
+  const isPassed = ({ view }: NodeEvidence): boolean =>
+    rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
+  const asked = told.map((node) =>
+    node.chain && isPassed(node) ? { ...node, chain: null, why: 'it is of an older generation' } : node,
   );
   const seen = asked.filter((node) => node.view !== null) as Shown[];
   const ours = seen.filter(
@@ -256,7 +268,8 @@ function tooManyStandIns({ ours, quorum, oldGone, announcedOn = [] }: Scene): Im
 }
 
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-function notNeeded({ cluster, newest, ours, quorum }: Scene): RecoveryDecision | null {
+function notNeeded({ cluster, newest, ours, quorum, roster }: Scene): RecoveryDecision | null {
+  if (newest <= (roster?.givenUp ?? -1)) return null;
   const current = `${familyOf(cluster)}.${newest}`;
   const configuration = lastConfiguration(ours);
   const admitted = ours.filter(
@@ -317,6 +330,14 @@ function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPl
   const nodes = planNodes(scene, chain);
   const stores = findStores(scene, chain);
   const epoch = nextEpoch(scene);
+  const configuration = nextConfiguration(scene, epoch);
+  const isVouched = scene.roster?.isVouched === true;
+  // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
+  const doubted = [...nodes, ...stores].filter(({ doubt, isGap }) => doubt !== '' && !(isVouched && isGap));
+  const gaps = [
+    ...unasked(scene, top.height).map((who) => `${who}: give its store by --store`),
+    ...(emptyChain ? ['no node and no store shows a block of this lane: it begins again at height 0'] : []),
+  ];
   const plan = {
     cluster: nextGeneration(scene),
     epoch,
@@ -326,19 +347,25 @@ function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPl
     nodes: nodes.map((one) => one.plan),
     stores: stores.map((one) => one.found),
     doubts: [
-      ...[...nodes, ...stores].flatMap(({ doubt }) => (doubt === '' ? [] : [doubt])),
-      ...unasked(scene, top.height).map((who) => `${who}: give its store by --store`),
-      ...(emptyChain ? ['no node and no store shows a block of this lane: it begins again at height 0'] : []),
+      ...doubted.map(({ doubt }) => doubt),
+      ...(isVouched ? [] : gaps),
+      ...rosterDoubts(scene, { top: top.height, configuration, generation: lastGeneration(scene) }),
     ],
-    configuration: nextConfiguration(scene, epoch),
+    configuration,
     knowsSettings: lastSettings(scene) !== null,
     emptyChain,
   };
   return { ...plan, digest: digestOf(plan) };
 }
 
+/** `isGap`: the doubt is only about what may be missing. */
+interface Doubted {
+  doubt: string;
+  isGap: boolean;
+}
+
 /** What becomes of each node, and what may be lost with that. */
-function planNodes(scene: Scene, chain: Chain): { plan: NodePlan; doubt: string }[] {
+function planNodes(scene: Scene, chain: Chain): (Doubted & { plan: NodePlan })[] {
   const { nodes, ours, stores, quorum } = scene;
   const below =
     stores.find(
@@ -351,19 +378,23 @@ function planNodes(scene: Scene, chain: Chain): { plan: NodePlan; doubt: string 
   return nodes.map((node) => {
     if (node.view === null || !ours.some(({ id }) => id === node.id)) return leftOut(node);
     const judged = judge(node, chain, below);
-    const harmless = beingFilled(node.view) && enoughRemember && !judged.doubt.startsWith('CONTRADICTS');
+    const isGap = !judged.doubt.startsWith('CONTRADICTS');
+    const harmless = beingFilled(node.view) && enoughRemember && isGap;
     return {
+      isGap,
       plan: planNode(node as Shown, judged, chain),
       doubt: judged.doubt === '' || harmless ? '' : `${node.id} ${judged.doubt}`,
     };
   });
 }
 
-function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt: string } {
+function leftOut({ id, url, view, why }: NodeEvidence): Doubted & { plan: NodePlan } {
   const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts: blank(), fillFrom: 0 };
-  if (view === null) return { plan, doubt: `${id} did not answer (${why}): it may hold a block that was acknowledged` };
+  if (view === null)
+    return { plan, isGap: true, doubt: `${id} did not answer (${why}): it may hold a block that was acknowledged` };
   return {
     plan: { ...plan, finding: 'holds data of another node or cluster' },
+    isGap: false,
     doubt: `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`,
   };
 }
@@ -388,11 +419,12 @@ function planNode(node: Shown, { action, finding }: Pick<NodePlan, 'action' | 'f
   };
 }
 
-function findStores({ ours, stores }: Scene, chain: Chain): { found: RecoveryPlan['stores'][number]; doubt: string }[] {
+function findStores({ ours, stores }: Scene, chain: Chain): (Doubted & { found: RecoveryPlan['stores'][number] })[] {
   const highest = Math.max(0, ...ours.map((node) => (node.chain === null ? 0 : topOf(node.chain).height)));
   return stores.map((store) => {
-    const { finding, doubt } = judgeStore(store, chain, highest);
+    const { finding, doubt, isGap = false } = judgeStore(store, chain, highest);
     return {
+      isGap,
       found: { id: store.id, url: store.url, finding },
       doubt: doubt === '' ? '' : `the store of ${store.id} ${doubt}`,
     };
@@ -400,9 +432,13 @@ function findStores({ ours, stores }: Scene, chain: Chain): { found: RecoveryPla
 }
 
 /** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
-function nextGeneration({ cluster, newest, stores }: Scene): string {
+function lastGeneration({ cluster, newest, stores }: Scene): number {
   const kin = [cluster, ...stores.map((store) => store.cluster)].filter((name) => familyOf(name) === familyOf(cluster));
-  return `${familyOf(cluster)}.${Math.max(newest, ...kin.map(generationOf)) + 1}`;
+  return Math.max(newest, ...kin.map(generationOf));
+}
+
+function nextGeneration(scene: Scene): string {
+  return `${familyOf(scene.cluster)}.${Math.max(lastGeneration(scene) + 1, firstFreeGeneration(scene.roster))}`;
 }
 
 /** Above every epoch that anything shows. */
@@ -423,7 +459,9 @@ function nextConfiguration(scene: Scene, epoch: Epoch): Configuration {
   const settings = withSettings(lastSettings(scene)?.settings ?? scene.emptyChain?.settings ?? settingsFrom({}), {
     level,
   });
-  return firstConfiguration(membersOf(members, nodes), { ...settings, fence: nextFenceBase(scene) }, epoch);
+  const { lossless: before, ...kept } = settings;
+  const record = losslessRecord(scene.roster, lastGeneration(scene), before);
+  return firstConfiguration(membersOf(members, nodes), { ...kept, ...record, fence: nextFenceBase(scene) }, epoch);
 }
 
 /** The new epoch is above every known one. So a base that is not below any known base is above every known fence. */
@@ -556,7 +594,11 @@ function beingFilled(view: NodeView): boolean {
   return view.admission === 'admitting' && !view.pending.startsWith(RECOVERY_NONCE);
 }
 
-function judgeStore(store: StoreEvidence, chain: Chain, highest: Height): { finding: string; doubt: string } {
+function judgeStore(
+  store: StoreEvidence,
+  chain: Chain,
+  highest: Height,
+): { finding: string; doubt: string; isGap?: boolean } {
   if (store.chain === null)
     return { finding: store.why, doubt: `could not be asked (${store.why}): it may hold blocks that the nodes lost` };
   const own = topOf(store.chain);
@@ -566,6 +608,7 @@ function judgeStore(store: StoreEvidence, chain: Chain, highest: Height): { find
       return {
         finding: `ends in ${name(own)}, ${own.height - highest} ahead of every node: the missing blocks come from it`,
         doubt: `is ahead of every node by ${own.height - highest}: the nodes lost blocks that were acknowledged`,
+        isGap: true,
       };
     return { finding: `ends in ${name(own)}, on the chain`, doubt: '' };
   }
@@ -573,7 +616,7 @@ function judgeStore(store: StoreEvidence, chain: Chain, highest: Height): { find
     return {
       finding: `ends in ${name(own)}, below what the chain shows`,
       doubt:
-        own.height === 0
+        own.height === 0 || store.isLinked
           ? ''
           : `ends in ${name(own)}, below what the nodes show: whether it is the same chain cannot be told`,
     };

@@ -9,7 +9,7 @@ import type { NodePort } from '../../base/ports.js';
 import { commonCluster } from '../../inspect/view/cluster-name.js';
 import { deleteEpoch } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
-import { gather, type Gathered } from './gather.js';
+import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type Evidence, type RecoveryDecision } from './plan.js';
 import type { WitnessOptions } from './witnesses.js';
 
@@ -26,7 +26,8 @@ export interface ProbeOptions extends Omit<WitnessOptions, 'peers'>, Pick<Eviden
 }
 
 /** One lane, and where to look for it. */
-export interface LaneToProbe extends Pick<Evidence, 'emptyChain' | 'announcedOn'> {
+export interface LaneToProbe
+  extends Pick<Evidence, 'emptyChain' | 'announcedOn' | 'roster'>, Pick<GatherOptions, 'reported'> {
   lane: string;
   /** As the nodes or the operator name it; '' when nobody does. */
   cluster: string;
@@ -55,7 +56,7 @@ export async function withProbe<T>(
 ): Promise<T> {
   const { access, oldGone, fenceAbove, stores, http, signal } = options;
   const { limitMs, clock } = access;
-  const { lane, peers, emptyChain, announcedOn } = sought;
+  const { lane, peers, emptyChain, announcedOn, roster, reported } = sought;
   const opened: NodePort[] = [];
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
     const port = await access.openLaneNode({ cluster, lane }, node);
@@ -78,8 +79,19 @@ export async function withProbe<T>(
     const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
     const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
     const nodes = await open(now);
-    const evidence = await gather({ nodes, readers, limitMs, clock, peers, lane, http, signal, stores: atHand });
-    const decision = decideRecovery({ ...evidence, oldGone, fenceAbove, emptyChain, announcedOn }, now);
+    const evidence = await gather({
+      nodes,
+      readers,
+      limitMs,
+      clock,
+      peers,
+      lane,
+      http,
+      signal,
+      stores: atHand,
+      reported,
+    });
+    const decision = decideRecovery({ ...evidence, oldGone, fenceAbove, emptyChain, announcedOn, roster }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

@@ -29,6 +29,8 @@ export interface RecoverOptions {
   clock: Clock;
   random: Random;
   command: string;
+  /** An operator's hold that the nodes may have forgotten. */
+  hold?: { by: string; reason: string; ttlMs: number } | undefined;
   step(doing: string): void;
   /** Called with the nodes known to be changed. */
   changed(nodes: string[]): void;
@@ -88,6 +90,10 @@ export async function carryOut(
       ? { outcome: 'accepted', incarnation: '', value: {} }
       : reply;
   });
+  // The lock of the admission keeps candidates out until the hold stands.
+  const { hold } = options;
+  if (hold)
+    await everywhere(work, options, 'put on hold', ({ node }) => again(node, { script: 'set_hold', ...hold }, options));
   await Promise.all(work.map(({ node }) => again(node, { script: 'release_lock', owner }, options)));
 
   step('verifying every node');
@@ -117,7 +123,7 @@ export async function carryOut(
  * that lost its memory.
  */
 export async function handToLeader(
-  decision: Extract<RecoveryDecision, { outcome: 'not-needed' }>,
+  decision: Pick<Extract<RecoveryDecision, { outcome: 'not-needed' }>, 'rejoin'>,
   genesis: string,
   options: RecoverOptions,
 ): Promise<string[]> {

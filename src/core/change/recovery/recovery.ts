@@ -23,14 +23,16 @@ import {
 import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../members/find-lane.js';
 import { isRemoved } from '../members/lanes-held.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
-import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
+import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
 import { recordChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
-import { parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
+import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
+import { rosterAfterRecovery } from '../roster.js';
 import type { Evidence } from './plan.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
+import { evidenceOf, type KnownRoster } from './roster-evidence.js';
 import { findWitnesses, NO_WITNESSES, type Witnesses } from './witnesses.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
@@ -42,6 +44,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   listed: readonly NodeAt[];
   /** Sequencers to ask, besides those in presence records. */
   peers: readonly string[];
+  /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
+  roster?: KnownRoster | undefined;
   random: Random;
   operator: Operator;
   reason: string;
@@ -101,9 +105,16 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   const options = await laneOptions(request, plan.witnesses);
   const { lanes, warnings } = await applyLanes(plan.lanes, options);
   const home = lanes.at(-1)!;
-  if (request.home === '' && (home.state === 'changed' || home.state === 'not-needed'))
+  if (request.home === '' && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
     warnings.push(...(await relistLanes(options.access, lanes, { ...request, witnesses: plan.witnesses })));
   requireFinished(lanes, options.again);
+  if (
+    !request.vouched &&
+    request.home === '' &&
+    plan.recovers.length > 0 &&
+    !lanes.some(({ state }) => state === 'left')
+  )
+    warnings.push(...(await rosterAfterRecovery(options.access, request.roster)));
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
 }
 
@@ -157,9 +168,17 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
     const existed = witnesses.names.includes(lane) || witnesses.registry(cluster).size > 0;
     const running = [...witnesses.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
+    const { vouched } = request;
+    const known = {
+      reported: vouched?.reported(lane),
+      roster:
+        request.roster &&
+        evidenceOf(request.roster, lane, { isVouched: !!vouched, others: request.roster.others ?? [] }),
+    };
     if (lane === request.home) {
       const { listed, cluster } = request;
       return {
+        ...known,
         lane,
         existed,
         peers,
@@ -171,7 +190,7 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
       };
     }
     const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
-    return { lane, existed, peers, cluster, listed, members };
+    return { ...known, lane, existed, peers, cluster, listed, members, emptyChain: vouched && emptyChain };
   };
   return {
     ...request,
@@ -180,7 +199,8 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
     again: shellLine(`${request.command} --dry-run`),
     change: {
       plan: async (found, others) =>
-        found.lane !== request.home && wasRemoved(found, witnesses, request)
+        request.vouched?.lanes.includes(found.lane) === false ||
+        (found.lane !== request.home && wasRemoved(found, witnesses, request))
           ? null
           : withProbe(sought(found, emptyChainOf(found, others, request, witnesses)), request, planOf),
       make: (found, planned) => {
@@ -211,9 +231,10 @@ function wasRemoved(found: FoundLane, witnesses: Witnesses, { cluster }: Recover
 function emptyChainOf(
   found: FoundLane,
   others: readonly LaneOutcome<LaneDecision>[],
-  { stores, cluster: named }: RecoveryRequest,
+  { stores, cluster: named, vouched, roster }: RecoveryRequest,
   witnesses: Witnesses,
 ): Evidence['emptyChain'] {
+  if (vouched) return neverWritten(found, named, vouched.birth, roster?.home.config ?? '');
   const sequencers = memberViews(found).flatMap((view) => view.sequencers);
   if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
   // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
@@ -226,6 +247,26 @@ function emptyChainOf(
   if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
   const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
   return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings: commonSettings(others) };
+}
+
+/**
+ * No store of the roster has a block of this lane, so it has acknowledged none. If no node knows its id either, it gets
+ * a new one: it may have been made anew, in the place of an older chain of its name.
+ */
+function neverWritten(
+  { lane, cluster }: FoundLane,
+  home: string,
+  birth: string,
+  config: string,
+): Evidence['emptyChain'] {
+  const name = cluster || (lane === '' ? home : madeAnew(home, birth));
+  const settings = parseConfiguration(config)?.settings;
+  const genesis = genesisHash(familyOf(name), lane);
+  return {
+    cluster: name,
+    genesis,
+    settings: settings && { ...settings, producer: lane === '' ? settings.producer : '' },
+  };
 }
 
 /** Every lane began with the settings of the default lane, so those that most lanes have are the best guess of them. */
@@ -271,7 +312,10 @@ async function recoverLane(
   const { access, random, command, operator, reason, changing } = request;
   const { digest, doubts = [] } = planOf(probe);
   if (digest !== confirmed.digest || (doubts.length > 0 && !confirmed.doubts?.length)) throw planStale(command);
+  const kept = request.roster?.holds.get(confirmed.lane);
+  const heldMs = Math.ceil((kept?.untilMs ?? 0) - access.clock.wall());
   const options = {
+    hold: kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined,
     ...{ nodes: await probe.open(clusterAfter(decision)), readers: await probe.open('') },
     ...{ limitMs: access.limitMs, clock: access.clock, random, command },
     step: (doing: string) => (confirmed.lane === request.home ? request.step(doing) : undefined),

@@ -15,6 +15,7 @@ import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import type { StoreAtHand } from './gather.js';
+import type { StoreEvidence } from './plan.js';
 
 /** A store's directory that is read without its sequencer. */
 export interface FolderAtHand {
@@ -22,6 +23,8 @@ export interface FolderAtHand {
   lanes: readonly string[];
   chainOf(lane: string): StoreAtHand | undefined;
   registry: RegistryCopy | undefined;
+  /** Its record of the roster (format/roster.ts). */
+  roster?: string | undefined;
 }
 
 export interface WitnessOptions {
@@ -30,6 +33,13 @@ export interface WitnessOptions {
   peers: readonly string[];
   http: SequencerAccess;
   signal: AbortSignal;
+  /** Every store of the roster has given up the generation of these lanes. No other lane is planned. */
+  vouched?: {
+    lanes: readonly string[];
+    /** Eight hex digits, for the id of a lane that no node and no store has. */
+    birth: string;
+    reported(lane: string): StoreEvidence[];
+  };
 }
 
 export interface Witnesses {
@@ -80,9 +90,10 @@ export async function findWitnesses(
     ...[...fleet.processes.values()].flatMap((lanes) => [...lanes]),
   ]);
   return {
-    names: [...names].filter((name) => LANE_NAME.test(name)).sort(),
+    names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
     registry,
-    ...fleet,
+    processes: fleet.processes,
+    announcedOn: fleet.announcedOn,
     warnings: scanned.warnings,
   };
 }
@@ -101,6 +112,7 @@ async function findProcesses(
   at: LaneAccess,
   options: WitnessOptions,
 ): Promise<Pick<Witnesses, 'processes' | 'announcedOn'>> {
+  if (options.vouched) return NO_WITNESSES;
   const { nodes, limitMs, clock } = at;
   const shown = await Promise.all(
     nodes.map(async (node) => {

@@ -18,7 +18,7 @@ export class Metrics extends ProcessMetrics {
   };
 
   constructor(
-    private readonly api: SequencerApi,
+    private readonly api: Pick<SequencerApi, 'status'>,
     options: MetricsOptions,
   ) {
     super(options);

@@ -1,0 +1,67 @@
+// What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
+import { losslessSince } from '../../format/generation.js';
+import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
+import type { Roster } from '../../protocol/roster.js';
+import type { Height } from '../../protocol/types.js';
+
+export interface RosterEvidence {
+  /** Every store of the roster has given up `givenUp`, and is among the evidence with its head since. */
+  isVouched: boolean;
+  givenUp: number | undefined;
+  least: { generation: number; height: Height } | undefined;
+  /** The configuration of the default lane, as the stores have kept it. */
+  home: string;
+  /** Stores that were not given. One whose sequencer runs, under the id `runsAs`, may be asked over HTTP. */
+  others: readonly { id: string; text: string; runsAs: string | null }[];
+}
+
+export type KnownRoster = Roster & Partial<Pick<RosterEvidence, 'others'>>;
+
+export function evidenceOf(
+  { givenUp, least, home }: Roster,
+  lane: string,
+  rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
+): RosterEvidence {
+  return { ...rest, givenUp: givenUp.get(lane), least: least.get(lane), home: home.config };
+}
+
+/** The generation after the one that was given up belongs to the round that gave it up. A person takes the next. */
+export function firstFreeGeneration(roster: RosterEvidence | undefined): number {
+  return roster?.givenUp === undefined ? 0 : roster.givenUp + (roster.isVouched ? 1 : 2);
+}
+
+/** `last`: the newest generation that anything shows. `before`: the record of the newest configuration. */
+export function losslessRecord(
+  roster: RosterEvidence | undefined,
+  last: number,
+  before: string | undefined,
+): { lossless?: string } {
+  if (!roster?.isVouched) return {};
+  // A person's recovery that no store has seen has left its generation in `least`.
+  const since = losslessSince(Math.max(last, roster.least?.generation ?? 0), before);
+  return { lossless: `${since}-${firstFreeGeneration(roster)}` };
+}
+
+export function rosterDoubts(
+  { roster, stores }: { roster?: RosterEvidence | undefined; stores: readonly { id: string; chain: unknown }[] },
+  plan: { top: Height; configuration: Configuration; generation: number },
+): string[] {
+  if (roster === undefined) return [];
+  const { isVouched, least, others } = roster;
+  const unasked = others.filter(({ runsAs }) => !stores.some(({ id, chain }) => id === runsAs && chain !== null));
+  const lacksBlocks = least !== undefined && least.generation >= plan.generation && least.height > plan.top;
+  return [
+    ...unasked.map(({ text }) => `${text} was not asked: it may hold acknowledged blocks; give it by --store`),
+    lacksBlocks && `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
+    isVouched && !plan.configuration.settings.autoRecover && 'automatic recovery is not agreed in this lane',
+    isVouched && !hasMembers(plan.configuration, roster.home) && 'the nodes know other members than the stores',
+  ].filter((doubt) => doubt !== false);
+}
+
+/** Nodes that fell back to a snapshot may have forgotten a resize or a replacement. */
+function hasMembers(planned: Configuration, kept: string): boolean {
+  const { members = planned.members } = parseConfiguration(kept) ?? {};
+  const isPlanned = ({ id, url, since }: Configuration['members'][number]): boolean =>
+    since === undefined ? memberOf(planned, id) !== undefined : memberOf(planned, id)?.url === url;
+  return members.length === planned.members.length && members.every(isPlanned);
+}

@@ -1,0 +1,157 @@
+// The recovery that sequencers run themselves (docs/PROTOCOL.md section 8). It is the plan of `seq cluster recover`.
+// Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
+// in which it has no doubts.
+import { SeqError } from '../../base/errors.js';
+import type { Random } from '../../base/ports.js';
+import { familyOf, generationOf } from '../../format/generation.js';
+import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import { seatText } from '../../nodes/roster-posts.js';
+import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
+import { recoveryExpectation } from '../../protocol/types.js';
+import { openFound, type FoundLane, type LaneAccess } from '../members/find-lane.js';
+import { genesisHash } from '../../format/block.js';
+import type { StoreEvidence } from './plan.js';
+import { handToLeader } from './recover.js';
+import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
+import type { FolderAtHand } from './witnesses.js';
+
+const COMMAND = 'seq cluster recover';
+
+export interface VouchedOptions {
+  /** Its id. */
+  cluster: string;
+  /** Those that this store is to recover. */
+  lanes: readonly string[];
+  call: Call;
+  answers: ReadonlyMap<string, Answer>;
+  own: Membership;
+  folder: FolderAtHand;
+  access: LaneAccess;
+  /** The id of this sequencer. */
+  by: string;
+  /** They are only asked whether they lead. */
+  peers: readonly string[];
+  http: SequencerAccess;
+  random: Random;
+  signal: AbortSignal;
+}
+
+export interface VouchedDone {
+  recovered: string[];
+  /** Lanes for which nothing was written, and why. */
+  doubts: Map<string, string>;
+  /** Why it was broken off; '' when it was not. */
+  failure: string;
+}
+
+export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<string, Head> {
+  return new Map(
+    lanes.flatMap((lane) => {
+      const chain = folder.chainOf(lane);
+      return chain ? [[lane, { cluster: chain.cluster, ...chain.head(), config: chain.config ?? '' }] as const] : [];
+    }),
+  );
+}
+
+export async function recoverVouched(options: VouchedOptions): Promise<VouchedDone> {
+  const { lanes, access, call } = options;
+  const done: VouchedDone = { recovered: [], doubts: new Map(), failure: '' };
+  if (lanes.length === 0) return done;
+  const nodes = await Promise.all(access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: '' }, node)));
+  const request = requestOf(options, { ...access, nodes });
+  let isWriting = false;
+  try {
+    const plan = await planRecovery(request);
+    const outcomes = plan.lanes.map((one) => {
+      const isOwn = one.result?.outcome === 'plan' && generationOf(one.result.plan.cluster) === call.round;
+      const [doubt = one.error?.message] = isOwn ? (one.doubts ?? []) : [];
+      if (doubt !== undefined) done.doubts.set(one.lane, doubt);
+      // A plan for a later generation belongs to a later call.
+      if (!isOwn || doubt !== undefined) return { ...one, state: 'left' as const };
+      done.recovered.push(one.lane);
+      return one;
+    });
+    isWriting = true;
+    await applyRecovery({ ...plan, lanes: outcomes }, request);
+    return done;
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    if (isWriting) return { ...done, recovered: [], failure: error.message };
+    return { ...done, doubts: new Map(lanes.map((lane) => [lane, error.message])) };
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}
+
+function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): RecoveryRequest {
+  const { cluster, lanes, call, answers, own, folder, by, peers, http, random, signal } = options;
+  const copies = [...answers.values()].map(({ registry }): FolderAtHand => ({
+    lanes: [],
+    chainOf: () => undefined,
+    registry: { cluster: `${cluster}.${call.round}`, entries: [...registry] },
+  }));
+  const reported = (lane: string): StoreEvidence[] =>
+    [...answers].flatMap(([id, { heads }]) => {
+      const head = heads.get(lane);
+      if (head === undefined || id === own.id) return [];
+      const { height, hash, config } = head;
+      const seat = own.roster.stores.get(id);
+      const chain = { floor: height, floorHash: hash, links: [] };
+      const isLinked = hashAt(folder, lane, height) === hash;
+      return {
+        id: seat ? seatText({ id, ...seat }) : id,
+        url: '',
+        cluster: head.cluster,
+        config,
+        chain,
+        why: '',
+        isLinked,
+      };
+    });
+  return {
+    ...{ access, peers, http, random, signal, command: COMMAND, insteadOf: () => [] },
+    ...{ home: '', cluster: `${cluster}.1`, listed: [], oldGone: [], stores: [folder, ...copies] },
+    ...{ wanted: () => true, leavesLanes: true, step: () => undefined, changing: () => undefined },
+    operator: { by, host: own.roster.stores.get(own.id)?.host ?? '', command: 'seq run' },
+    reason: 'automatic: every store of the roster has answered',
+    roster: own.roster,
+    vouched: { lanes, birth: call.id, reported },
+  };
+}
+
+function hashAt(folder: FolderAtHand, lane: string, height: number): string | undefined {
+  try {
+    for (const block of folder.chainOf(lane)?.range(height) ?? [])
+      return block.height === height ? block.hash : undefined;
+  } catch (error) {
+    // A block that is trimmed or damaged links nothing.
+    if (!(error instanceof SeqError)) throw error;
+  }
+  return undefined;
+}
+
+/** Hands members of an older generation to the lane's leader. One that has changed meanwhile is left for later. */
+export async function takeBack(
+  found: FoundLane,
+  behind: FoundLane['members'],
+  access: LaneAccess,
+  random: Random,
+): Promise<void> {
+  if (behind.length === 0) return;
+  const { limitMs, clock } = access;
+  const nodes = await openFound(access, { ...found, members: behind });
+  try {
+    const rejoin = behind.flatMap(({ id, url, reply }) =>
+      reply.outcome === 'accepted'
+        ? { id, url, expect: recoveryExpectation(reply.value), epoch: reply.value.epoch }
+        : [],
+    );
+    const quiet = { step: () => undefined, changed: () => undefined, command: COMMAND };
+    const genesis = genesisHash(familyOf(found.cluster), found.lane);
+    await handToLeader({ rejoin }, genesis, { nodes, readers: nodes, limitMs, clock, random, ...quiet });
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}

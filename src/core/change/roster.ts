@@ -1,0 +1,145 @@
+// What operators do to the roster of stores (docs/PROTOCOL.md section 8). A command posts its change on the nodes, like
+// a store does, and waits until every store that runs has synced it.
+import { EXIT, SeqError } from '../base/errors.js';
+import { advice, seq } from '../base/steps.js';
+import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
+import { clusterIdOf, generationOf } from '../format/generation.js';
+import { operatorPost, parsePost } from '../format/roster.js';
+import { pause } from '../nodes/pause.js';
+import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
+import { quorumOf } from '../protocol/quorum.js';
+import { isOn, merged, type Roster } from '../protocol/roster.js';
+import { MAX_NUMBER } from '../protocol/types.js';
+import { findLane, memberViews, openFound, type LaneAccess } from './members/find-lane.js';
+import { inTurns } from './members/lane-nodes.js';
+import { LANES_AT_ONCE } from './members/lanes-held.js';
+import type { KnownRoster } from './recovery/roster-evidence.js';
+import type { FolderAtHand } from './recovery/witnesses.js';
+
+const POLL_MS = 50;
+/** A store takes a turn twice a second, and counts as absent after three seconds without one. */
+const SYNC_LIMIT_MS = 10_000;
+
+export interface RosterAt extends RegistryNodes {
+  /** With or without its generation. */
+  cluster: string;
+}
+
+/** It must give the same result when it is applied again. */
+export type RosterChange = (roster: Roster) => Partial<Roster>;
+
+export function readRoster(at: RosterAt): Promise<Posts> {
+  return new RosterPosts(clusterIdOf(at.cluster), at).exchange(at.nodes);
+}
+
+/**
+ * Resolves when every member that runs has synced the change, the lane registry and the members of the default lane.
+ * `founds`: stores may form a first roster. Throws OUTCOME_UNKNOWN.
+ */
+export async function changeRoster(at: RosterAt, change: RosterChange, { founds = false } = {}): Promise<Posts> {
+  const { nodes, clock } = at;
+  const posts = new RosterPosts(clusterIdOf(at.cluster), at);
+  let seen = await posts.exchange(nodes);
+  const asked = seen.roster.asked + 1;
+  const changed = (roster: Roster): Roster => merged(roster, { ...change(roster), asked });
+  for (const until = clock.now() + SYNC_LIMIT_MS; ; await pause(clock, POLL_MS)) {
+    seen = await posts.exchange(nodes, operatorPost(changed(seen.roster)), { founds });
+    const behind = seen.posts.filter(({ isLive, roster }) => isLive && changed(roster) !== roster);
+    if (seen.trouble === '' && behind.length === 0) return seen;
+    if (clock.now() < until) continue;
+    throw new SeqError({
+      code: 'OUTCOME_UNKNOWN',
+      exit: EXIT.outcomeUnknown,
+      message: `the stores have not synced the change: ${seen.trouble || behind.map(({ id }) => id).join(', ')}`,
+      why: 'what only the nodes know is lost when they lose their memory',
+      changed: 'unknown',
+      next: [seq('status'), advice('then run the same command again')],
+      retryable: true,
+    });
+  }
+}
+
+export function switching(on: boolean): RosterChange {
+  return (roster) => ({ switched: roster.switched + (isOn(roster) === on ? 0 : 1) });
+}
+
+/** `untilMs` 0 lifts the hold. */
+export function holding(lanes: readonly string[], hold: { by: string; reason: string; untilMs: number }): RosterChange {
+  return ({ holds }) => {
+    const other = lanes.filter((lane) => (holds.get(lane)?.untilMs ?? 0) !== hold.untilMs);
+    return { holds: new Map(other.map((lane) => [lane, { ...hold, turn: (holds.get(lane)?.turn ?? 0) + 1 }])) };
+  };
+}
+
+/**
+ * How far a store that is not asked may have acknowledged blocks in each lane. Of a lane without a quorum nobody knows,
+ * so it is never recovered without a person. Throws as `requireQuorum` does: then not even the lanes are known.
+ */
+export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roster['least']> {
+  const nodes = await openFound(access, await findLane(access, ''));
+  const registry = await surveyRegistry({ ...access, nodes }).finally(() =>
+    Promise.all(nodes.map((one) => one.close())),
+  );
+  const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
+  const newest = Math.max(0, ...(await readRoster(access)).posts.map(({ round }) => round));
+  const heads = await inTurns(['', ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
+    const found = await findLane(access, lane);
+    const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
+    const generation = generationOf(found.cluster);
+    return views.length >= quorumOf(found.members.length)
+      ? ([lane, { generation, height: Math.max(...views.map(({ head }) => head)) }] as const)
+      : ([lane, { generation: Math.max(generation, newest), height: MAX_NUMBER }] as const);
+  });
+  return new Map(heads);
+}
+
+/** The operator's word that these stores never lead again. Without them, the stores that run may form a roster. */
+export async function forgetStores(
+  at: RosterAt & LaneAccess,
+  ids: readonly string[],
+  known: Partial<Roster> = {},
+): Promise<Posts> {
+  const least = await headsOnNodes(at);
+  return changeRoster(at, (roster) => merged(merged(roster, known), { gone: new Set(ids), least }), { founds: true });
+}
+
+/** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */
+export async function rosterForRecovery(
+  at: RegistryNodes,
+  cluster: string,
+  stores: readonly FolderAtHand[],
+): Promise<KnownRoster | undefined> {
+  const records = stores.map(({ roster }) => parsePost(roster ?? '')).filter((one) => one !== null && one !== 'newer');
+  const id = clusterIdOf(cluster) || (records[0]?.cluster ?? '');
+  const given = records.flatMap((one) => (one.cluster === id ? one.post : []));
+  const seen = await new RosterPosts(id, at).exchange(at.nodes);
+  const roster = given.reduce((all, post) => merged(all, post.roster), seen.roster);
+  if (roster.switched === 0) return undefined;
+  const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
+  const others = [...(isOn(roster) ? roster.stores : [])]
+    .filter(([store]) => !given.some((post) => post.id === store))
+    .map(([store, seat]) => ({
+      id: store,
+      text: seatText({ id: store, ...seat }),
+      runsAs: absent.has(store) ? null : seat.name,
+    }));
+  return { ...roster, others };
+}
+
+/**
+ * A person has recovered every lane, and so has done without the stores that were neither given nor running. After the
+ * loss of everything, the first store that starts forms a new roster.
+ */
+export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
+  const home = await findLane(access, '');
+  if (!home.configuration?.settings.autoRecover) return [];
+  const { others = [], ...roster } = known ?? { switched: 1 };
+  const absent = others.filter(({ runsAs }) => runsAs === null);
+  const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
+  await forgetStores(
+    at,
+    absent.map(({ id }) => id),
+    roster,
+  ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
+  return absent.map(({ text }) => `${text} is off the roster: if it comes back, it joins anew`);
+}

@@ -1,0 +1,88 @@
+// The roster as text (protocol/roster.ts): in a store, and in the posts on the nodes. It is JSON, with maps and sets as
+// lists. A text that has not this form counts as none, so nothing is ever recovered on its word.
+import { parseObject } from '../base/http-answer.js';
+import { EMPTY_ROSTER, type Answer, type Membership, type Post, type Roster } from '../protocol/roster.js';
+
+const ROSTER_FORMAT = 1;
+/** The identity under which commands post what operators have decided. It is on no roster. */
+export const OPERATOR = 'operator';
+
+/** `cluster`: its id, without a generation. */
+export function postText(cluster: string, post: Membership | Post): string {
+  const listed = (_: string, value: unknown): unknown =>
+    value instanceof Map || value instanceof Set ? [...value] : value;
+  return JSON.stringify({ format: ROSTER_FORMAT, cluster, ...post }, listed);
+}
+
+/** 'newer': a later release wrote it. Null: it is damaged. */
+export function parsePost(text: string): { cluster: string; post: Post } | 'newer' | null {
+  const said = parseObject(Buffer.from(text));
+  if (typeof said?.['format'] === 'number' && said['format'] > ROSTER_FORMAT) return 'newer';
+  try {
+    const { cluster, id, joined, round, roster, lost = [], call, answer, doubts = [] } = said ?? {};
+    const post: Post = {
+      ...{ id: word(id), joined: joined === true, round: whole(round), roster: rosterOf(roster) },
+      lost: list(lost).map(word),
+      doubts: mapOf(doubts, word),
+      call: call === undefined ? undefined : shaped(call, { id: word, round: whole, lanes: words, stores: words }),
+      answer: answer === undefined ? undefined : answerOf(answer),
+    };
+    return { cluster: word(cluster), post };
+  } catch {
+    return null;
+  }
+}
+
+export function operatorPost(roster: Roster = EMPTY_ROSTER): Membership {
+  return { id: OPERATOR, joined: false, round: 0, roster };
+}
+
+function rosterOf(value: unknown): Roster {
+  return shaped(value, {
+    stores: (all) => mapOf(all, (one) => shaped(one, { name: word, host: word, dir: word })),
+    gone: (all) => new Set(words(all)),
+    givenUp: (all) => mapOf(all, whole),
+    least: (all) => mapOf(all, (one) => shaped(one, { generation: whole, height: whole })),
+    holds: (all) => mapOf(all, (one) => shaped(one, { turn: whole, by: word, reason: word, untilMs: whole })),
+    home: (one) => shaped(one, { generation: whole, epoch: whole, turn: whole, config: word }),
+    switched: whole,
+    asked: whole,
+  });
+}
+
+function answerOf(value: unknown): Answer {
+  return shaped(value, {
+    call: word,
+    heads: (all) => mapOf(all, (one) => shaped(one, { cluster: word, height: whole, hash: word, config: word })),
+    registry: (all) => list(all).map((one) => shaped(one, { name: word, text: word })),
+    done: (flag) => flag === true,
+  });
+}
+
+function shaped<T extends object>(value: unknown, readers: { [K in keyof T]: (field: unknown) => T[K] }): T {
+  const fields = Object.entries<(field: unknown) => unknown>(readers);
+  return Object.fromEntries(fields.map(([name, read]) => [name, read((value as Record<string, unknown>)[name])])) as T;
+}
+
+function mapOf<V>(value: unknown, read: (one: unknown) => V): Map<string, V> {
+  return new Map(list(value).map((pair) => [word(list(pair)[0]), read(list(pair)[1])]));
+}
+
+function words(value: unknown): string[] {
+  return list(value).map(word);
+}
+
+function list(value: unknown): unknown[] {
+  if (Array.isArray(value)) return value;
+  throw new TypeError('not a list');
+}
+
+function word(value: unknown): string {
+  if (typeof value === 'string') return value;
+  throw new TypeError('not a text');
+}
+
+function whole(value: unknown): number {
+  if (Number.isSafeInteger(value) && (value as number) >= 0) return value as number;
+  throw new TypeError('not a whole number');
+}

@@ -1,0 +1,78 @@
+// The default lane as the roster needs it, in a process of any lanes: its members carry the posts, and its registry
+// names the lanes. When the nodes have forgotten who they are, the members are those that the stores have kept.
+import type { NodePort } from '../../base/ports.js';
+import { findLane, openFound, type FoundLane, type LaneAccess } from '../../change/members/find-lane.js';
+import { entriesOf, entryText, mergeLanes } from '../../fleet/entries.js';
+import { isForgotten, surveyRegistry } from '../../fleet/registry.js';
+import { clusterIdOf, generationOf } from '../../format/generation.js';
+import { configurationText, parseConfiguration } from '../../protocol/configuration.js';
+import type { Roster } from '../../protocol/roster.js';
+import type { HostPorts, RosterStore } from '../ports.js';
+import { stateOf } from './survey.js';
+
+export class HomeLane {
+  access: LaneAccess;
+  found: FoundLane = { lane: '', cluster: '', configuration: null, members: [] };
+  private isWhole = false;
+
+  /** `cluster`: its id. */
+  constructor(
+    private readonly cluster: string,
+    private readonly ports: HostPorts,
+    private readonly store: RosterStore,
+    seeksNodes: boolean,
+  ) {
+    const { nodes, limitMs, openLaneNode } = ports.cluster;
+    const at = nodes.map(({ id, url }) => ({ id, url }));
+    this.access = { nodes: at, limitMs, openLaneNode, clock: ports.clock, seeksNodes };
+  }
+
+  /** Somebody has made another cluster of the nodes. */
+  get isOtherCluster(): boolean {
+    return this.found.cluster !== '' && clusterIdOf(this.found.cluster) !== this.cluster;
+  }
+
+  /** Asks the nodes. Returns what the roster should keep of their answer. */
+  async follow(roster: Roster): Promise<Partial<Roster>> {
+    const found = (this.found = await findLane(this.access, ''));
+    const { configuration } = found;
+    this.isWhole = stateOf(found, this.cluster, roster) === 'whole';
+    if (this.isOtherCluster) return {};
+    const kept = configuration === null ? parseConfiguration(roster.home.config)?.members : undefined;
+    // An address that no leader has assigned is only a hint: this process may know the node by another name.
+    const nodes = kept?.map((member) => (!member.since && found.members.find(({ id }) => id === member.id)) || member);
+    this.access = { ...this.access, nodes: (nodes ?? found.members).map(({ id, url }) => ({ id, url })) };
+    if (!this.isWhole || configuration === null) return {};
+    const generation = generationOf(found.cluster);
+    return { home: { generation, ...configuration.version, config: configurationText(configuration) } };
+  }
+
+  /** The members, in whatever generation they are. */
+  async withNodes<T>(use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
+    const { nodes, openLaneNode } = this.access;
+    return using(await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: '' }, node))), use);
+  }
+
+  /** Brings the store's copy of the lane registry up to date. `forgotten`: a quorum counts, and none remembers it. */
+  async keepRegistry(): Promise<'kept' | 'unread' | 'forgotten'> {
+    if (!this.isWhole) return 'unread';
+    const registry = await using(await openFound(this.access, this.found), (nodes) =>
+      surveyRegistry({ ...this.access, nodes }),
+    );
+    if (![...registry.answers.values()].some(({ remembers }) => remembers))
+      return isForgotten(registry) ? 'forgotten' : 'unread';
+    const own = entriesOf(this.store.folder().registry?.entries ?? []);
+    const all = mergeLanes([registry.lanes, own]);
+    const entries = [...all.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
+    if (all !== own && all.size > 0) await this.ports.keepRegistry?.({ cluster: this.found.cluster, entries });
+    return 'kept';
+  }
+}
+
+async function using<T>(nodes: NodePort[], use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
+  try {
+    return await use(nodes);
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}

@@ -1,0 +1,80 @@
+// This store's place on the roster (docs/PROTOCOL.md section 8): its identity, and what it has synced of the others.
+// Invariant: `now` changes only after the store has synced it, so that no post says more than survives a power cut.
+import { formatNewer } from '../../format/newer.js';
+import { parsePost, postText } from '../../format/roster.js';
+import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
+import type { Random } from '../../base/ports.js';
+import { EMPTY_ROSTER, hasJoined, merged, type Membership, type Roster } from '../../protocol/roster.js';
+import type { RosterStore } from '../ports.js';
+
+const ID_BYTES = 6;
+
+export class OwnMembership {
+  private synced: Membership;
+  /** False until the store has a record of its present identity. */
+  private isStored: boolean;
+
+  /** `cluster`: its id. Throws FORMAT_NEWER. */
+  constructor(
+    private readonly cluster: string,
+    private readonly store: RosterStore,
+    private readonly who: { name: string; host: string; random: Random },
+  ) {
+    const record = store.read();
+    const said = record === undefined ? null : parsePost(record.text);
+    if (said === 'newer') throw formatNewer(`the roster in the store ${store.dir} is that of a newer seq`);
+    const kept = said?.cluster === cluster ? said.post : null;
+    const { id, joined, round, roster } = kept ?? { id: '', joined: false, round: 0, roster: EMPTY_ROSTER };
+    // A copy lacks what the original has acknowledged since, so it cannot speak for it.
+    this.isStored = kept !== null && !record!.isCopy;
+    this.synced = this.isStored ? { id, joined, round, roster } : this.newcomer({ round, roster });
+  }
+
+  get now(): Membership {
+    return this.synced;
+  }
+
+  /** Before its first post. */
+  async begin(): Promise<void> {
+    if (!this.isStored) await this.keep(this.synced);
+  }
+
+  /** Takes in what the others have posted, and `more`. True when there is something new to post. */
+  async learn(seen: Posts, more: Partial<Roster>, round: number): Promise<boolean> {
+    const before = this.synced;
+    const roster = merged(merged(before.roster, seen.roster), more);
+    let next: Membership = { ...before, roster, round: Math.max(before.round, round) };
+    if (roster.gone.has(next.id)) next = this.newcomer(next);
+    else if (!next.joined && seen.trouble === '') next.joined = hasJoined(next, seen.posts, seen.founding);
+    if (roster === before.roster && (['id', 'joined', 'round'] as const).every((key) => next[key] === before[key]))
+      return false;
+    await this.keep(next);
+    return true;
+  }
+
+  async keep(next: Membership): Promise<void> {
+    await this.store.write(postText(this.cluster, next));
+    [this.synced, this.isStored] = [next, true];
+  }
+
+  /** For a store that has not joined: what it waits for, and what an operator can do. */
+  whyNotJoined(seen: Posts): string {
+    const { id, roster } = this.synced;
+    const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
+    const waits = 'its store is not on the roster yet';
+    if (absent.length > 0)
+      return (
+        `${waits}: start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
+        `only if that is gone for good: seq store forget ${absent.map((one) => one.id).join(' ')}`
+      );
+    if (seen.founding || seen.posts.some((post) => post.joined && roster.stores.has(post.id))) return waits;
+    return `${waits}, and the nodes know no member: start one; only if none is left: seq cluster set --auto-recover on`;
+  }
+
+  private newcomer({ round, roster }: Pick<Membership, 'round' | 'roster'>): Membership {
+    const { name, host, random } = this.who;
+    const id = random.hex(ID_BYTES);
+    const stores = new Map([[id, { name, host, dir: this.store.dir }]]);
+    return { id, joined: false, round, roster: merged(roster, { stores }) };
+  }
+}

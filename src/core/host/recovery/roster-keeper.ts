@@ -1,0 +1,154 @@
+// Keeps a host's store on the roster (docs/PROTOCOL.md section 8): once a turn it posts what the store has synced, and
+// syncs what the others have posted. It says whether a lane may be led. It sends nothing in a cluster that has no
+// automatic recovery.
+import { SeqError } from '../../base/errors.js';
+import { HOST_TIMES } from '../../base/times.js';
+import { headsOf } from '../../change/recovery/unattended.js';
+import { clusterIdOf, generationOf } from '../../format/generation.js';
+import { pause } from '../../nodes/pause.js';
+import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import type { AgreedSettings } from '../../protocol/configuration.js';
+import { isGivenUp, isOn, mayLead, merged } from '../../protocol/roster.js';
+import type { HostParts } from '../lane-source.js';
+import type { RosterStore } from '../ports.js';
+import { HomeLane } from './home-lane.js';
+import { OwnMembership } from './own-membership.js';
+import { Rounds } from './rounds.js';
+
+export class RosterKeeper {
+  private readonly own: OwnMembership;
+  private readonly home: HomeLane;
+  private readonly posts: RosterPosts;
+  private readonly rounds: Rounds;
+  private readonly over = new AbortController();
+  private turning: Promise<void> | null = null;
+  private seen: Posts | null = null;
+  /** Why it has not read the roster in this life. An operator may have forgotten this store while it was away. */
+  private unread = 'it has not asked the nodes yet';
+  /** The highest generation that the store has a chain of. */
+  private generation = 0;
+  private settle = (): void => undefined;
+  /** Resolves after the first turns, in which a member learns that it still is one. */
+  private readonly begun = new Promise<void>((resolve) => (this.settle = resolve));
+
+  constructor(
+    private readonly host: HostParts,
+    private readonly store: RosterStore,
+  ) {
+    const { ports, settings } = host;
+    const cluster = clusterIdOf(ports.cluster.identity.cluster);
+    this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
+    this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
+    this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
+    this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home });
+  }
+
+  get isActive(): boolean {
+    return this.turning !== null;
+  }
+
+  /** Resolves when lanes may be started. */
+  async start(): Promise<void> {
+    if (isOn(this.own.now.roster) || this.host.ports.cluster.agreed.autoRecover) this.activate();
+    if (this.isActive) await this.begun;
+  }
+
+  isGivenUp(lane: string, generation: number): boolean {
+    return isGivenUp(this.own.now.roster, lane, generation);
+  }
+
+  /** The store has a chain of this generation now. */
+  opened(generation: number): void {
+    this.generation = Math.max(this.generation, generation);
+  }
+
+  /** Why this store must not lead a lane with these settings; '' when it may. */
+  whyBarred(lane: string, generation: number, { autoRecover }: AgreedSettings): string {
+    if (!autoRecover) return '';
+    this.activate();
+    if (this.unread !== '') return `it has not read the roster of stores: ${this.unread}`;
+    if (mayLead(this.own.now, lane, generation)) return '';
+    return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
+  }
+
+  async stop(): Promise<void> {
+    this.over.abort();
+    await this.turning;
+    await this.rounds.ended();
+  }
+
+  private activate(): void {
+    this.turning ??= this.takeTurns()
+      .catch((error: SeqError) => this.host.fail(error))
+      .finally(this.settle);
+  }
+
+  private async takeTurns(): Promise<void> {
+    const { clock, log } = this.host.ports;
+    const { signal } = this.over;
+    const folder = this.store.folder();
+    for (const lane of folder.lanes) this.opened(generationOf(folder.chainOf(lane)?.cluster ?? ''));
+    await this.own.begin();
+    while (!signal.aborted) {
+      const isNews = await this.turn().catch((error: unknown) => {
+        // A node that cannot be opened now is tried again. A disk that fails ends the process.
+        if (!(error instanceof SeqError) || error.code.startsWith('STORE_')) throw error;
+        log.line('warn', `the roster of stores: ${error.message}`, { code: error.code }, `roster ${error.code}`);
+        return false;
+      });
+      if (!isNews) this.settle();
+      const isUrgent = this.rounds.isUrgent || this.seen?.trouble !== '';
+      await pause(clock, isNews ? 0 : isUrgent ? HOST_TIMES.recovery.urgentMs : HOST_TIMES.recovery.turnMs, signal);
+    }
+  }
+
+  /** True when there is something new to post. */
+  private async turn(): Promise<boolean> {
+    const { own, home, rounds } = this;
+    const [before, posted] = [own.now, rounds.post];
+    const drop = this.seen?.posts.flatMap(({ id }) => (before.roster.gone.has(id) ? id : []));
+    const seen = await home.withNodes((nodes) => this.posts.exchange(nodes, { ...before, ...posted }, { drop }));
+    const kept = await home.follow(before.roster);
+    // A command waits for this. The settings that the lanes have put are synced with the roster.
+    if (seen.roster.asked > before.roster.asked) await home.keepRegistry();
+    const isNews = await own.learn(seen, kept, this.generation);
+    this.seen = seen;
+    if (this.unread !== '') this.unread = seen.trouble;
+    // It was forgotten, and must join again before it leads.
+    const running = own.now.id === before.id ? [] : this.host.lanes.running().map(({ name }) => name);
+    this.host.lanes.restart(running, 'its store was taken off the roster');
+    if (own.now.roster.givenUp !== before.roster.givenUp) await this.host.stopGivenUp();
+    if (own.now.joined && !before.joined)
+      this.host.ports.log.line('info', `its store is on the roster as ${own.now.id}`, { event: 'roster' });
+    if (isNews || seen.trouble !== '') return isNews;
+    this.settle();
+    await rounds.turn(seen, this.over.signal);
+    const { call, answer, lost } = rounds.post;
+    return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
+  }
+
+  /**
+   * The lanes have stopped after a drain, so no recovery needs to wait for this store any more. Its heads stay in the
+   * roster: no recovery passes for lossless that lacks its blocks.
+   */
+  async leave(): Promise<void> {
+    await this.stop();
+    const { clock, log } = this.host.ports;
+    const { id, roster, round } = this.own.now;
+    const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
+    if (this.seen === null || others(this.seen).length === 0) return;
+    const folder = this.store.folder();
+    const least = [...headsOf(folder, folder.lanes)].map(
+      ([lane, { cluster, height }]) => [lane, { generation: generationOf(cluster), height }] as const,
+    );
+    const left = merged(roster, { gone: new Set([id]), least: new Map(least) });
+    await this.own.keep({ id, joined: false, round, roster: left });
+    for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
+      const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
+      if (others(seen).some((post) => post.roster.gone.has(id)))
+        return log.line('info', `its store ${id} has left the roster`, { event: 'roster' });
+      await pause(clock, HOST_TIMES.recovery.urgentMs);
+    }
+    log.line('warn', `no other store has noted yet that its store ${id} has left the roster`, { event: 'roster' });
+  }
+}

@@ -1,0 +1,234 @@
+// Recovery without a person (docs/PROTOCOL.md section 8). When every store of the roster sees that a quorum is lost,
+// the one with the lowest identity calls a round. Each store stops the lanes, gives their generation up on its disk,
+// and posts its heads. With all answers, the store that has the highest head of a lane runs the plan of
+// `seq cluster recover` for it. Nothing here is remembered across a restart but what was given up.
+import { backoffMs } from '../../base/backoff.js';
+import { SeqError } from '../../base/errors.js';
+import { HOST_TIMES } from '../../base/times.js';
+import { findLane, memberViews, type FoundLane } from '../../change/members/find-lane.js';
+import { inTurns, namesText } from '../../change/members/lane-nodes.js';
+import { LANES_AT_ONCE } from '../../change/members/lanes-held.js';
+import { headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
+import { entriesOf } from '../../fleet/entries.js';
+import { clusterIdOf, generationOf } from '../../format/generation.js';
+import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import { answering, answersTo, isOn, recovererOf, type Answer, type Call, type Post } from '../../protocol/roster.js';
+import type { HostParts } from '../lane-source.js';
+import type { RosterStore } from '../ports.js';
+import type { HomeLane } from './home-lane.js';
+import type { OwnMembership } from './own-membership.js';
+import { generationShown, leftBehind, stateOf } from './survey.js';
+
+/** What a lane's sequencer calls a node that answers and does not count. */
+const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
+
+/** This store's part in the last call that it has answered. */
+interface Share {
+  call: Call;
+  answer: Answer;
+  /** Of all stores, once they are there. */
+  answers: Map<string, Answer> | null;
+  retryAt: number;
+}
+
+export class Rounds {
+  private lost: string[] = [];
+  /** The highest generation that a node shows of the lost lanes. */
+  private shown = 0;
+  private lostAt = 0;
+  private call: Call | undefined;
+  private share: Share | undefined;
+  private doubts = new Map<string, string>();
+  private working: Promise<void> | null = null;
+  private surveyed = { key: '', nextAt: 0, isCalm: false };
+  private calls = { count: 0, nextAt: 0 };
+  private told = '';
+
+  constructor(
+    private readonly host: HostParts,
+    private readonly parts: { cluster: string; store: RosterStore; own: OwnMembership; home: HomeLane },
+  ) {}
+
+  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts'> {
+    return { lost: this.lost, call: this.call, answer: this.share?.answer, doubts: this.doubts };
+  }
+
+  /** A recovery is near or under way, so the stores should hear of each other quickly. */
+  get isUrgent(): boolean {
+    return this.call !== undefined || this.share?.answer.done === false || (this.lost.length > 0 && this.told === '');
+  }
+
+  /** Resolves when no recovery of this process writes any more. */
+  async ended(): Promise<void> {
+    await this.working;
+  }
+
+  async turn(seen: Posts, over: AbortSignal): Promise<void> {
+    const { own } = this.parts;
+    const [first] = [...own.now.roster.stores.keys()].sort();
+    const live = seen.posts.filter(({ id, isLive }) => isLive && own.now.roster.stores.has(id));
+    if (this.call !== undefined && (first !== own.now.id || this.isOver(this.call, live))) this.call = undefined;
+    const call = first === own.now.id ? this.call : live.find(({ id }) => id === first)?.call;
+    if (this.working === null && call !== undefined && call.id !== this.share?.call.id) await this.answer(call);
+    if (this.working === null && this.share !== undefined) this.work(this.share, call, live, over);
+    if (call !== undefined || this.working !== null) return void (this.surveyed.key = '');
+    await this.survey(live);
+    this.tell(seen);
+    if (first === own.now.id) this.callRound(live);
+  }
+
+  /** All have done their share, or one of them never will. */
+  private isOver({ id, round, stores }: Call, live: readonly Post[]): boolean {
+    const { roster } = this.parts.own.now;
+    if (live.length !== roster.stores.size || live.length !== stores.length || !isOn(roster)) return true;
+    if (live.some((post) => !stores.includes(post.id) || (post.round >= round && post.answer?.call !== id)))
+      return true;
+    return live.every(({ answer }) => answer?.call === id && answer.done);
+  }
+
+  private callRound(live: readonly Post[]): void {
+    const { clock, random } = this.host.ports;
+    const { own, home } = this.parts;
+    const { roster, round } = own.now;
+    const now = clock.now();
+    if (this.lost.every((lane) => live.some(({ doubts }) => doubts.has(lane))) || now < this.calls.nextAt) return;
+    // One store alone may be looking at the wrong servers, and what is given up cannot be taken back.
+    if (live.filter(({ lost }) => lost.length > 0).length < roster.stores.size) return;
+    if (!isOn(roster) || !live.some(({ joined }) => joined)) return;
+    const isNodeAway = memberViews(home.found).length < home.found.members.length;
+    if (isNodeAway && now < this.lostAt + HOST_TIMES.recovery.lastNodeMs) return;
+    const highest = Math.max(round, this.shown, ...live.map((post) => post.round));
+    const givenUp = this.lost.reduce((most, lane) => Math.max(most, roster.givenUp.get(lane) ?? 0), highest);
+    this.call = { id: random.hex(4), round: givenUp + 1, lanes: this.lost, stores: [...roster.stores.keys()] };
+    this.calls.nextAt = now + backoffMs(HOST_TIMES.recovery.calls, (this.calls.count += 1));
+  }
+
+  private async answer(call: Call): Promise<void> {
+    const { own, store } = this.parts;
+    const next = answering(own.now, call);
+    if (next === null) return;
+    await own.keep(next);
+    // A follower stops, too: it would hand readers blocks that come after the head that is reported.
+    await this.host.stopGivenUp();
+    const answer = { call: call.id, heads: headsOf(store.folder(), call.lanes), done: false };
+    const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
+    this.share = { call, answer: { ...answer, registry }, answers: null, retryAt: 0 };
+    this.doubts = new Map();
+    const text = `it has given up ${lanesText(call.lanes)} below generation ${call.round}`;
+    this.host.ports.log.line('warn', `a quorum of nodes has lost its memory: ${text}`, { event: 'recovery' });
+  }
+
+  /** Recovers this store's lanes beside the turns: the others must see that it still runs. */
+  private work(share: Share, call: Call | undefined, live: readonly Post[], over: AbortSignal): void {
+    const { own, store, home, cluster } = this.parts;
+    const { settings, ports } = this.host;
+    const isCalled = call?.id === share.call.id;
+    if (!isCalled) share.answer = { call: share.call.id, heads: new Map(), registry: [], done: true };
+    if (isCalled) share.answers ??= answersTo(share.call, live);
+    const { answers } = share;
+    if (answers === null || (share.answer.done && (this.doubts.size === 0 || ports.clock.now() < share.retryAt)))
+      return;
+    const mine = share.call.lanes.filter((lane) => recovererOf(lane, answers) === own.now.id);
+    // A lane is tried again only while nothing was written for it: a generation is begun once.
+    const lanes = share.answer.done ? [...this.doubts.keys()] : mine;
+    const recovering = recoverVouched({
+      ...{ cluster, lanes, answers, call: share.call, own: own.now, folder: store.folder(), access: home.access },
+      ...{ by: settings.id, peers: settings.peers, random: ports.random, signal: over },
+      http: { ...(ports.peerToken && { token: ports.peerToken() }), ...(ports.peerTls && { tls: ports.peerTls() }) },
+    });
+    const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
+      const fields = { event: 'recovery', generation: share.call.round };
+      const text = `recovered ${lanesText(recovered)} as generation ${share.call.round}: nothing acknowledged is lost`;
+      if (recovered.length > 0) ports.log.line('info', text, fields);
+      if (failure !== '') ports.log.line('warn', `the recovery begins again: ${failure}`, fields, 'recovery');
+      [this.doubts, this.working] = [doubts, null];
+      share.answer = { ...share.answer, done: true };
+      share.retryAt = ports.clock.now() + HOST_TIMES.recovery.doubtMs;
+    };
+    this.working = recovering.then(finish, (error: unknown) => {
+      if (!over.aborted && !(error instanceof SeqError)) throw error;
+      finish({ recovered: [], doubts: new Map(), failure: over.aborted ? '' : (error as SeqError).message });
+    });
+  }
+
+  /** Asks the nodes about every lane, if anything suggests a loss. Starts lanes again that have been recovered. */
+  private async survey(live: readonly Post[]): Promise<void> {
+    const { own, home, cluster } = this.parts;
+    const { lanes, ports, turns } = this.host;
+    const named = live.flatMap(({ id, lost }) => (id === own.now.id ? [] : lost));
+    const suspects = this.suspects();
+    if (this.surveyed.isCalm && named.length === 0 && !suspects) return;
+    const memories = memberViews(home.found).map(({ cluster: its, admission, runId }) => [its, admission, runId]);
+    const key = [live.length, named.length, suspects, ...memories].join();
+    if (key === this.surveyed.key && ports.clock.now() < this.surveyed.nextAt) return;
+    const registry = await home.keepRegistry();
+    const names = [...new Set([...this.knownLanes(), ...named])];
+    const found = await inTurns(names, LANES_AT_ONCE, (lane) => findLane(home.access, lane));
+    const states = new Map(found.map((one) => [one.lane, stateOf(one, cluster, own.now.roster)]));
+    // A recovery that was broken off at its very end has not given the nodes the list of lanes back.
+    if (registry === 'forgotten' && names.length > 1) states.set('', 'lost');
+    const lost = home.isOtherCluster ? [] : found.filter(({ lane }) => states.get(lane) === 'lost');
+    const whole = found.filter(({ lane }) => states.get(lane) === 'whole');
+    const wasLost = new Set(this.lost);
+    if (this.lost.length === 0) this.lostAt = ports.clock.now();
+    if (lost.length < this.lost.length) turns.soon();
+    if (lost.length === 0) this.calls = { count: 0, nextAt: 0 };
+    this.lost = lost.map(({ lane }) => lane).sort();
+    this.shown = lost.reduce((most, one) => Math.max(most, generationShown(one)), 1);
+    this.doubts = new Map([...this.doubts].filter(([lane]) => this.lost.includes(lane)));
+    const isOutdated = ({ lane, cluster: now }: FoundLane): boolean =>
+      lanes.get(lane) === undefined ? wasLost.has(lane) : lanes.get(lane)!.generation < generationOf(now);
+    lanes.restart(
+      whole.filter(isOutdated).map(({ lane }) => lane),
+      'it goes on in a new generation',
+    );
+    await inTurns(whole, LANES_AT_ONCE, (one) => takeBack(one, leftBehind(one), home.access, ports.random));
+    const { surveyMs, surveyLaneMs, calmMs } = HOST_TIMES.recovery;
+    const nextAt = ports.clock.now() + (lost.length > 0 ? surveyMs : calmMs) + names.length * surveyLaneMs;
+    this.surveyed = { key, nextAt, isCalm: lost.length === 0 && states.get('') !== 'unknown' };
+  }
+
+  /** By what this process knows anyway. */
+  private suspects(): boolean {
+    const { own, home, cluster } = this.parts;
+    const { lanes } = this.host;
+    if (stateOf(home.found, cluster, own.now.roster) === 'lost' || leftBehind(home.found).length > 0) return true;
+    return (
+      lanes.failed > 0 || lanes.running().some(({ lane }) => lane.isGivenUp || lacksQuorum(lane.sequencer.status()))
+    );
+  }
+
+  /** The default lane, the open lanes of the registry, and those of this cluster that the store has. */
+  private knownLanes(): string[] {
+    const { store, cluster } = this.parts;
+    const folder = store.folder();
+    const listed = entriesOf(folder.registry?.entries ?? []);
+    const stored = folder.lanes.filter((lane) => clusterIdOf(folder.chainOf(lane)?.cluster ?? '') === cluster);
+    return ['', ...listed.keys(), ...stored].filter((lane) => (listed.get(lane)?.state ?? 'open') === 'open');
+  }
+
+  /** Logs once what a recovery waits for. */
+  private tell(seen: Posts): void {
+    const { id, roster } = this.parts.own.now;
+    const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
+    const isLate = this.host.ports.clock.now() > this.lostAt + HOST_TIMES.recovery.tellMs;
+    const reasons = !isOn(roster) ? ['it is turned off'] : [...absent.map(seatText), ...this.doubts.values()];
+    const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';
+    if (why !== '' && why !== this.told)
+      this.host.ports.log.line('warn', `the recovery of ${lanesText(this.lost)} waits: ${why}`, {
+        event: 'recovery',
+        code: 'RECOVERY_WAITS',
+      });
+    this.told = why;
+  }
+}
+
+function lacksQuorum({ nodes }: { nodes: readonly { state: string }[] }): boolean {
+  const forgetful = nodes.filter(({ state }) => FORGETFUL.includes(state));
+  return nodes.length - forgetful.length < quorumOf(nodes.length) || nodes.some(({ state }) => state === 'foreign');
+}
+
+function lanesText(lanes: readonly string[]): string {
+  return namesText(lanes.map((lane) => lane || 'the default lane'));
+}

@@ -1,0 +1,45 @@
+// Which lanes have lost their quorum for good, and which nodes did a recovery leave behind? Reads only. A wrong answer
+// costs a needless recovery or a delay, never a block: safety rests on the answers of the stores.
+import { memberViews, type FoundLane } from '../../change/members/find-lane.js';
+import { isRemoved } from '../../change/members/lanes-held.js';
+import { clusterIdOf, clusterNamed, continues, generationOf } from '../../format/generation.js';
+import { memoryNamed } from '../../protocol/configuration.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import { isGivenUp, type Roster } from '../../protocol/roster.js';
+
+/** `whole`: a quorum counts, in a generation that may be led. `unknown`: silent or foreign nodes decide it. */
+export type LaneState = 'whole' | 'lost' | 'unknown';
+
+/** `cluster`: its id. */
+export function stateOf(found: FoundLane, cluster: string, roster: Roster): LaneState {
+  const { members, configuration, lane } = found;
+  const quorum = quorumOf(members.length);
+  const views = memberViews(found);
+  const ours = views.filter((view) => !view.newer && [cluster, ''].includes(clusterIdOf(clusterNamed(view.cluster))));
+  if (ours.length < quorum || isRemoved(found)) return 'unknown';
+  if (isGivenUp(roster, lane, generationOf(found.cluster))) return 'lost';
+  const counting = ours.filter(
+    (view) =>
+      view.admission === 'admitted' &&
+      view.cluster === found.cluster &&
+      (configuration === null || memoryNamed(configuration, view.node) === view.incarnation),
+  );
+  if (counting.length >= quorum) return 'whole';
+  return counting.length + members.length - views.length < quorum ? 'lost' : 'unknown';
+}
+
+/** The highest generation that a node of the lane shows. */
+export function generationShown(found: FoundLane): number {
+  return Math.max(0, ...memberViews(found).map(({ cluster }) => generationOf(cluster)));
+}
+
+/** Members that were away during a recovery that lost nothing. After any other, a person looks at what they hold. */
+export function leftBehind({ members, cluster, configuration }: FoundLane): FoundLane['members'] {
+  const lossless = configuration?.settings.lossless;
+  return members.filter(
+    ({ reply }) =>
+      reply.outcome === 'accepted' &&
+      reply.value.cluster !== cluster &&
+      continues({ cluster, lossless }, reply.value.cluster),
+  );
+}

@@ -1,0 +1,107 @@
+// Writes and reads the posts through which the stores of a cluster tell each other their rosters (lua/post_roster.lua).
+// The nodes only carry them: a post says what its store has synced, whichever node shows it. A text travels only when
+// it has changed.
+import { createHash } from 'node:crypto';
+import type { Clock, NodePort } from '../base/ports.js';
+import { OPERATOR, parsePost, postText } from '../format/roster.js';
+import { describeReply } from '../protocol/describe.js';
+import { quorumOf } from '../protocol/quorum.js';
+import { EMPTY_ROSTER, merged, type Membership, type Post, type Roster, type Seat } from '../protocol/roster.js';
+import { askAll } from './ask-all.js';
+
+/** A store runs when it has renewed its post within this time. */
+const LIVE_MS = 3000;
+
+export interface SeenPost extends Post {
+  isLive: boolean;
+}
+
+export interface Posts {
+  /** The newest post of each store of the cluster, and that of the operators. */
+  posts: SeenPost[];
+  /** All rosters in one. */
+  roster: Roster;
+  /** Why fewer than q nodes have taken the post or answered, or why not all posts can be read. '' when all is well. */
+  trouble: string;
+  /** q of them allow a first roster. */
+  founding: boolean;
+}
+
+export class RosterPosts {
+  /** By digest. Null: a post that is damaged, or of another cluster. */
+  private known = new Map<string, Post | 'newer' | null>();
+  /** The digest of the own post that each node has shown last. */
+  private readonly shown = new Map<string, string>();
+
+  /** `cluster`: its id. '' reads the posts of any cluster. */
+  constructor(
+    private readonly cluster: string,
+    private readonly asking: { limitMs: number; clock: Clock },
+  ) {}
+
+  /** Posts `own`, if it is given, and reads all posts. `drop`: stores whose posts are not needed any more. */
+  async exchange(
+    nodes: readonly NodePort[],
+    own?: Membership | Post,
+    { drop = [], founds = false }: { drop?: readonly string[]; founds?: boolean } = {},
+  ): Promise<Posts> {
+    const { cluster, known, shown, asking } = this;
+    const text = own === undefined ? '' : postText(cluster, own);
+    const digest = createHash('sha256').update(text).digest('hex').slice(0, 24);
+    const call = { script: 'post_roster', id: own?.id ?? '', digest, drop, known: [...known.keys()] } as const;
+    const send = (node: NodePort) =>
+      node.call(
+        { ...call, text: shown.get(node.id) === digest ? '' : text, founds: founds ? cluster : '' },
+        asking.limitMs,
+      );
+    const replies = await askAll(nodes, send, asking);
+    const newest = new Map<string, { digest: string; ageMs: number }>();
+    const troubles: string[] = [];
+    let founding = 0;
+    this.known = new Map();
+    for (const [at, reply] of replies.entries()) {
+      const { id: node } = nodes[at]!;
+      const posts = reply.outcome === 'accepted' ? reply.value.posts : [];
+      shown.set(node, posts.find(({ id }) => id === own?.id)?.digest ?? '');
+      if (reply.outcome !== 'accepted') troubles.push(`${node}: ${describeReply(reply)}`);
+      else if (own !== undefined && shown.get(node) !== digest) troubles.push(`${node} had lost the post`);
+      else if (reply.value.founding === cluster) founding += 1;
+      for (const post of posts) {
+        if (!this.known.has(post.digest))
+          this.known.set(post.digest, known.has(post.digest) ? known.get(post.digest)! : this.read(post.text));
+        if (post.ageMs < (newest.get(post.id)?.ageMs ?? Infinity)) newest.set(post.id, post);
+      }
+    }
+    const read = [...this.known.values()];
+    const quorum = quorumOf(nodes.length);
+    return {
+      posts: [...newest.values()].flatMap(({ digest: its, ageMs }) => {
+        const post = this.known.get(its);
+        return post && post !== 'newer' ? { ...post, isLive: ageMs < LIVE_MS && post.id !== OPERATOR } : [];
+      }),
+      roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
+      trouble: read.includes('newer')
+        ? 'a later release of seq has written the roster'
+        : nodes.length - troubles.length < quorum
+          ? troubles.join('; ')
+          : '',
+      founding: founding >= quorum,
+    };
+  }
+
+  private read(text: string): Post | 'newer' | null {
+    const said = parsePost(text);
+    if (said === null || said === 'newer') return said;
+    return this.cluster === '' || said.cluster === this.cluster ? said.post : null;
+  }
+}
+
+/** The stores of the roster that do not run. */
+export function absentStores({ roster, posts }: Pick<Posts, 'roster' | 'posts'>): (Seat & { id: string })[] {
+  const live = new Set(posts.flatMap(({ id, isLive }) => (isLive ? id : [])));
+  return [...roster.stores].flatMap(([id, seat]) => (live.has(id) ? [] : { id, ...seat }));
+}
+
+export function seatText({ id, name, host, dir }: Seat & { id: string }): string {
+  return `store ${id} of ${name} (${host}:${dir})`;
+}

@@ -1,0 +1,170 @@
+// The roster: the stores of all sequencers that may have led (docs/PROTOCOL.md section 8, "Recovery without a person").
+// Nothing is acknowledged before the leader's store has it. So when every store of the roster has given up a generation
+// and then reported its head, the highest of them has all that was acknowledged (I14). A roster only grows, and two
+// rosters are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
+import type { Hash, Height, LaneText } from './types.js';
+
+/** Where a store is. Only for people. */
+export interface Seat {
+  /** The id of its sequencer. */
+  name: string;
+  host: string;
+  dir: string;
+}
+
+/** A hold as an operator set or lifted it. The higher turn wins. */
+export interface KeptHold {
+  turn: number;
+  by: string;
+  reason: string;
+  /** By the operator's clock. 0: it was lifted. */
+  untilMs: number;
+}
+
+export interface Roster {
+  /** By the store's identity. Without those that are gone. */
+  stores: ReadonlyMap<string, Seat>;
+  /** Identities that never lead again. A store that returns takes a new one. */
+  gone: ReadonlySet<string>;
+  /** By lane: no store leads this generation any more, or an older one. */
+  givenUp: ReadonlyMap<string, number>;
+  /** By lane: a store that is gone may have acknowledged blocks up to this height. */
+  least: ReadonlyMap<string, { generation: number; height: Height }>;
+  holds: ReadonlyMap<string, KeptHold>;
+  /** The configuration of the default lane, for its members. */
+  home: { generation: number; epoch: number; turn: number; config: string };
+  /** How often an operator has turned automatic recovery on or off. Odd: it is on. */
+  switched: number;
+  /** Raised by a command that waits until the stores have synced what it changed. */
+  asked: number;
+}
+
+/** What a store keeps about itself. It is posted on the nodes only after it was synced. */
+export interface Membership {
+  id: string;
+  /** Every member knows of it, at least through others. Only then it may lead. */
+  joined: boolean;
+  /** The highest generation that it has answered a call for, or has a chain of. */
+  round: number;
+  roster: Roster;
+}
+
+/** The store with the lowest identity asks all to give up these lanes, which then go on in generation `round`. */
+export interface Call {
+  id: string;
+  round: number;
+  lanes: readonly string[];
+  stores: readonly string[];
+}
+
+/** The head of one chain of a store, read after the store had given up its generation. */
+export interface Head {
+  cluster: string;
+  height: Height;
+  hash: Hash;
+  config: string;
+}
+
+export interface Answer {
+  call: string;
+  heads: ReadonlyMap<string, Head>;
+  /** Its copy of the lane registry. */
+  registry: readonly LaneText[];
+  /** It has recovered its share of the lanes, or cannot. */
+  done: boolean;
+}
+
+/** What one store tells the others. */
+export interface Post extends Membership {
+  /** The lanes in which it sees no quorum. */
+  lost: readonly string[];
+  call?: Call | undefined;
+  answer?: Answer | undefined;
+  /** The lanes that it should recover and cannot, with the reason. */
+  doubts: ReadonlyMap<string, string>;
+}
+
+export const EMPTY_ROSTER: Roster = {
+  stores: new Map(),
+  gone: new Set(),
+  givenUp: new Map(),
+  least: new Map(),
+  holds: new Map(),
+  home: { generation: 0, epoch: 0, turn: 0, config: '' },
+  switched: 0,
+  asked: 0,
+};
+
+export function isOn({ switched }: Roster): boolean {
+  return switched % 2 === 1;
+}
+
+/** Returns `own` itself when the other roster adds nothing. */
+export function merged(own: Roster, change: Partial<Roster>): Roster {
+  const other = { ...EMPTY_ROSTER, ...change };
+  const gone = [...other.gone].every((id) => own.gone.has(id)) ? own.gone : new Set([...own.gone, ...other.gone]);
+  const living = (stores: Roster['stores']): Roster['stores'] =>
+    [...stores.keys()].some((id) => gone.has(id)) ? new Map([...stores].filter(([id]) => !gone.has(id))) : stores;
+  const [a, b] = [other.home, own.home];
+  const next: Roster = {
+    gone,
+    stores: union(living(own.stores), living(other.stores), () => 0),
+    givenUp: union(own.givenUp, other.givenUp, (x, y) => x - y),
+    least: union(own.least, other.least, (x, y) => x.generation - y.generation || x.height - y.height),
+    holds: union(own.holds, other.holds, (x, y) => x.turn - y.turn || x.untilMs - y.untilMs),
+    home: (a.generation - b.generation || a.epoch - b.epoch || a.turn - b.turn) > 0 ? a : b,
+    switched: Math.max(own.switched, other.switched),
+    asked: Math.max(own.asked, other.asked),
+  };
+  return (Object.keys(next) as (keyof Roster)[]).every((key) => next[key] === own[key]) ? own : next;
+}
+
+function union<V>(own: ReadonlyMap<string, V>, other: ReadonlyMap<string, V>, compare: (x: V, y: V) => number) {
+  const newer = [...other].filter(([key, value]) => !own.has(key) || compare(value, own.get(key)!) > 0);
+  return newer.length === 0 ? own : new Map([...own, ...newer]);
+}
+
+/**
+ * Whether a newcomer has joined. Its roster has been merged with all these posts. Either a member has synced its
+ * identity, or there is none to ask: then every store that it knows must have synced it. `founding`: its own post is on
+ * q nodes that have forgotten nothing since an operator allowed a first roster, so of two founders one sees the other.
+ */
+export function hasJoined({ id, roster }: Membership, posts: readonly Membership[], founding: boolean): boolean {
+  const knowing = posts.filter((post) => post.id !== id && roster.stores.has(post.id) && post.roster.stores.has(id));
+  if (knowing.some(({ joined }) => joined)) return true;
+  return (
+    founding && [...roster.stores.keys()].every((other) => other === id || knowing.some((one) => one.id === other))
+  );
+}
+
+export function mayLead({ id, joined, roster }: Membership, lane: string, generation: number): boolean {
+  return joined && !roster.gone.has(id) && !isGivenUp(roster, lane, generation);
+}
+
+export function isGivenUp({ givenUp }: Roster, lane: string, generation: number): boolean {
+  return generation <= (givenUp.get(lane) ?? -1);
+}
+
+/**
+ * The store after it has answered the call; null when it must not. It answers one call for each generation, and none
+ * that leaves out a store that it knows.
+ */
+export function answering(own: Membership, call: Call): Membership | null {
+  const isWhole = [...own.roster.stores.keys()].every((id) => call.stores.includes(id));
+  if (call.round <= own.round || !isWhole || !isOn(own.roster)) return null;
+  const givenUp = new Map(call.lanes.map((lane) => [lane, call.round - 1]));
+  return { ...own, round: call.round, roster: merged(own.roster, { givenUp }) };
+}
+
+/** The answers to a call, by store, once they are all there. Newcomers alone vouch for nothing. */
+export function answersTo(call: Call, posts: readonly Post[]): Map<string, Answer> | null {
+  const given = posts.filter(({ id, answer }) => call.stores.includes(id) && answer?.call === call.id);
+  if (given.length < call.stores.length || !given.some(({ joined }) => joined)) return null;
+  return new Map(given.map(({ id, answer }) => [id, answer!]));
+}
+
+/** The one store that recovers a lane: that with the highest head, and of those the one with the lowest identity. */
+export function recovererOf(lane: string, answers: ReadonlyMap<string, Answer>): string {
+  const heightAt = (id: string): number => answers.get(id)!.heads.get(lane)?.height ?? -1;
+  return [...answers.keys()].sort((a, b) => heightAt(b) - heightAt(a) || (a < b ? -1 : 1))[0]!;
+}
