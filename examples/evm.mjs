@@ -14,6 +14,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
 const GENESIS_TIME = 1_700_000_000;
+const BASE_FEE = '0x3b9aca00';
 const MOST_TRANSACTIONS = 100;
 const READS = /^eth_(call|chainId|blockNumber|estimateGas|get(Balance|Code|StorageAt|TransactionCount))$/;
 const [signer, ...signerArguments] = process.argv.slice(2);
@@ -48,6 +49,8 @@ function asError(error) {
 
 /** Mines one EVM block. Returns a receipt or an error for each transaction. */
 async function mine(transactions, timestamp) {
+  // evm_revert does not take back the change of the base fee, so a trial would make this replica differ.
+  await rpc('anvil_setNextBlockBaseFeePerGas', BASE_FEE);
   const hashes = [];
   for (const raw of transactions) hashes.push(await rpc('eth_sendRawTransaction', raw).catch(asError));
   const { timestamp: parent } = await rpc('eth_getBlockByNumber', 'latest', false);

@@ -30,6 +30,10 @@ export class Sequencer implements SequencerApi {
     return this.parts.child.snapshots;
   }
 
+  get machine(): SequencerApi['machine'] {
+    return this.options.producer.machine;
+  }
+
   get disk(): DiskWatch {
     return this.parts.disk;
   }

@@ -4,12 +4,12 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
+import { cursorLost, parseCursor, type Cursor } from '../../format/cursor.js';
 import type { Height } from '../../protocol/types.js';
 import { BodyReader } from './body.js';
-import { HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
+import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
 import { refuseOtherChain } from './other-chain.js';
 import { ReadIndex, type ReadIndexOptions } from './read-index.js';
-import { heightOf } from './read-routes.js';
 import { withoutByteOrderMark } from './submission.js';
 
 export interface QueryRouteOptions extends ReadIndexOptions {
@@ -112,7 +112,20 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
 async function leastHeight(request: FastifyRequest, index: ReadIndex): Promise<Height> {
   const { after } = request.query as { after?: unknown };
   if (after === undefined) return (await index.sync()).height;
-  return after === '0' ? 0 : heightOf(after, 'after');
+  if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
+  const cursor = parseCursor(typeof after === 'string' ? after : '');
+  if (typeof cursor === 'string') throw malformed(`after is no height, and ${cursor}`, 'pass the height of a receipt');
+  await requireCursor(cursor, index);
+  return cursor.height;
+}
+
+/** The nodes are asked only when this store lacks the cursor's block. Only they can prove that it is lost. */
+async function requireCursor(cursor: Cursor, index: ReadIndex): Promise<void> {
+  if ((await index.hashAt(cursor.height).catch(() => '')) === cursor.hash) return;
+  const head = (await index.sync()).height;
+  const found = head < cursor.height ? { head } : { hash: await index.hashAt(cursor.height) };
+  if ('hash' in found && found.hash === cursor.hash) return;
+  throw new HttpError({ ...failureFrom(cursorLost(cursor, found)), status: 409 });
 }
 
 /** The body as one line. It is not written anew, so that its numbers keep their digits. */
