@@ -2,6 +2,7 @@
 // its own client for Node, single items against single items and batches against batches, with 200 bytes an item.
 // `--only NAME` runs one row, and starts only the servers that it needs.
 import { startEtcdPeer } from './client/etcd.js';
+import { floor } from './client/floor.js';
 import { startJetStream } from './client/jetstream.js';
 import type { Log, Product } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
@@ -36,7 +37,7 @@ async function using<P extends Product, T>(starting: Promise<P>, work: (product:
 
 async function againstJetStream(on: Measuring): Promise<void> {
   const singles = SINGLES.filter(({ name }) => on.wants(name));
-  const writes = singles.length > 0 || on.wants('live') || on.wants(BATCHES.name);
+  const writes = singles.length > 0 || ['floor', 'live', BATCHES.name].some((name) => on.wants(name));
   if (!writes && !on.wants('reading')) return;
   const { path, why } = findProgram('nats-server', 'nats-server');
   if (path === null) return on.skip(`JetStream: ${why}`);
@@ -45,6 +46,7 @@ async function againstJetStream(on: Measuring): Promise<void> {
   if (writes)
     await withBoth(async (seq, peer) => {
       for (const row of singles) await writing(on, row, [seq, peer]);
+      if (on.wants('floor')) await floor(on, seq, peer);
       if (on.wants('live')) await live(on, seq, peer);
       if (on.wants(BATCHES.name))
         await using(startStreams('none'), (streams) => writing(on, BATCHES, [seq, peer, streams]));

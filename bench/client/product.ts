@@ -12,6 +12,20 @@ export interface Product {
   stop(): Promise<void>;
 }
 
+const WARM_CALLS = 5000;
+const warm = new WeakSet<Product>();
+
+/**
+ * V8 optimises a function only after thousands of calls. So every side gets the same number of them first: in the same
+ * time, the slower side would stay colder.
+ */
+export async function warmUp(product: Product): Promise<void> {
+  if (warm.has(product)) return;
+  warm.add(product);
+  const call = product.caller(1);
+  for (let at = 0; at < WARM_CALLS; at += 1) await call();
+}
+
 /** A product that is also read in order. */
 export interface Log extends Product {
   submit(key: string, data: Buffer): Promise<unknown>;

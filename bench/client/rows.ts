@@ -6,7 +6,7 @@ import { interleave } from '../harness/rounds.js';
 import { ratioOfRounds, ratioOfTails, rowOf } from '../harness/statistics.js';
 import { atLeast, atMost, type Goal, type Measuring } from '../harness/words.js';
 import { load } from '../support/load.js';
-import { DATA, nextKey, type Log, type Product } from './product.js';
+import { DATA, nextKey, warmUp, type Log, type Product } from './product.js';
 import type { Seq } from './seq.js';
 
 export interface Writing {
@@ -26,6 +26,13 @@ const LIVE_ITEMS_PER_S = 2000;
 const count = (value: number): string => value.toLocaleString('en-US');
 const idOf = ({ name }: Product): string => name.split(' ').at(-1)!.toLowerCase();
 
+export async function warmAll(on: Measuring, products: Product[]): Promise<void> {
+  for (const product of products) {
+    on.say(`${product.name}: warming up`);
+    await warmUp(product);
+  }
+}
+
 export async function writing(on: Measuring, row: Writing, [seq, ...peers]: [Product, ...Product[]]): Promise<void> {
   const sides = [seq, ...peers].map((product) => ({
     name: product.name,
@@ -34,9 +41,8 @@ export async function writing(on: Measuring, row: Writing, [seq, ...peers]: [Pro
       return { send: () => call().then(() => row.items), close: () => {} };
     }),
   }));
-  // V8 optimises a function only after thousands of calls. A lone caller needs longest to get there.
-  const warm = row.callers === 1 ? on.pick(5, 4) : 2;
-  const measured = await load(sides, { rounds: on.pick(8, 4), windowMs: on.pick(2000, 700), warm, say: on.say });
+  await warmAll(on, [seq, ...peers]);
+  const measured = await load(sides, { rounds: on.pick(8, 4), windowMs: on.pick(2000, 700), warm: 2, say: on.say });
   on.table({ title: `${row.what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   for (const [at, peer] of peers.entries())
     on.ratio({
@@ -85,6 +91,7 @@ export async function reading(on: Measuring, seq: Log, peer: Log): Promise<void>
 
 export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
   const [warm, rounds, seconds] = [2, on.pick(8, 4), on.pick(3, 1)];
+  await warmAll(on, [seq, peer]);
   const samples = new Map<Log, number[][]>([seq, peer].map((product) => [product, []]));
   for (let round = 0; round < warm + rounds; round += 1)
     for (const product of round % 2 === 0 ? [seq, peer] : [peer, seq]) {
