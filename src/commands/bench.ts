@@ -90,15 +90,11 @@ export default class Bench extends SeqCommand {
       }
     });
     const limitMs = cluster.nodeTimeoutMs;
+    const operator = operatorOf(this.id ?? '', this.argv);
+    const recording = { nodes: cluster.nodes, limitMs, clock: systemClock, operator, reason: flags.reason ?? '' };
     const record = async (outcome: string): Promise<void> => {
-      const warning = await recordChange(
-        cluster.nodes,
-        { what: 'bench', reason: flags.reason ?? '', before: '', after: '', outcome },
-        operatorOf(this.id ?? '', this.argv),
-        systemClock,
-        limitMs,
-      );
-      if (warning !== '') this.warning(warning);
+      for (const text of await recordChange(recording, { what: 'bench', before: '', after: '', outcome }))
+        this.warning(text);
     };
     const announce = async (): Promise<void> => {
       await limitLeftLanes({ nodes: cluster.nodes, servers, lifeMs: LIFE_MS, limitMs, clock: systemClock });

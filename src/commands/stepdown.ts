@@ -37,12 +37,9 @@ export default class Stepdown extends ChangeCommand {
     const cluster = await this.cluster();
     const common = {
       ...this.changeOptions(flags, cluster),
-      limitMs: cluster.nodeTimeoutMs,
       // Without --timeout, a holder is watched for as long as its lease requires.
       ...(origin !== 'default' && { mostWatchMs: timeoutMs }),
       startSequencers: startCommands(cluster.settings).startSequencers,
-      ...(flags['expect-leader'] === undefined ? {} : { expectLeader: flags['expect-leader'] }),
-      ...(flags['expect-epoch'] === undefined ? {} : { expectEpoch: flags['expect-epoch'] }),
     };
     const freed = flags.revoke
       ? await freeLocks({
@@ -67,7 +64,6 @@ export default class Stepdown extends ChangeCommand {
       timeoutMs,
       revoke: Boolean(flags.revoke),
       ...(flags.to === undefined ? {} : { to: flags.to }),
-      changing: () => this.changing(),
       confirm: (plan) =>
         this.confirmed(
           {

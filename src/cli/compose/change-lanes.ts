@@ -5,14 +5,12 @@ import { createHash } from 'node:crypto';
 import { advice, inLane, seq, shellLine, type NextStep } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import {
-  applyLanes,
   laneNamesText,
-  planLanes,
   requireFinished,
-  type EveryLaneOptions,
   type LaneChange,
   type LaneOutcome,
   type LaneScope,
+  changeEveryLane,
 } from '../../core/change/members/every-lane.js';
 import { findLane, openFound, type NodeAt } from '../../core/change/members/find-lane.js';
 import { inEachLane, type LaneUseCase, type SharedOptions } from '../../core/change/members/lane-changes.js';
@@ -105,25 +103,23 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
     node === undefined || scope.leavesLanes
       ? inScope
       : await keepingLanesInReach(inEach, node, cluster, request, isAlone);
-  const options: EveryLaneOptions<Done> = { ...request, ...scope, access, change: guarded, again: shellLine(command) };
-  const plan = await planLanes(options);
-  const warnings = [...scope.warnings, ...(pattern === undefined ? leaveRefused(plan, options.again) : [])];
-  const planned = plan.filter(({ state }) => state === 'planned');
-  if (planned.length === 0) requireFinished(plan, options.again);
   // What is done already is no part of the digest, so the same command goes on after a break.
   const parts = JSON.stringify([what, cluster.identity.cluster, scope.names.filter(scope.wanted)]);
   const digest = change.decidesData && !isAlone ? createHash('sha256').update(parts).digest('hex') : null;
-  let done = { lanes: plan, warnings };
-  if (!dryRun && planned.length > 0) {
+  const confirm = async (plan: readonly LaneOutcome<Done>[]): Promise<void> => {
+    const planned = plan.filter(({ state }) => state === 'planned');
     const level = digest === null ? { level: 'disruptive' as const } : { level: 'decides-data' as const, digest };
     const ofAll = { ...level, what: `${what} in ${planned.length} lanes`, effect: everyLaneLines(plan) };
     const isHomeOnly = pattern === undefined && planned.length === 1 && digest === null;
     const question = isHomeOnly ? change.question(planned[0]!.result!) : ofAll;
     if (question !== null) await request.confirm(question);
-    const applied = await applyLanes(plan, options);
-    requireFinished(applied.lanes, options.again);
-    done = { lanes: applied.lanes, warnings: [...warnings, ...applied.warnings] };
-  }
+  };
+  const again = shellLine(command);
+  const review = (plan: LaneOutcome[]) => [
+    ...scope.warnings,
+    ...(pattern === undefined ? leaveRefused(plan, again) : []),
+  ];
+  const done = await changeEveryLane<Done>({ ...request, ...scope, access, change: guarded, again, review, confirm });
   const home = dryRun || node === undefined ? null : await findLane(await seekingAlso(cluster, node), scope.home);
   if (home !== null) await giveLanes(await openFound(access, home), cluster);
   const nodes = home?.members ?? cluster.nodes;
@@ -135,8 +131,9 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
     });
     return { ...withLanes(answer, done), meta: { nodesAnswered: cluster.nodes.length } };
   }
-  const again = `${unconfirmed(command)} ${digest === null ? '--yes' : `--confirm ${digest.slice(0, 8)}`}`;
-  const next = dryRun && planned.length > 0 ? [shellLine(again)] : nextAfter(cluster, node, done.lanes, nodes);
+  const confirmed = `${unconfirmed(command)} ${digest === null ? '--yes' : `--confirm ${digest.slice(0, 8)}`}`;
+  const isPlanned = dryRun && done.lanes.some(({ state }) => state === 'planned');
+  const next = isPlanned ? [shellLine(confirmed)] : nextAfter(cluster, node, done.lanes, nodes);
   return everyLaneResult(done, { change: what, digest: digest?.slice(0, 16) ?? null, dryRun, next });
 }
 

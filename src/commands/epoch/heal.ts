@@ -29,7 +29,6 @@ export default class EpochHeal extends ChangeCommand {
     const command = this.asGiven;
     const done = await healEpochs({
       ...this.changeOptions(flags, cluster),
-      limitMs: cluster.nodeTimeoutMs,
       ...(flags.to === undefined ? {} : { to: flags.to }),
       mayDepose: Boolean(flags['depose-leader']),
       confirm: (plan) =>

@@ -3,7 +3,6 @@ import { blank, seq, shellLine } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { usageError } from '../../cli/support/failure.js';
-import { operatorOf } from '../../cli/support/operator.js';
 import type { Result } from '../../cli/present/result.js';
 import { asDuration } from '../../cli/config/settings.js';
 import { askOptions } from '../../cli/compose/target.js';
@@ -57,10 +56,7 @@ export default class NodeAdmit extends ChangeCommand {
         ...this.changeOptions(flags, cluster),
         wanted: cluster.asked.map((node) => node.id),
         why: flags.reason ?? 'said to be damaged',
-        by: operatorOf(this.id ?? '', this.argv).by,
-        limitMs: cluster.nodeTimeoutMs,
         timeoutMs: limitMs,
-        changing: () => this.changing(),
         confirm: ({ nodes, margin }) =>
           this.confirmed(
             {

@@ -4,7 +4,7 @@
 // next one. No progress is stored: a second run finds on the nodes what is done.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
-import { applyLanes, planLanes, requireFinished } from './members/every-lane.js';
+import { planLanes, changeEveryLane } from './members/every-lane.js';
 import type { EveryLaneDone, EveryLaneOptions, LaneOutcome, LanePlan } from './members/every-lane.js';
 import { findLane, memberViews, openFound, type FoundLane } from './members/find-lane.js';
 import type { SharedOptions } from './members/lane-changes.js';
@@ -40,38 +40,40 @@ export interface UpgradePlan extends EveryLaneDone {
 
 /** Plans, asks, applies, and reads every lane again. Throws OLDER_SEQUENCER before anything is written. */
 export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePlan> {
-  const plan = await planUpgrade(options);
-  const isAnyPlanned = (lanes: readonly LaneOutcome[]): boolean => lanes.some(({ state }) => state === 'planned');
-  if (!isAnyPlanned(plan.lanes)) requireFinished(plan.lanes, options.again);
-  if (options.dryRun || !isAnyPlanned(plan.lanes)) return plan;
-  await options.confirm(plan);
-  const { lanes, warnings } = await applyLanes(plan.lanes, lanesOptions(options, []));
-  requireFinished(lanes, options.again);
-  options.step('reading every lane again');
-  const after = await planLanes(lanesOptions(options, await options.otherLanes()));
-  const left = after.filter(({ state }) => state !== 'not-needed');
-  if (left.length > 0) throw unfinished(left, options.again);
-  return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
-}
-
-async function planUpgrade(options: UpgradeOptions): Promise<UpgradePlan> {
-  const views: Pick<NodeView, 'sequencers'>[] = [];
   const every = lanesOptions(options, await options.otherLanes());
+  const views: Pick<NodeView, 'sequencers'>[] = [];
   let absent: string[] = [];
   const plan = (found: FoundLane): Promise<LanePlan | null> => {
     views.push(...memberViews(found).map(({ sequencers }) => ({ sequencers })));
     if (found.lane === options.home) absent = absentSequencers(memberViews(found)).map(({ id }) => id);
     return every.change.plan(found, []);
   };
-  const lanes = await planLanes({ ...every, change: { ...every.change, plan } });
-  // A process of many lanes may run none of them at this moment.
-  if (options.home === '') views.push(...memberViews(await findLane(options, PROCESS_LANE)));
-  const sequencers = releasesOf(views);
-  const isNeeded = lanes.some(({ state }) => state === 'planned');
-  if (isNeeded) refuseOlder(sequencers);
-  const gone = absent.filter((id) => !sequencers.some((one) => one.id === id));
-  const lockedOut = `not running now: ${gone.join(', ')}; an older release cannot start there afterwards`;
-  return { level: FORMAT_LEVEL, sequencers, lanes, warnings: isNeeded && gone.length > 0 ? [lockedOut] : [] };
+  const releases = { level: FORMAT_LEVEL, sequencers: [] as SequencerRelease[], warnings: [] as string[] };
+  const review = async (lanes: LaneOutcome[]): Promise<string[]> => {
+    // A process of many lanes may run none of them at this moment.
+    if (options.home === '') views.push(...memberViews(await findLane(options, PROCESS_LANE)));
+    releases.sequencers = releasesOf(views);
+    if (!lanes.some(({ state }) => state === 'planned')) return [];
+    refuseOlder(releases.sequencers);
+    const gone = absent.filter((id) => !releases.sequencers.some((one) => one.id === id));
+    if (gone.length > 0)
+      releases.warnings.push(`not running now: ${gone.join(', ')}; an older release cannot start there afterwards`);
+    return releases.warnings;
+  };
+  const done = await changeEveryLane({
+    ...every,
+    change: { ...every.change, plan },
+    dryRun: options.dryRun,
+    review,
+    confirm: (lanes) => options.confirm({ ...releases, lanes: [...lanes] }),
+  });
+  if (done.lanes.some(({ state }) => state === 'changed')) {
+    options.step('reading every lane again');
+    const after = await planLanes(lanesOptions(options, await options.otherLanes()));
+    const left = after.filter(({ state }) => state !== 'not-needed');
+    if (left.length > 0) throw unfinished(left, options.again);
+  }
+  return { ...releases, ...done };
 }
 
 function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryLaneOptions {
@@ -132,16 +134,15 @@ function isLed(found: FoundLane): boolean {
 }
 
 async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ warnings: string[] }> {
-  const { operator, reason, clock, limitMs } = options;
   // The operator took time to confirm, and an older sequencer may have been started since.
   refuseOlder(releasesOf(memberViews(found)));
   const nodes = await openFound(options, found);
   try {
     const warnings = await raiseRecords(nodes, options);
-    const change = { what: 'cluster upgrade', reason, before: 'format level 1', after: `format level ${FORMAT_LEVEL}` };
-    const unrecorded = await recordChange(nodes, { ...change, outcome: 'raised' }, operator, clock, limitMs);
+    const change = { what: 'cluster upgrade', before: 'format level 1', after: `format level ${FORMAT_LEVEL}` };
+    const unrecorded = await recordChange({ ...options, nodes }, { ...change, outcome: 'raised' });
     if (isLed(found)) await askLeader(nodes, found, options);
-    return { warnings: unrecorded === '' || warnings.length > 0 ? warnings : [unrecorded] };
+    return { warnings: warnings.length > 0 ? warnings : unrecorded };
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }

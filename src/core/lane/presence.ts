@@ -109,11 +109,12 @@ export class Presences {
     if (failure === null) return this.announce(this.options.schedule.times.recordTtlMs);
     const { nodes, presence, clock, timing } = this.options;
     const { code: kind, reason, epoch } = failure;
-    const change = { what: 'failure', kind, reason, epoch: String(epoch), before: '', after: '', outcome: 'ended' };
+    const change = { what: 'failure', kind, epoch: String(epoch), before: '', after: '', outcome: 'ended' };
     const { id, facts } = presence();
+    const operator = { by: id, host: facts.host ?? '', command: '' };
     await Promise.all([
       this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
-      recordChange(nodes(), change, { by: id, host: facts.host ?? '', command: '' }, clock, timing.nodeTimeoutMs),
+      recordChange({ nodes: nodes(), limitMs: timing.nodeTimeoutMs, clock, operator, reason }, change),
     ]);
   }
 

@@ -17,7 +17,6 @@ export interface Operator {
 export interface Change {
   /** The verb: stepdown, hold, resume, epoch heal … */
   what: string;
-  reason: string;
   before: string;
   after: string;
   outcome: string;
@@ -27,21 +26,23 @@ export interface Change {
   plan?: string;
 }
 
-/** Returns a warning when fewer than a quorum took the record. '' otherwise. */
-export async function recordChange(
-  nodes: readonly NodePort[],
-  change: Change,
-  operator: Operator,
-  clock: Clock,
-  limitMs: number,
-): Promise<string> {
-  const record: Record<string, string> = { at: String(clock.wall()), ...operator, ...change, plan: change.plan ?? '' };
-  const replies = await askAll(nodes, (node) => node.call({ script: 'audit', record, maxRecords: RECORDS }, limitMs), {
-    limitMs,
-    clock,
-  });
+/** Who changed something, why, and which nodes keep the record. */
+export interface Recording {
+  nodes: readonly NodePort[];
+  /** Of one call to one node. */
+  limitMs: number;
+  clock: Clock;
+  operator: Operator;
+  reason: string;
+}
+
+/** Returns warnings: one when fewer than a quorum took the record. */
+export async function recordChange(recording: Recording, change: Change): Promise<string[]> {
+  const { nodes, limitMs, clock, operator, reason } = recording;
+  const record = { at: String(clock.wall()), ...operator, ...change, reason, plan: change.plan ?? '' };
+  const call = { script: 'audit', record, maxRecords: RECORDS } as const;
+  const replies = await askAll(nodes, (node) => node.call(call, limitMs), recording);
   const taken = replies.filter((reply) => reply.outcome === 'accepted').length;
-  return taken >= quorumOf(nodes.length)
-    ? ''
-    : `the audit record of this change is on ${taken} of ${nodes.length} nodes only`;
+  if (taken >= quorumOf(nodes.length)) return [];
+  return [`the audit record of this change is on ${taken} of ${nodes.length} nodes only`];
 }

@@ -15,6 +15,34 @@ export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
   });
 }
 
+/** Somebody who waits, and may be interrupted. */
+export interface Waiter {
+  clock: Clock;
+  signal?: AbortSignal | undefined;
+}
+
+/** As `pause`, but it rejects with the signal's reason. */
+export async function sleep({ clock, signal }: Waiter, ms: number): Promise<void> {
+  await pause(clock, ms, signal);
+  signal?.throwIfAborted();
+}
+
+/**
+ * Calls `look` until it returns a result, with `everyMs` between two calls. Undefined: a call that ended at `endAt` or
+ * later had none. It looks at least once.
+ */
+export async function poll<Result>(
+  waiter: Waiter,
+  { everyMs, endAt }: { everyMs: number; endAt: number },
+  look: () => Promise<Result | undefined>,
+): Promise<Result | undefined> {
+  for (;;) {
+    const result = await look();
+    if (result !== undefined || waiter.clock.now() >= endAt) return result;
+    await sleep(waiter, everyMs);
+  }
+}
+
 /** Resolves as soon as `signal` is aborted. */
 export function aborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

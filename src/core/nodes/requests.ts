@@ -10,8 +10,8 @@ import type { LeaderRequest } from '../protocol/types.js';
 const REPORT_MS = 10_000;
 const LIMIT_MS = 100;
 const AUDIT_RECORDS = 10_000;
-/** Among so many of the newest audit records the answer to a request is searched. */
-const NEWEST_RECORDS = 20;
+/** The answer to a request is sought among this many of the newest audit records. */
+const NEWEST_RECORDS = 50;
 
 /** The content of an `admit` request: set this incarnation of the node aside, for this reason. */
 export interface AdmitPlan {

@@ -86,7 +86,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const changed = lanes.filter(({ how }) => how !== 'listed');
   if (!options.dryRun && changed.length > 0) {
     const record = await recordAdded(changed, options);
-    if (record !== '') warnings.push(record);
+    warnings.push(...record);
   }
   return { lanes, warnings };
 }
@@ -102,20 +102,9 @@ async function registryFor(options: AddLanesOptions): Promise<Registry> {
 }
 
 /** One record for all of them: its text has the first names and their number. */
-function recordAdded(lanes: readonly AddedLane[], { nodes, operator, clock, limitMs, reason }: AddLanesOptions) {
-  return recordChange(
-    nodes,
-    {
-      what: 'lane add',
-      reason,
-      before: 'not listed',
-      after: namesText(lanes.map(({ name }) => name)),
-      outcome: 'open',
-    },
-    operator,
-    clock,
-    limitMs,
-  );
+function recordAdded(lanes: readonly AddedLane[], options: AddLanesOptions): Promise<string[]> {
+  const after = namesText(lanes.map(({ name }) => name));
+  return recordChange(options, { what: 'lane add', before: 'not listed', after, outcome: 'open' });
 }
 
 function cautions(made: readonly (MadeLane & { name: string })[]): string[] {

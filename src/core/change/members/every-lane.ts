@@ -63,17 +63,24 @@ export interface EveryLaneDone<Result = unknown> {
   warnings: string[];
 }
 
-/** All steps in their order. `confirm` throws when the operator does not agree. Throws as `requireFinished` does. */
-export async function changeEveryLane<Result>(
-  options: EveryLaneOptions<Result> & { dryRun: boolean; confirm(plan: readonly LaneOutcome<Result>[]): Promise<void> },
-): Promise<EveryLaneDone<Result>> {
+export interface EveryLaneChange<Result = unknown> extends EveryLaneOptions<Result> {
+  dryRun: boolean;
+  /** Judges the plan as a whole, also in a dry run. It may throw, or leave lanes out. Returns warnings. */
+  review?(plan: LaneOutcome<Result>[]): string[] | Promise<string[]>;
+  /** Throws when the operator does not agree. */
+  confirm(plan: readonly LaneOutcome<Result>[]): Promise<void>;
+}
+
+/** All steps in their order. Throws as `requireFinished` does. */
+export async function changeEveryLane<Result>(options: EveryLaneChange<Result>): Promise<EveryLaneDone<Result>> {
   const lanes = await planLanes(options);
+  const warnings = (await options.review?.(lanes)) ?? [];
   const isAnyPlanned = lanes.some(({ state }) => state === 'planned');
-  if (options.dryRun && isAnyPlanned) return { lanes, warnings: [] };
+  if (options.dryRun && isAnyPlanned) return { lanes, warnings };
   if (isAnyPlanned) await options.confirm(lanes);
   const done = await applyLanes(lanes, options);
   requireFinished(done.lanes, options.again);
-  return done;
+  return { lanes: done.lanes, warnings: [...warnings, ...done.warnings] };
 }
 
 /** Reads only. A lane that cannot be changed is `refused`, with its error. */

@@ -1,11 +1,10 @@
 // `node replace`, `cluster resize` and `cluster set` as changes of a set of lanes (every-lane.ts): whether a lane still
 // needs the change, and the use case for one lane on that lane's own members.
 import { quorumOf } from '../../base/config.js';
-import { EXIT } from '../../base/errors.js';
 import { showsMemory } from '../../nodes/node-address.js';
-import { refused } from '../operate/ask-leader.js';
 import { changeMembers, type ChangeDone, type ChangeMembersOptions } from '../operate/change-members.js';
 import { requireLeaderReaches } from '../operate/new-server.js';
+import { refused } from '../operate/operator-change.js';
 import { replaceNode, type ReplaceDone } from '../operate/replace-node.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberOf, parseConfiguration, type Configuration, type SettingsChange } from '../../protocol/configuration.js';
@@ -81,12 +80,7 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
       const warnings: string[] = [];
       const confirm = async (plan: ReplaceDone['plan']): Promise<void> => {
         if (planned !== undefined && plan.digest !== planned.plan.digest)
-          throw refused(
-            'PLAN_STALE',
-            'the old or the new server changed since the plan was made',
-            STALE,
-            EXIT.precondition,
-          );
+          throw refused('PLAN_STALE', 'the old or the new server changed since the plan was made', STALE);
         // Once the address is agreed, the old server is out, and there is nothing left to spare.
         if (plan.from !== plan.to && plan.successor === 'empty')
           warnings.push(...(await requireLeaderReaches(successor, options)));

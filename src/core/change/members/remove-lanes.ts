@@ -5,11 +5,11 @@ import { createHash } from 'node:crypto';
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
-import { pause } from '../../nodes/pause.js';
-import type { Random } from '../../base/ports.js';
+import { recordChange } from '../../nodes/audit-record.js';
+import { sleep } from '../../nodes/pause.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type LaneState, type Lanes } from '../../fleet/entries.js';
 import { keepRegistry } from '../../fleet/keep-registry.js';
+import type { AwaitedChange } from '../operate/operator-change.js';
 import { inTurns, namesText } from './lane-nodes.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from './find-lane.js';
 import { retireLane } from './retire-lane.js';
@@ -20,19 +20,10 @@ export interface RemovePlan {
   digest: string;
 }
 
-export interface RemoveLanesOptions extends RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
+export interface RemoveLanesOptions extends AwaitedChange, RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
   cluster: string;
   names: readonly string[];
-  random: Random;
-  operator: Operator;
-  reason: string;
-  dryRun: boolean;
-  /** How long to wait until no sequencer announces itself in the lanes. */
-  timeoutMs: number;
-  signal: AbortSignal;
   confirm: (plan: RemovePlan) => Promise<void>;
-  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
-  step: (doing: string) => void;
   command: string;
 }
 
@@ -72,21 +63,8 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   });
   const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
   await setState(options, (await keepRegistry(options)).registry, 'removed', [shellLine(command)]);
-  const record = await recordChange(
-    options.nodes,
-    {
-      what: 'lane rm',
-      reason: options.reason,
-      before: `${names.length} lanes`,
-      after: namesText(names),
-      outcome: 'removed',
-    },
-    options.operator,
-    options.clock,
-    options.limitMs,
-  );
-  const rest = left.flat();
-  return { plan, removed: [...names], warnings: [...[...new Set(rest)], ...(record === '' ? [] : [record])] };
+  const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome: 'removed' };
+  return { plan, removed: [...names], warnings: [...new Set(left.flat()), ...(await recordChange(options, change))] };
 }
 
 function planOf(names: readonly string[], lanes: Lanes, probes: readonly FoundLane[], cluster: string): RemovePlan {
@@ -136,7 +114,7 @@ async function setState(
 }
 
 async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
-  const { names, clock, timeoutMs, signal, command } = options;
+  const { names, clock, timeoutMs, command } = options;
   const endAt = clock.now() + timeoutMs;
   let open = [...names];
   for (;;) {
@@ -163,8 +141,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
       });
     }
     open = inUse.map(({ name }) => name);
-    await pause(clock, POLL_MS, signal);
-    signal.throwIfAborted();
+    await sleep(options, POLL_MS);
   }
 }
 

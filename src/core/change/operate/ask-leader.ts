@@ -1,12 +1,13 @@
 // How a command asks the leader for a change: it leaves a request on the nodes, and reads the leader's answer from
 // their audit trail. So a command that waits for the effect can show a refusal at once.
-import { seq, type NextStep } from '../../base/steps.js';
-import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { changeNodes, type NodeChange } from '../../nodes/change-all.js';
-import { pause } from '../../nodes/pause.js';
-import { outcomeOf } from '../../nodes/requests.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
+import { seq, type NextStep } from '../../base/steps.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { pause, poll, type Waiter } from '../../nodes/pause.js';
+import { outcomeOf } from '../../nodes/requests.js';
+import { describeReplies } from '../../protocol/describe.js';
+import type { LeaderRequest, NodeCall, NodeReply } from '../../protocol/types.js';
 
 /** The leader's refusal is taken as final when it has the same words this many times in a row. */
 const FINAL_AFTER = 3;
@@ -19,21 +20,70 @@ interface Readers {
   clock: Clock;
 }
 
-export interface AskingOptions extends Readers {
+export interface AskingOptions extends Readers, Waiter {
   random: Random;
   operator: { by: string };
   reason: string;
 }
 
-/** The requests of one command. A new request takes the place of the one before. */
+export type Wish = Pick<LeaderRequest, 'kind' | 'to' | 'plan'>;
+type Leader = { id: string; epoch: number };
+export type Replies = { node: string; reply: NodeReply<unknown> }[];
+
+export async function callAll(readers: Readers, call: NodeCall): Promise<Replies> {
+  const replies = await askAll(readers.nodes, (node) => node.call(call, readers.limitMs), readers);
+  return replies.map((reply, at) => ({ node: readers.nodes[at]!.id, reply }));
+}
+
+/**
+ * Leaves a request that expires after `ttlMs`. A node checks that this leader holds its lock in the same step that
+ * stores the request: a check here would be a moment too early.
+ */
+export async function leaveRequest(
+  options: AskingOptions,
+  { id: leader, epoch }: Leader,
+  wish: Wish,
+  ttlMs: number,
+): Promise<{ id: string; replies: Replies }> {
+  const request = { id: options.random.hex(8), ...wish, by: options.operator.by, reason: options.reason, epoch };
+  const expect = { leader, epoch };
+  const call = { script: 'request_leader', request, ttlMs: Math.max(1, Math.round(ttlMs)), expect } as const;
+  return { id: request.id, replies: await callAll(options, call) };
+}
+
+export function withdrawRequest(readers: Readers, id: string): Promise<Replies> {
+  return callAll(readers, { script: 'clear_request', id });
+}
+
+/** Null when some node took the call, or may have taken it. That is enough: the leader reads all nodes. */
+export function notTaken(replies: Replies, leader: Leader, what: string, next: NextStep): SeqError | null {
+  const reasons = replies.map(({ reply }) => (reply.outcome === 'refused' ? reply.reason : null));
+  if (reasons.includes(null)) return null;
+  const moved = reasons.includes('EXPECTATION') || reasons.includes('FENCING_ERROR');
+  return new SeqError({
+    code: moved ? 'EXPECTATION' : 'REQUEST_REFUSED',
+    exit: moved ? EXIT.precondition : EXIT.tryAgain,
+    message: `no node took the ${what}: ${describeReplies(replies, replies.length, 'took it')}`,
+    why: moved
+      ? `${leader.id} no longer leads under epoch ${leader.epoch}`
+      : 'every node refused before anything was written',
+    changed: 'nothing',
+    next: [next],
+    retryable: true,
+  });
+}
+
+/** What one look at the nodes showed: the effect, or the leader who should be asked now (null: nobody). */
+type Look<Result> = { done: Result } | { ask: Leader | null };
+
+/** One wish that is put to whoever leads, until it has its effect. A new request takes the place of the one before. */
 export class LeaderAsker {
   private request = '';
-  private leader = '';
   private refusal = '';
   private refusals = 0;
-  askedAt = -Infinity;
-  /** The epoch of the leader that was asked last. */
-  askedEpoch = -1;
+  private askedAt = -Infinity;
+  /** The leader that was asked last. */
+  asked: Leader = { id: '', epoch: -1 };
   /** Whether the leader took the last request that it answered. */
   taken = false;
   /** What the leader waits for with it; '' when it says nothing. */
@@ -41,29 +91,41 @@ export class LeaderAsker {
 
   constructor(private readonly options: AskingOptions) {}
 
-  /** The nodes take the request only while this leader holds their lock. It expires after `ttlMs`. */
-  async ask(
-    leader: { id: string; epoch: number },
-    { kind, to, plan }: { kind: string; to: string; plan: object },
-    ttlMs: number,
-  ): Promise<{ id: string; changes: NodeChange[] }> {
-    const { nodes, limitMs, clock, random, operator, reason } = this.options;
-    const { epoch } = leader;
-    const request = { id: random.hex(8), kind, to, plan: JSON.stringify(plan), by: operator.by, reason, epoch };
-    const call = { script: 'request_leader', request, ttlMs, expect: { leader: leader.id, epoch } } as const;
-    const changes = await changeNodes(nodes, (node) => node.call(call, limitMs), limitMs, clock);
-    [this.request, this.leader, this.askedAt, this.askedEpoch] = [request.id, leader.id, clock.now(), epoch];
-    return { id: request.id, changes };
+  /** Looks, asks, and looks again. Undefined: there was no effect by `endAt`. A request expires after `ttlMs`. */
+  until<Result>(
+    wish: Wish,
+    pace: { everyMs: number; endAt: number; ttlMs: number },
+    look: () => Promise<Look<Result>>,
+  ): Promise<Result | undefined> {
+    const { clock } = this.options;
+    return poll(this.options, pace, async () => {
+      const seen = await look();
+      if ('done' in seen) return seen.done;
+      if (seen.ask === null || clock.now() >= pace.endAt) return undefined;
+      const { id } = await leaveRequest(this.options, seen.ask, wish, pace.ttlMs);
+      [this.request, this.asked, this.askedAt] = [id, seen.ask, clock.now()];
+      return undefined;
+    });
+  }
+
+  get sinceAskedMs(): number {
+    return this.options.clock.now() - this.askedAt;
+  }
+
+  /** The leader's answer to the last request. '' until it is there, and after it was returned once. */
+  async readAnswer(): Promise<string> {
+    const outcome = this.request === '' ? '' : await outcomeOf(this.request, this.options);
+    if (outcome !== '') this.request = '';
+    return outcome;
   }
 
   /** The refusal of the last request that was answered, with the leader's name. '' when it was not refused. */
   async readRefusal(): Promise<string> {
-    const outcome = this.request === '' ? '' : await outcomeOf(this.request, this.options);
+    const outcome = await this.readAnswer();
     if (outcome === '') return this.refusal;
-    this.request = '';
     this.taken = outcome.startsWith('taken');
     this.waits = /^taken, and waits: (.*)$/.exec(outcome)?.[1] ?? '';
-    const words = outcome.startsWith('refused') ? `${this.leader} ${outcome}` : '';
+    const words = outcome.startsWith('refused') ? `${this.asked.id} ${outcome}` : '';
     this.refusals = words !== '' && words === this.refusal ? this.refusals + 1 : 1;
     this.refusal = words;
     return words;
@@ -74,42 +136,34 @@ export class LeaderAsker {
   }
 }
 
-/** The request of a command that waits for its effect. */
-export interface Waiting extends Readers {
-  id: string;
-  leader: string;
-  /** The command that says more. */
-  next: NextStep;
-  /** The nodes for which the same command was carried out before. */
-  done?: readonly string[];
-}
-
-/** Fails as soon as the leader refuses the request. Nothing was done then. Resolves when `signal` aborts. */
-export async function failWhenRefused(waiting: Waiting, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    const outcome = await outcomeOf(waiting.id, waiting);
-    if (outcome.startsWith('refused') && !signal.aborted)
-      throw new SeqError({
-        code: 'REQUEST_REFUSED',
-        exit: EXIT.precondition,
-        message: `${waiting.leader} ${outcome}`,
-        why: 'only the leader can do this, and it says no',
-        ...(waiting.done === undefined || waiting.done.length === 0
-          ? { changed: 'nothing' }
-          : { changed: 'some', changedNodes: [...waiting.done] }),
-        next: [waiting.next],
-      });
-    await pause(waiting.clock, READ_EVERY_MS, signal);
-  }
-}
-
-/** A change that is refused before anything was written. */
-export function refused(
-  code: ErrorCode,
-  message: string,
-  why: string,
-  exit: SeqError['exit'],
-  next: readonly NextStep[] = [seq('status')],
-): SeqError {
-  return new SeqError({ code, exit, message, why, changed: 'nothing', next });
+/**
+ * Waits for the effect of a request that is made once. Fails as soon as the leader refuses it. `effect` must end when
+ * its signal aborts. `done`: the nodes for which the same command was carried out before.
+ */
+export async function unlessRefused<Result>(
+  readers: Readers,
+  { id, leader, done = [] }: { id: string; leader: string; done?: string[] },
+  effect: (over: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const over = new AbortController();
+  const refusal = async (): Promise<string> => {
+    while (!over.signal.aborted) {
+      const outcome = await outcomeOf(id, readers);
+      if (outcome.startsWith('refused')) return outcome;
+      await pause(readers.clock, READ_EVERY_MS, over.signal);
+    }
+    return '';
+  };
+  const waited = effect(over.signal).then((result) => ({ result }));
+  const first = await Promise.race([waited, refusal()]).finally(() => over.abort());
+  if (typeof first !== 'string') return first.result;
+  throw new SeqError({
+    code: 'REQUEST_REFUSED',
+    exit: EXIT.precondition,
+    message: `${leader} ${first}`,
+    why: 'only the leader can do this, and it says no',
+    changed: done.length === 0 ? 'nothing' : 'some',
+    changedNodes: done,
+    next: [seq('status')],
+  });
 }

@@ -1,15 +1,15 @@
 // Waits for the end of a re-admission (docs/PROTOCOL.md section 8). The leader does the work by itself. This file only
 // reports when it is done, or why it cannot be done: the node belongs to another cluster, nobody leads, fewer than a
 // quorum are admitted, or the leader did not finish within the limit.
-import { advice, seq, type NextStep } from '../../base/steps.js';
+import { advice, seq } from '../../base/steps.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
-import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { pause } from '../../nodes/pause.js';
+import { sleep } from '../../nodes/pause.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { AdmissionState } from '../../protocol/types.js';
 import type { SummarizeOptions } from '../../inspect/view/cluster-view.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
+import { refused } from './operator-change.js';
 
 const EVERY_MS = 100;
 
@@ -35,7 +35,7 @@ export interface Admitted {
 export async function awaitAdmission(
   options: AwaitAdmissionOptions,
 ): Promise<{ nodes: Admitted[]; leader: string; margin: number }> {
-  const { wanted, callMs, limitMs, clock, signal, step } = options;
+  const { wanted, callMs, limitMs, clock, step } = options;
   const startedAt = clock.now();
   const before = new Map<string, AdmissionState | 'unknown'>();
   const done = new Map<string, Admitted>();
@@ -48,7 +48,7 @@ export async function awaitAdmission(
         refuseUnsupported(port, await port.call({ script: 'inspect', brief: true }, callMs));
       }
       if (row.state === 'FOREIGN')
-        throw refusal(
+        throw refused(
           'NODE_FOREIGN',
           `${row.id} (${row.url}) is never admitted here: ${row.note}`,
           'a node of another cluster or another id is never taken over',
@@ -71,7 +71,7 @@ export async function awaitAdmission(
         view.nodes.filter((row) => row.state === 'DOWN' || row.state === 'REFUSED').length <
       view.quorum
     ) {
-      throw refusal(
+      throw refused(
         'NO_QUORUM',
         `fewer than ${view.quorum} of ${view.configured} nodes are admitted: no leader can prove itself ` +
           `to admit ${open.map((row) => row.id).join(', ')}`,
@@ -96,18 +96,6 @@ export async function awaitAdmission(
         retryable: true,
       });
     }
-    await pause(clock, EVERY_MS, signal);
-    signal.throwIfAborted();
+    await sleep(options, EVERY_MS);
   }
-}
-
-function refusal(code: ErrorCode, message: string, why: string, next: readonly NextStep[]): SeqError {
-  return new SeqError({
-    code,
-    exit: code === 'NO_QUORUM' ? EXIT.noQuorum : EXIT.precondition,
-    message,
-    why,
-    changed: 'nothing',
-    next,
-  });
 }

@@ -3,10 +3,9 @@
 // the configuration says.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { requireExpected } from '../../nodes/change-all.js';
-import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import {
   memberOf,
@@ -25,14 +24,14 @@ import { serverOf, type Height, type NodeReply, type NodeView } from '../../prot
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { refuseUnfit } from './bootstrap.js';
-import type { OperatorChange } from './operator-change.js';
-import { LeaderAsker, refused } from './ask-leader.js';
+import { refused, type OperatorChange } from './operator-change.js';
+import { LeaderAsker, type Wish } from './ask-leader.js';
 import { inspectNode, requireAnswer, requireEmpty, requireNoAdmission } from './new-server.js';
 
 const EVERY_MS = 50;
 /** A leader may refuse because something else is under way, or may change. Then the request is made again. */
 const ASK_AGAIN_MS = 1000;
-/** One that took the request is asked seldom: there is one request at a time, and others may wait for their turn. */
+/** A leader that took the request is asked seldom: it has one request at a time, and others may be waiting. */
 const ASK_TAKER_AGAIN_MS = 5000;
 
 /** What is wanted. The margin that must be left follows from the plan. */
@@ -43,9 +42,6 @@ export type WantedChange =
 
 export interface ChangeMembersOptions extends OperatorChange<ChangePlan> {
   wanted: WantedChange;
-  reason: string;
-  operator: Operator;
-  changing(state: 'unknown' | 'some', nodes: string[]): void;
 }
 
 export interface ChangePlan {
@@ -69,7 +65,7 @@ export interface ChangeDone {
 export type Retired = 'none' | 'retired' | 'gone' | 'unknown';
 
 export async function changeMembers(options: ChangeMembersOptions): Promise<ChangeDone> {
-  const { clock, limitMs, timeoutMs } = options;
+  const { clock, timeoutMs } = options;
   options.step('probing every node');
   const plan = await planChange(options);
   if (options.dryRun) return { plan, made: null, warnings: [] };
@@ -79,24 +75,20 @@ export async function changeMembers(options: ChangeMembersOptions): Promise<Chan
   const { view, configuration } = await untilMade(options, plan, startedAt + timeoutMs);
   const retired = await retireRemoved(options);
   const version = versionText(configuration.version);
-  const warning = await recordChange(
-    membersOf(options, plan.change),
+  const warnings = await recordChange(
+    { ...options, nodes: membersOf(options, plan.change) },
     {
       what: plan.change.kind === 'set' ? 'cluster set' : 'cluster resize',
-      reason: options.reason,
       before: `${plan.before.members.join(', ')} (${plan.before.version})`,
       after: `${plan.after.members.join(', ')} (${version})`,
       outcome: `margin ${view.margin}`,
       plan: version,
     },
-    options.operator,
-    clock,
-    limitMs,
   );
   return {
     plan,
     made: { waitedMs: Math.round(clock.now() - startedAt), version, margin: view.margin, retired },
-    warnings: warning === '' ? [] : [warning],
+    warnings,
   };
 }
 
@@ -105,20 +97,12 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   const status = seq('status');
   const { view, configuration, replies } = await probeAll(options, nodes);
   if (!replies.some(({ reply }) => reply.outcome === 'accepted'))
-    throw refused(
-      'NODE_UNREACHABLE',
-      'no node answered in time',
-      'without an answer nobody knows who the members are',
-      EXIT.noQuorum,
-      [status],
-    );
+    throw refused('NODE_UNREACHABLE', 'no node answered in time', 'without an answer nobody knows who the members are');
   if (configuration === null)
     throw refused(
       'EXPECTATION',
       'no node knows a configuration of this cluster',
       'the members are agreed by the nodes, and a change needs what they agreed before',
-      EXIT.precondition,
-      [status],
     );
   requireExpected(view.leader, options.expect, [status]);
   const members = configuration.members.map(({ id }) => id);
@@ -143,23 +127,18 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   };
   if (wanted.kind === 'add') refuseMovedMember(configuration, wanted.server, status);
   if (done) return plan;
-  if (next.length === 0)
-    throw refused('QUORUM_AT_RISK', 'it is the last member', 'a cluster needs a node', EXIT.safety, [status]);
+  if (next.length === 0) throw refused('QUORUM_AT_RISK', 'it is the last member', 'a cluster needs a node');
   if (view.margin < 0 || left < 0)
     throw refused(
       'QUORUM_AT_RISK',
       `the margin is ${view.margin} now and would be ${left}: ${view.reason}`,
       'q of the present members and q of the next members must note the change',
-      EXIT.safety,
-      [status],
     );
   if (view.leader === null)
     throw refused(
       'NO_LEADER',
       'nobody leads, and only a leader changes the configuration',
       'a change needs a term whose claim quorum accepted the present configuration',
-      EXIT.precondition,
-      [status],
     );
   requireNoAdmission(view.nodes.filter(({ id }) => memberOf(configuration, id)));
   if (wanted.kind === 'add') await refuseUnfitServer(options, wanted.server, expectedCluster, replies);
@@ -185,7 +164,6 @@ function refuseMovedMember(configuration: Configuration, server: NodePort, statu
     'EXPECTATION',
     `${server.id} is a member already, at ${member.url}`,
     'an id stands for one node; a server takes the place of another one by seq node replace',
-    EXIT.precondition,
     [
       advice('give the new server another id'),
       seq('node replace', { on: server.id, to: server.url, 'dry-run': true }),
@@ -208,13 +186,9 @@ async function refuseUnfitServer(
   const own = serverOf(fresh.runId);
   const same = seen.find(({ view }) => own !== '' && serverOf(view.runId) === own);
   if (same)
-    throw refused(
-      'SAME_SERVER',
-      `${server.url} is the server of ${same.port.id}`,
-      'one server must not count twice',
-      EXIT.config,
-      [advice('use a server of its own')],
-    );
+    throw refused('SAME_SERVER', `${server.url} is the server of ${same.port.id}`, 'one server must not count twice', [
+      advice('use a server of its own'),
+    ]);
   refuseUnfit([...seen, { port: server, view: fresh }]);
   requireEmpty(server, fresh, fresh.cluster === cluster && fresh.node === server.id && fresh.admission !== 'foreign');
 }
@@ -223,29 +197,31 @@ async function refuseUnfitServer(
 async function untilMade(
   options: ChangeMembersOptions,
   plan: ChangePlan,
-  until: number,
+  endAt: number,
 ): Promise<{ view: ClusterView; configuration: Configuration }> {
-  const { clock, signal, step } = options;
+  const { clock, step } = options;
   const { change } = plan;
   let told = '';
   let counting = new SameTerm('');
   const asker = new LeaderAsker(options);
   const next = membersOf(options, change);
   let probed = next;
-  for (;;) {
+  const pace = { everyMs: EVERY_MS, endAt, ttlMs: ASK_AGAIN_MS };
+  const made = await asker.until(requestFor(change), pace, async () => {
     const { view, configuration, replies } = await probeAll(options, probed);
     const { leader } = view;
     const noted = configuration !== null && isNoted(configuration, change, replies);
     // The sequencers of the former producer end now. Whoever leads next counts by it.
-    if (noted && change.kind === 'set' && change.settings.producer !== undefined) return { view, configuration };
+    if (noted && change.kind === 'set' && change.settings.producer !== undefined)
+      return { done: { view, configuration } };
     // A node that leaves is a member until the change is noted. Without it, too few may show the leader's lock.
     if (noted || leader === null) probed = noted ? next : everyNode(options, next);
     if (noted && leader !== null) {
-      if (leader.epoch > configuration.version.epoch) return { view, configuration };
+      if (leader.epoch > configuration.version.epoch) return { done: { view, configuration } };
       const version = versionText(configuration.version);
       if (counting.version !== version) counting = new SameTerm(version);
       else if (leader.epoch === configuration.version.epoch && counting.goesOn(view, clock.now()))
-        return { view, configuration };
+        return { done: { view, configuration } };
     }
     const filled = await progressOf(options);
     const refusal = noted || filled.runs ? '' : await asker.readRefusal();
@@ -254,20 +230,15 @@ async function untilMade(
         'REQUEST_REFUSED',
         refusal,
         'the leader alone changes the configuration, and it says the same each time',
-        EXIT.precondition,
-        [seq('status')],
       );
     const said = asker.waits === '' ? filled.text : `${filled.text}; ${leader?.id} waits: ${asker.waits}`;
     const waitsFor = leader === null && !filled.runs ? view.reason : said;
     told = noted ? 'noted; waiting for a leader that counts by it' : refusal || waitsFor;
     step(told);
-    if (clock.now() >= until) break;
-    const again = clock.now() - asker.askedAt > (asker.taken ? ASK_TAKER_AGAIN_MS : ASK_AGAIN_MS) && !filled.runs;
-    if (!noted && leader !== null && (leader.epoch !== asker.askedEpoch || again))
-      await asker.ask(leader, requestFor(change), ASK_AGAIN_MS);
-    await pause(clock, EVERY_MS);
-    signal.throwIfAborted();
-  }
+    const again = asker.sinceAskedMs > (asker.taken ? ASK_TAKER_AGAIN_MS : ASK_AGAIN_MS) && !filled.runs;
+    return { ask: !noted && (leader?.epoch !== asker.asked.epoch || again) ? leader : null };
+  });
+  if (made !== undefined) return made;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
     exit: EXIT.partial,
@@ -321,10 +292,10 @@ function isNoted(
   return noters.length >= quorumFor(configuration);
 }
 
-function requestFor(change: MembersChange): Parameters<LeaderAsker['ask']>[1] {
-  if (change.kind === 'set') return { kind: 'set', to: '', plan: { settings: change.settings } };
+function requestFor(change: MembersChange): Wish {
+  if (change.kind === 'set') return { kind: 'set', to: '', plan: JSON.stringify({ settings: change.settings }) };
   const plan = change.kind === 'add' ? { url: change.url } : { remove: true };
-  return { kind: 'resize', to: change.id, plan: { ...plan, margin: change.margin } };
+  return { kind: 'resize', to: change.id, plan: JSON.stringify({ ...plan, margin: change.margin }) };
 }
 
 /** How far the new server is filled. `runs`: the leader is filling it. */

@@ -4,24 +4,18 @@
 import { createHash } from 'node:crypto';
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { NodePort } from '../../base/ports.js';
 import type { Epoch } from '../../protocol/types.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { epochsOf, type EpochView } from '../../inspect/view/epochs.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { LeaderRow } from '../../inspect/view/cluster-view.js';
-import { inspectWithProbes } from '../../inspect/view/inspect.js';
+import { inspectWithProbes, type InspectOptions } from '../../inspect/view/inspect.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { changeOf, requireExpectedOf, type NodeChange } from '../../nodes/change-all.js';
+import type { ChangeOptions } from './operator-change.js';
 
-export interface EpochProbeOptions {
-  nodes: readonly NodePort[];
-  limitMs: number;
-  clock: Clock;
-  expectedCluster?: string;
-}
-
-export async function readEpochs(options: EpochProbeOptions): Promise<EpochView> {
+export async function readEpochs(options: InspectOptions): Promise<EpochView> {
   const { view, probes } = await inspectWithProbes(options);
   refuseNoAnswer(view);
   return epochsOf(view, probes);
@@ -64,16 +58,11 @@ function planHeal(epochs: EpochView, to: Epoch | undefined): HealPlan {
   return { digest, value, leader, deposes, steps, skipped };
 }
 
-export interface HealOptions extends EpochProbeOptions {
+export interface HealOptions extends ChangeOptions {
   to?: Epoch;
   mayDepose: boolean;
-  reason: string;
-  operator: Operator;
-  dryRun: boolean;
   confirm: (plan: HealPlan) => Promise<void>;
   expect: { leader?: string; epoch?: Epoch };
-  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
-  step: (doing: string) => void;
 }
 
 export interface HealDone {
@@ -97,25 +86,15 @@ export async function healEpochs(options: HealOptions): Promise<HealDone> {
     const landed = changes.filter((change) => change.outcome === 'accepted').map((change) => change.id);
     options.changing('unknown', landed);
     const ofOwner = plan.leader !== null && !plan.deposes ? { ofOwner: plan.leader.owner } : {};
-    changes.push(
-      changeOf(
-        id,
-        await bounded(
-          node.call(
-            {
-              script: 'raise_epoch',
-              value: plan.value,
-              ...ofOwner,
-              highestSeen: epochs.highest,
-              mayDepose: plan.deposes && options.mayDepose,
-            },
-            options.limitMs,
-          ),
-          options.limitMs,
-          options.clock,
-        ),
-      ),
-    );
+    const mayDepose = plan.deposes && options.mayDepose;
+    const call = {
+      script: 'raise_epoch',
+      value: plan.value,
+      ...ofOwner,
+      highestSeen: epochs.highest,
+      mayDepose,
+    } as const;
+    changes.push(changeOf(id, await bounded(node.call(call, options.limitMs), options.limitMs, options.clock)));
   }
   const after = await readEpochs(options);
   for (const change of changes) {
@@ -130,23 +109,16 @@ export async function healEpochs(options: HealOptions): Promise<HealDone> {
   const outcome = changes
     .map((change) => `${change.id}: ${change.outcome === 'accepted' ? 'raised' : change.why}`)
     .join('; ');
-  const warning = await recordChange(
-    options.nodes,
-    {
-      what: 'epoch heal',
-      reason: options.reason,
-      plan: plan.digest,
-      outcome,
-      before: plan.steps.map((s) => `${s.node}: ${s.from}`).join(', '),
-      after: `epoch ${plan.value}`,
-      ...(plan.deposes && plan.leader !== null ? { epoch: String(plan.leader.epoch) } : {}),
-    },
-    options.operator,
-    options.clock,
-    options.limitMs,
-  );
+  const warnings = await recordChange(options, {
+    what: 'epoch heal',
+    plan: plan.digest,
+    outcome,
+    before: plan.steps.map((s) => `${s.node}: ${s.from}`).join(', '),
+    after: `epoch ${plan.value}`,
+    ...(plan.deposes && plan.leader !== null ? { epoch: String(plan.leader.epoch) } : {}),
+  });
   failUnlessAll(changes, plan);
-  return { plan, nodes: changes, warnings: warning === '' ? [] : [warning] };
+  return { plan, nodes: changes, warnings };
 }
 
 function refuseUnexpected(epochs: EpochView, { expect }: HealOptions): void {

@@ -4,15 +4,17 @@
 import { seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { changeOf, unexpected, type NodeChange } from '../../nodes/change-all.js';
-import { pause } from '../../nodes/pause.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import { sleep } from '../../nodes/pause.js';
+import type { NodePort } from '../../base/ports.js';
 import { sequencerOf, type Epoch, type Owner } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from '../../inspect/view/cluster-view.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
 import { watchMs } from '../../inspect/view/lease.js';
 import { isHeld } from '../../inspect/view/standstill.js';
+import { refused, type ChangeOptions } from './operator-change.js';
+import type { StepdownWish } from './stepdown-plan.js';
 
 interface StuckLock {
   node: string;
@@ -20,7 +22,6 @@ interface StuckLock {
   holder: string;
   why: string;
 }
-import { refused } from './ask-leader.js';
 
 export interface FreeLocksPlan {
   locks: StuckLock[];
@@ -30,24 +31,10 @@ export interface FreeLocksPlan {
   candidates: string[];
 }
 
-export interface FreeLocksOptions {
-  nodes: readonly NodePort[];
-  limitMs: number;
+export interface FreeLocksOptions extends ChangeOptions, Omit<StepdownWish, 'to'> {
   /** The operator's --timeout. */
   mostWatchMs?: number;
-  clock: Clock;
-  signal?: AbortSignal;
-  expectedCluster?: string;
-  expectLeader?: string;
-  expectEpoch?: Epoch;
-  reason: string;
-  operator: Operator;
-  dryRun: boolean;
-  /** The commands that start sequencers again, when they are known. */
-  startSequencers?: () => NextStep[];
   confirm: (plan: FreeLocksPlan) => Promise<void>;
-  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
-  step: (doing: string) => void;
 }
 
 export interface FreedLocks {
@@ -70,8 +57,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   const startedAt = clock.now();
   const neededMs = requireTimeToWatch(watchMs(holdersOf(stuckRows(first)), first.sequencers), options);
   options.step(`watching whether ${holdersOf(stuckRows(first)).join(', ')} still writes`);
-  await pause(clock, neededMs, options.signal);
-  options.signal?.throwIfAborted();
+  await sleep(options, neededMs);
   const view = await readView(options);
   const plan = planFreeing(view, stillStuck(first, view, clock.now() - startedAt));
   refuseUnexpected(options, plan, stuckRows(first));
@@ -89,24 +75,17 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   const after = await readView(options);
   for (const change of changes) settle(change, plan, after);
   const outcome = changes.map(({ id, outcome: how, why }) => `${id}: ${how === 'accepted' ? 'freed' : why}`).join('; ');
-  const warning = await recordChange(
-    nodes,
-    {
-      what: 'stepdown --revoke',
-      reason: options.reason,
-      outcome,
-      // With this field, history says that it ended the term. A lock beside a leader ends nobody's.
-      ...(view.leader === null ? { epoch: String(plan.epoch) } : {}),
-      before: plan.locks.map((lock) => `${lock.node}: ${lock.owner}`).join(', '),
-      after: 'no lock of these owners',
-    },
-    options.operator,
-    clock,
-    limitMs,
-  );
+  const warnings = await recordChange(options, {
+    what: 'stepdown --revoke',
+    outcome,
+    // With this field, history says that it ended the term. A lock beside a leader ends nobody's.
+    ...(view.leader === null ? { epoch: String(plan.epoch) } : {}),
+    before: plan.locks.map((lock) => `${lock.node}: ${lock.owner}`).join(', '),
+    after: 'no lock of these owners',
+  });
   failUnlessAll(changes);
   const next = [...(isHeld(after) ? [seq('resume')] : []), ...nextOf(options, plan)];
-  return { plan, nodes: changes, warnings: warning === '' ? [] : [warning], next };
+  return { plan, nodes: changes, warnings, next };
 }
 
 /** A shorter watch could take a living holder for dead. So a limit that is too short is refused at once. */
@@ -116,7 +95,6 @@ export function requireTimeToWatch(neededMs: number, { mostWatchMs = Infinity }:
     'DEADLINE',
     `the holder of the lock must be watched for ${Math.round(neededMs)} ms, and --timeout is ${mostWatchMs} ms`,
     'only a renewal that is overdue shows that it does not write',
-    EXIT.tryAgain,
     [seq('stepdown', { revoke: true, timeout: `${Math.ceil(neededMs / 1000) + 10}s` })],
   );
 }
@@ -158,17 +136,14 @@ function planFreeing(view: ClusterView, rows: readonly NodeRow[]): FreeLocksPlan
 }
 
 function refuseUnexpected(options: FreeLocksOptions, plan: FreeLocksPlan, first: readonly NodeRow[]): void {
-  const { expectLeader, expectEpoch } = options;
+  const { leader: expectLeader, epoch: expectEpoch } = options.expect ?? {};
   const holders = [...new Set(plan.locks.map(({ holder }) => holder))];
   if (plan.locks.length === 0)
-    throw new SeqError({
-      code: 'LEADER_ANSWERS',
-      exit: EXIT.safety,
-      message: `${holdersOf(first).join(', ')} is alive: its lock was renewed, or its node was written to`,
-      why: '--revoke frees the locks of holders that do not write',
-      changed: 'nothing',
-      next: [seq('status')],
-    });
+    throw refused(
+      'LEADER_ANSWERS',
+      `${holdersOf(first).join(', ')} is alive: its lock was renewed, or its node was written to`,
+      '--revoke frees the locks of holders that do not write',
+    );
   const wrong =
     expectLeader !== undefined && !holders.every((one) => one === expectLeader)
       ? `${holders.join(', ')} hold the locks, not ${expectLeader} alone`

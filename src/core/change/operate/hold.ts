@@ -3,25 +3,17 @@
 // fails. Success means that the hold was read back from a quorum.
 import { seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { NodePort } from '../../base/ports.js';
 import type { Expectation } from '../../protocol/types.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
 import { changeNodes, requireAccepted, type NodeChange } from '../../nodes/change-all.js';
+import type { ChangeOptions } from './operator-change.js';
 
-export interface HoldOptions {
-  nodes: readonly NodePort[];
-  limitMs: number;
-  clock: Clock;
-  expectedCluster?: string;
-  operator: Operator;
-  reason: string;
+export interface HoldOptions extends ChangeOptions {
   expect: Expectation;
-  dryRun: boolean;
-  changing: () => void;
-  step: (doing: string) => void;
 }
 
 type Hold = ClusterView['hold'];
@@ -69,7 +61,7 @@ async function mark(
   const { heldOn } = before;
   if (options.dryRun) return { leader, heldOn, before: before.hold, after: before.hold, nodes: [], warnings: [] };
   options.step(`${what} on every node`);
-  options.changing();
+  options.changing('unknown', []);
   const changes = await changeNodes(nodes, call, limitMs, clock);
   requireAccepted(changes, quorumOf(nodes.length), `the ${what}`, [seq('status'), seq('resume')]);
   const after = await probe();
@@ -77,25 +69,18 @@ async function mark(
     .filter((change) => change.outcome !== 'accepted')
     .map((change) => `${change.id} did not take the ${what}: ${change.why}`);
   const outcome = after.hold === null ? 'no hold stands' : `held by ${after.hold.by} on ${after.hold.nodes} nodes`;
-  const record = await recordChange(
-    nodes,
-    {
-      what,
-      reason: options.reason,
-      before: before.hold === null ? 'no hold' : `held by ${before.hold.by}: ${before.hold.reason}`,
-      after: wish,
-      outcome,
-    },
-    options.operator,
-    clock,
-    limitMs,
-  );
+  const unrecorded = await recordChange(options, {
+    what,
+    before: before.hold === null ? 'no hold' : `held by ${before.hold.by}: ${before.hold.reason}`,
+    after: wish,
+    outcome,
+  });
   return {
     leader,
     heldOn,
     before: before.hold,
     after: after.hold,
     nodes: changes,
-    warnings: [...missing, ...(record === '' ? [] : [record])],
+    warnings: [...missing, ...unrecorded],
   };
 }

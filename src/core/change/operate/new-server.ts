@@ -4,15 +4,14 @@ import { advice, seq } from '../../base/steps.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { pause } from '../../nodes/pause.js';
-import { outcomeOf } from '../../nodes/requests.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { describeReply } from '../../protocol/describe.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { NodeRow } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, type InspectOptions } from '../../inspect/view/inspect.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
-import { LeaderAsker, refused, type AskingOptions } from './ask-leader.js';
+import { LeaderAsker, type AskingOptions } from './ask-leader.js';
+import { refused } from './operator-change.js';
 
 const EVERY_MS = 50;
 /** A leader that has changed meanwhile never sees the request, so it is made again. */
@@ -48,7 +47,6 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
     'NOT_PRISTINE',
     `${url} is not empty: ${admission}${admissionWhy ? ` (${admissionWhy})` : ''}`,
     'what a server promised under another name must not be forgotten',
-    EXIT.precondition,
     [advice('use an empty server, or FLUSHALL it if nothing else needs what it holds')],
   );
 }
@@ -56,7 +54,7 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
 export function requireNoAdmission(rows: readonly NodeRow[]): void {
   const busy = rows.find(({ admission }) => admission === 'admitting');
   if (busy === undefined) return;
-  throw refused('ONE_AT_A_TIME', `${busy.id} is being admitted`, 'nodes are changed one at a time', EXIT.safety, [
+  throw refused('ONE_AT_A_TIME', `${busy.id} is being admitted`, 'nodes are changed one at a time', [
     seq('node admit', { on: busy.id }),
   ]);
 }
@@ -69,35 +67,31 @@ export async function requireLeaderReaches(
   server: NodePort,
   options: AskingOptions & InspectOptions & { timeoutMs: number; signal: AbortSignal },
 ): Promise<string[]> {
-  const { clock, signal } = options;
   const asker = new LeaderAsker(options);
   const own = serverOf(requireAnswer(server, await inspectNode(server, options)).runId);
   // The request names no node. So a leader of release 0.1.0 refuses it, and changes nothing.
-  const request = { kind: 'replace', to: '', plan: { url: server.url, node: server.id } };
-  let asked = { id: '', leader: '' };
-  for (const endAt = clock.now() + options.timeoutMs; clock.now() < endAt;) {
-    const leader = clock.now() - asker.askedAt > ASK_AGAIN_MS ? (await inspectCluster(options)).leader : null;
-    if (leader !== null) asked = { id: (await asker.ask(leader, request, ASK_AGAIN_MS)).id, leader: leader.id };
-    await pause(clock, EVERY_MS, signal);
-    signal.throwIfAborted();
-    const outcome = asked.id === '' ? '' : await outcomeOf(asked.id, options);
-    if (outcome === '') continue;
-    if (outcome === `reached: ${own}`) return [];
-    if (outcome.startsWith('refused'))
-      return [`${asked.leader} is of an older release, and could not check beforehand that it reaches ${server.url}`];
-    const what = outcome.startsWith('reached') ? 'it finds another server there' : outcome;
+  const wish = { kind: 'replace', to: '', plan: JSON.stringify({ url: server.url, node: server.id }) };
+  const pace = { everyMs: EVERY_MS, endAt: options.clock.now() + options.timeoutMs, ttlMs: ASK_AGAIN_MS };
+  const outcome = await asker.until(wish, pace, async () => {
+    const answer = await asker.readAnswer();
+    if (answer !== '') return { done: answer };
+    return { ask: asker.sinceAskedMs > ASK_AGAIN_MS ? (await inspectCluster(options)).leader : null };
+  });
+  if (outcome === undefined)
     throw refused(
-      'NODE_UNREACHABLE',
-      `this command reaches ${server.url}, and the leader ${asked.leader} does not: ${what}`,
-      'the leader fills the new server, so the old one stays until the leader reaches the new one',
-      EXIT.noQuorum,
-      [advice(`give --to an address that every sequencer reaches, or open the way from ${asked.leader} to it`)],
+      'REQUEST_UNANSWERED',
+      `no leader said within ${options.timeoutMs} ms whether it reaches ${server.url}`,
+      'the old server stays until the leader reaches the new one',
     );
-  }
+  if (outcome === `reached: ${own}`) return [];
+  const leader = asker.asked.id;
+  if (outcome.startsWith('refused'))
+    return [`${leader} is of an older release, and could not check beforehand that it reaches ${server.url}`];
+  const what = outcome.startsWith('reached') ? 'it finds another server there' : outcome;
   throw refused(
-    'REQUEST_UNANSWERED',
-    `no leader said within ${options.timeoutMs} ms whether it reaches ${server.url}`,
-    'the old server stays until the leader reaches the new one',
-    EXIT.tryAgain,
+    'NODE_UNREACHABLE',
+    `this command reaches ${server.url}, and the leader ${leader} does not: ${what}`,
+    'the leader fills the new server, so the old one stays until the leader reaches the new one',
+    [advice(`give --to an address that every sequencer reaches, or open the way from ${leader} to it`)],
   );
 }

@@ -1,21 +1,56 @@
-// What every change takes that an operator asks a leader for: whom to ask, for how long, what the operator expects, and
-// whom to tell.
-import type { Clock, NodePort, Random } from '../../base/ports.js';
+// What every change by an operator takes, and how it refuses. The steps are always the same: plan (reads only),
+// confirm, apply, read the effect back, and leave an audit record.
+import type { ErrorCode } from '../../base/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../../base/errors.js';
+import type { Random } from '../../base/ports.js';
+import { seq, type NextStep } from '../../base/steps.js';
+import type { Recording } from '../../nodes/audit-record.js';
 
-export interface OperatorChange<Plan> {
-  /** The members that were found. */
-  nodes: readonly NodePort[];
-  /** Of one call to one node. */
-  limitMs: number;
+export interface ChangeOptions extends Recording {
+  expectedCluster?: string;
+  signal?: AbortSignal;
+  dryRun: boolean;
+  /** Called before the first write is sent, and when more is known of what has changed. */
+  changing(state: 'unknown' | 'some', nodes: string[]): void;
+  step(doing: string): void;
+}
+
+/** A change whose effect is waited for. */
+export interface AwaitedChange extends ChangeOptions {
   /** Of the whole change. */
   timeoutMs: number;
-  clock: Clock;
   random: Random;
+}
+
+/** A change that only the leader can make. */
+export interface OperatorChange<Plan> extends AwaitedChange {
   signal: AbortSignal;
   expectedCluster: string;
-  dryRun: boolean;
   expect: { leader?: string; epoch?: number };
   /** Throws when the operator does not agree. */
   confirm(plan: Plan): Promise<void>;
-  step(doing: string): void;
 }
+
+/** A change that is refused before anything was written. */
+export function refused(
+  code: ErrorCode,
+  message: string,
+  why: string,
+  next: readonly NextStep[] = [seq('status')],
+): SeqError {
+  return new SeqError({ code, exit: EXITS[code] ?? EXIT.precondition, message, why, changed: 'nothing', next });
+}
+
+/** The refusals that do not exit as an unmet precondition. */
+const EXITS: Partial<Record<ErrorCode, ExitCode>> = {
+  NO_QUORUM: EXIT.noQuorum,
+  NODE_UNREACHABLE: EXIT.noQuorum,
+  QUORUM_AT_RISK: EXIT.safety,
+  ONE_AT_A_TIME: EXIT.safety,
+  OLD_SERVER_SILENT: EXIT.safety,
+  LEADER_ANSWERS: EXIT.safety,
+  NOT_MEMBER: EXIT.config,
+  SAME_SERVER: EXIT.config,
+  DEADLINE: EXIT.tryAgain,
+  REQUEST_UNANSWERED: EXIT.tryAgain,
+};

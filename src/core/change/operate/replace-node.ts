@@ -2,8 +2,7 @@
 // and tell the leader the new address. Then wait until the leader has noted the new address on a quorum of other nodes
 // (I13: two servers never count as one node), has filled the new server and has admitted it. It replaces one node at a
 // time, and never when fewer than a quorum of other nodes count.
-import { advice, seq, type NextStep } from '../../base/steps.js';
-import { pause } from '../../nodes/pause.js';
+import { advice, seq } from '../../base/steps.js';
 import { createHash } from 'node:crypto';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
@@ -12,13 +11,13 @@ import { displaced, memberOf } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import { refuseUnfit } from './bootstrap.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { nodeMoved, requireExpected } from '../../nodes/change-all.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js';
 import { configurationAmong } from '../../inspect/view/membership.js';
-import type { OperatorChange } from './operator-change.js';
-import { LeaderAsker, refused } from './ask-leader.js';
+import { refused, type OperatorChange } from './operator-change.js';
+import { LeaderAsker } from './ask-leader.js';
 import { inspectNode, requireAnswer, requireEmpty, requireNoAdmission } from './new-server.js';
 import { bounded } from '../../nodes/ask-all.js';
 
@@ -32,9 +31,6 @@ export interface ReplaceOptions extends OperatorChange<ReplacePlan> {
   successor: NodePort;
   /** The operator says that the old server, which does not answer, will never come back. */
   oldIsGone: boolean;
-  reason: string;
-  operator: Operator;
-  changing(state: 'unknown' | 'some', nodes: string[]): void;
 }
 
 export interface ReplacePlan {
@@ -71,31 +67,22 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
   if (plan.old === 'retire') await retire(options, plan);
   options.changing('some', [id]);
   const view = await untilAdmitted(options, plan, startedAt + timeoutMs);
-  const port = (node: NodePort): NodePort => (node.id === id ? options.successor : node);
-  const { margin } = await inspectCluster({
-    nodes: options.nodes.map(port),
-    limitMs,
-    clock,
-    expectedCluster: options.expectedCluster,
-  });
-  const warning = await recordChange(
-    options.nodes.map(port),
+  const nodes = options.nodes.map((node) => (node.id === id ? options.successor : node));
+  const { margin } = await inspectCluster({ nodes, limitMs, clock, expectedCluster: options.expectedCluster });
+  const warnings = await recordChange(
+    { ...options, nodes },
     {
       what: 'node replace',
-      reason: options.reason,
       before: `${id} at ${plan.from}, memory ${plan.oldMemory || 'unknown'}`,
       after: `${id} at ${plan.to}, memory ${view.incarnation}`,
       outcome: `admitted at height ${view.head}`,
       plan: plan.digest,
     },
-    options.operator,
-    clock,
-    limitMs,
   );
   return {
     plan,
     admitted: { waitedMs: Math.round(clock.now() - startedAt), head: view.head, margin },
-    warnings: warning === '' ? [] : [warning],
+    warnings,
   };
 }
 
@@ -113,7 +100,6 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
       'NOT_MEMBER',
       `${id} is no member of the cluster`,
       'a server takes the place of a member; a removed node has no place',
-      EXIT.config,
       [status, seq('cluster resize', { add: `${id}=${successor.url}`, 'dry-run': true })],
     );
   requireExpected(view.leader, options.expect, [status]);
@@ -131,7 +117,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
   const was = probes.find((one) => one.id === id)!.reply;
   // An earlier run has got so far that the node is found at its new address.
   const moved = member?.since !== undefined && member.url === successor.url && old.url === successor.url;
-  if (!moved) refuseSameServer({ old, successor, was, fresh }, status);
+  if (!moved) refuseSameServer(old, was, successor, fresh);
   refuseUnfit([
     ...probes.flatMap((one) =>
       one.reply.outcome === 'accepted' && one.id !== id
@@ -180,7 +166,6 @@ function refuseMoved({ id, successor }: ReplaceOptions, probes: readonly NodePro
 
 /** The leader, if it can admit a node now: on a quorum of other nodes, and no other admission is under way. */
 function leaderThatAdmits(view: ClusterView, id: string): LeaderRow {
-  const status = seq('status');
   const quorum = quorumOf(view.nodes.length);
   const others = view.nodes.filter((row) => row.admitted && row.id !== id);
   if (others.length < quorum)
@@ -188,33 +173,24 @@ function leaderThatAdmits(view: ClusterView, id: string): LeaderRow {
       'QUORUM_AT_RISK',
       `without ${id} only ${others.length} of the ${quorum} nodes needed count: ${view.reason}`,
       'a leader must prove itself on a quorum of others before it admits a node',
-      EXIT.safety,
-      [status],
     );
   if (view.leader === null)
     throw refused(
       'NO_LEADER',
       'nobody leads, and only a leader fills and admits a node',
       'a new server is made a node by the leader alone',
-      EXIT.precondition,
-      [status],
     );
   requireNoAdmission(view.nodes.filter((row) => row.id !== id));
   return view.leader;
 }
 
-function refuseSameServer(
-  { old, successor, was, fresh }: { old: NodePort; successor: NodePort; was: NodeReply<NodeView>; fresh: NodeView },
-  status: NextStep,
-): void {
+function refuseSameServer(old: NodePort, was: NodeReply<NodeView>, successor: NodePort, fresh: NodeView): void {
   const server = serverOf(fresh.runId);
   if (server === '' || was.outcome !== 'accepted' || serverOf(was.value.runId) !== server) return;
   throw refused(
     'SAME_SERVER',
     `${successor.url} and ${old.url} are the same server`,
     'a server cannot take its own place',
-    EXIT.config,
-    [status],
   );
 }
 
@@ -223,7 +199,6 @@ function oldIsSilent(old: NodePort, was: NodeReply<NodeView>): SeqError {
     'OLD_SERVER_SILENT',
     `${old.id} at ${old.url} does not answer, so it cannot be retired: ${describeReply(was)}`,
     'if it came back, sequencers that still use its address would count two servers as one node',
-    EXIT.safety,
     [advice('bring it back, or stop it for good'), advice(`then add --old-server-is-gone`)],
   );
 }
@@ -266,14 +241,15 @@ async function retire({ nodes, id, limitMs, clock, step }: ReplaceOptions, plan:
  * when the leader changes, or when the request was too early. A sequencer that was started with the old address may
  * become leader before anybody tells it the new one. Without a request it would go on without that node for ever.
  */
-async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, until: number): Promise<NodeView> {
-  const { nodes, id, successor, limitMs, clock, signal, expectedCluster } = options;
+async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: number): Promise<NodeView> {
+  const { nodes, id, successor, limitMs, clock, expectedCluster } = options;
   const others = nodes.filter((node) => node.id !== id);
   const asker = new LeaderAsker({ ...options, nodes: others });
   let told = '';
   let seen = '';
   let stillSince = clock.now();
-  for (;;) {
+  const wish = { kind: 'replace', to: id, plan: JSON.stringify({ url: plan.to }) };
+  const counting = await asker.until(wish, { everyMs: EVERY_MS, endAt, ttlMs: ASK_AGAIN_MS }, async () => {
     const reply = await inspectNode(successor, { limitMs, clock });
     const view = reply.outcome === 'accepted' ? reply.value : null;
     const admitted = view?.admission === 'admitted';
@@ -283,7 +259,7 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, until: 
     // know the new address.
     const ask =
       view !== null &&
-      clock.now() - asker.askedAt > ASK_AGAIN_MS &&
+      asker.sinceAskedMs > ASK_AGAIN_MS &&
       (view.admission !== 'admitting' || clock.now() - stillSince > ASK_AGAIN_MS);
     // Once the new server is admitted, its lock is one of those that show who leads.
     const present = admitted ? [...others, successor] : nodes;
@@ -291,7 +267,8 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, until: 
       admitted || ask
         ? (await inspectWithProbes({ nodes: present, limitMs, clock, expectedCluster })).view.leader
         : null;
-    if (admitted && leader !== null && view.lock?.owner === leader.owner && view.epoch === leader.epoch) return view;
+    if (admitted && leader !== null && view.lock?.owner === leader.owner && view.epoch === leader.epoch)
+      return { done: view };
     told =
       view === null
         ? describeReply(reply)
@@ -299,12 +276,9 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, until: 
     const refusal = view?.admission === 'pristine' ? await asker.readRefusal() : '';
     if (refusal !== '') told += `; ${refusal}`;
     options.step(`waiting for the leader to fill and admit ${plan.to}: ${told}`);
-    if (clock.now() >= until) break;
-    if (ask && leader !== null)
-      await asker.ask(leader, { kind: 'replace', to: id, plan: { url: plan.to } }, ASK_AGAIN_MS);
-    await pause(clock, EVERY_MS);
-    signal.throwIfAborted();
-  }
+    return { ask: ask ? leader : null };
+  });
+  if (counting !== undefined) return counting;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
     exit: EXIT.partial,

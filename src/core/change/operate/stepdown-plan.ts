@@ -2,12 +2,12 @@
 // sections 5 and 6). Pure. A target that is unknown or not ready is refused by name: nothing is released before another
 // sequencer can take over.
 import { blank, seq, type NextStep } from '../../base/steps.js';
-import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
 import { leaderWatchMs } from '../../inspect/view/lease.js';
+import { refused } from './operator-change.js';
 
 /**
  * A presence record is renewed every poll (500 ms at most) and lives for 3 s. With less than this left, several
@@ -50,8 +50,7 @@ export interface StepdownPlan {
 
 export interface StepdownWish {
   to?: string;
-  expectLeader?: string;
-  expectEpoch?: Epoch;
+  expect?: { leader?: string; epoch?: Epoch };
   /** The commands that start sequencers again, when they are known. */
   startSequencers?: () => NextStep[];
 }
@@ -81,33 +80,19 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
   };
 }
 
-function refused(code: ErrorCode, message: string, why: string, next: readonly NextStep[]): SeqError {
-  return new SeqError({ code, exit: EXIT.precondition, message, why, changed: 'nothing', next });
-}
-
 /** The leader that the operator means. */
 function leaderOf(view: ClusterView, wish: StepdownWish): LeaderRow {
   const { leader } = view;
-  const status = [seq('status')];
-  if (leader === null) throw nobodyLeads(view, status);
-  if (wish.expectLeader !== undefined && wish.expectLeader !== leader.id)
-    throw refused(
-      'EXPECTATION',
-      `${leader.id} leads, not ${wish.expectLeader}`,
-      '--expect-leader does not fit',
-      status,
-    );
-  if (wish.expectEpoch !== undefined && wish.expectEpoch !== leader.epoch)
-    throw refused(
-      'EXPECTATION',
-      `the epoch is ${leader.epoch}, not ${wish.expectEpoch}`,
-      '--expect-epoch does not fit',
-      status,
-    );
+  const { expect = {} } = wish;
+  if (leader === null) throw nobodyLeads(view);
+  if (expect.leader !== undefined && expect.leader !== leader.id)
+    throw refused('EXPECTATION', `${leader.id} leads, not ${expect.leader}`, '--expect-leader does not fit');
+  if (expect.epoch !== undefined && expect.epoch !== leader.epoch)
+    throw refused('EXPECTATION', `the epoch is ${leader.epoch}, not ${expect.epoch}`, '--expect-epoch does not fit');
   return leader;
 }
 
-function nobodyLeads(view: ClusterView, status: NextStep[]): SeqError {
+function nobodyLeads(view: ClusterView): SeqError {
   const admitted = view.nodes.filter((n) => n.admitted).length;
   if (!view.leaderKnown || view.verdict === 'UNKNOWN' || admitted < view.quorum)
     return new SeqError({
@@ -123,7 +108,7 @@ function nobodyLeads(view: ClusterView, status: NextStep[]): SeqError {
     'NO_LEADER',
     `there is no leader to step down: ${view.reason}`,
     'leadership is free, or moving right now',
-    view.next.length > 0 ? view.next : status,
+    view.next.length > 0 ? view.next : [seq('status')],
   );
 }
 

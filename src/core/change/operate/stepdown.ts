@@ -3,38 +3,26 @@
 // under a higher epoch. An outcome that is not known is reported as unknown, never as done or as refused.
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import type { Clock, NodePort, Random } from '../../base/ports.js';
-import { describeReplies } from '../../protocol/describe.js';
-import { type Epoch, type Height, type NodeReply, sequencerOf } from '../../protocol/types.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import type { ClusterView } from '../../inspect/view/cluster-view.js';
+import { poll, sleep } from '../../nodes/pause.js';
+import { type Epoch, type Height, sequencerOf } from '../../protocol/types.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { requireTimeToWatch } from './free-locks.js';
-import { failWhenRefused } from './ask-leader.js';
+import { callAll, leaveRequest, notTaken, unlessRefused, withdrawRequest, type Replies } from './ask-leader.js';
+import type { AwaitedChange } from './operator-change.js';
 import { planStepdown, type StepdownPlan, type StepdownWish } from './stepdown-plan.js';
 import { watchChain, type Succession } from './stepdown-watch.js';
 
-export interface StepdownOptions extends StepdownWish {
-  nodes: readonly NodePort[];
-  limitMs: number;
-  /** For the whole hand-over, from the moment the request goes out. */
-  timeoutMs: number;
-  clock: Clock;
-  random: Random;
-  signal?: AbortSignal;
-  expectedCluster?: string;
-  reason: string;
-  operator: Operator;
+export interface StepdownOptions extends StepdownWish, AwaitedChange {
   /** Delete the lock of a leader that does not answer, instead of asking it. */
   revoke: boolean;
   /** The operator's --timeout, which also limits how long a leader is watched before a revoke. */
   mostWatchMs?: number;
-  dryRun: boolean;
   /** Shows the plan and asks; throws when the answer is no. */
   confirm: (plan: StepdownPlan) => Promise<void>;
-  changing: () => void;
-  step: (doing: string) => void;
 }
 
 export interface StepdownDone {
@@ -59,12 +47,7 @@ const HANDOVER_MS = 2000;
 export async function stepDown(options: StepdownOptions): Promise<StepdownDone> {
   const { nodes, limitMs, clock } = options;
   options.step('asking every node who leads');
-  const { view, probes } = await inspectWithProbes({
-    nodes,
-    limitMs,
-    clock,
-    expectedCluster: options.expectedCluster,
-  });
+  const { view, probes } = await probe(options);
   refuseNoAnswer(view);
   const plan = planStepdown(view, probes, options);
   if (options.revoke) await refuseAliveLeader(options, plan);
@@ -84,13 +67,16 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
         sleep(options, options.revoke ? WATCH_SLACK_MS : 2 * (plan.blockTimeMs ?? 1000) + WATCH_SLACK_MS),
       ]);
     }
-    const id = options.random.hex(8);
     options.step(options.revoke ? `taking the lock of ${plan.leader.id}` : `asking ${plan.leader.id} to step down`);
-    options.changing();
-    const sent = options.revoke ? await revokeLock(options, plan) : await sendRequest(options, plan, id);
-    if (sent.landed === 0 && sent.maybe === 0) throw notTaken(options, plan, sent.replies);
+    options.changing('unknown', []);
+    const { id, replies } = await send(options, plan);
+    const refusal = notTaken(replies, plan.leader, options.revoke ? 'release' : 'request', seq('status'));
+    if (refusal !== null) throw refusal;
     options.step(`waiting until a successor of ${plan.leader.id} has committed a block`);
-    const succession = await successionOrRefusal(watch.succession, options, plan, id);
+    const inTime = () => Promise.race([watch.succession, sleep(options, options.timeoutMs).then(() => null)]);
+    const succession = await (options.revoke
+      ? inTime()
+      : unlessRefused(options, { id, leader: plan.leader.id }, inTime));
     if (succession === null) throw await explainSilence(options, plan, id, watch.height());
     return await settle(options, plan, id, succession);
   } finally {
@@ -98,103 +84,15 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   }
 }
 
-/** Null: neither came in time. */
-async function successionOrRefusal(
-  succession: Promise<Succession | null>,
-  options: StepdownOptions,
-  plan: StepdownPlan,
-  id: string,
-): Promise<Succession | null> {
-  const over = new AbortController();
-  const request = { id, leader: plan.leader.id, next: seq('status') };
-  const refused = options.revoke
-    ? []
-    : [failWhenRefused({ ...options, ...request }, over.signal).then((): null => null)];
-  try {
-    return await Promise.race([succession, sleep(options, options.timeoutMs).then((): null => null), ...refused]);
-  } finally {
-    over.abort();
-  }
+/** A revoke makes no request, so its id is ''. The owner token names one term: the lock of any other term stays. */
+async function send(options: StepdownOptions, { leader, to }: StepdownPlan): Promise<{ id: string; replies: Replies }> {
+  if (!options.revoke) return leaveRequest(options, leader, { kind: 'stepdown', to, plan: '' }, options.timeoutMs);
+  const handover = { to, ttlMs: HANDOVER_MS };
+  return { id: '', replies: await callAll(options, { script: 'release_lock', owner: leader.owner, handover }) };
 }
 
-// --- sending
-
-interface Sent {
-  landed: number;
-  maybe: number;
-  replies: { node: string; reply: NodeReply<unknown> }[];
-}
-
-async function sendRequest(options: StepdownOptions, plan: StepdownPlan, id: string): Promise<Sent> {
-  const { leader, to } = plan;
-  const request = {
-    id,
-    kind: 'stepdown' as const,
-    to,
-    plan: '',
-    by: options.operator.by,
-    reason: options.reason,
-    epoch: leader.epoch,
-  };
-  // The node checks the expectation in the same step that stores the request. A check here would be a moment too early.
-  return counted(
-    await onAll(options, (node) =>
-      node.call(
-        {
-          script: 'request_leader',
-          request,
-          ttlMs: Math.max(1, Math.round(options.timeoutMs)),
-          expect: { leader: leader.id, epoch: leader.epoch },
-        },
-        options.limitMs,
-      ),
-    ),
-  );
-}
-
-/** The owner token names one term. The lock of any other term stays. */
-async function revokeLock(options: StepdownOptions, plan: StepdownPlan): Promise<Sent> {
-  const handover = { to: plan.to, ttlMs: HANDOVER_MS };
-  return counted(
-    await onAll(options, (node) =>
-      node.call({ script: 'release_lock', owner: plan.leader.owner, handover }, options.limitMs),
-    ),
-  );
-}
-
-async function onAll(
-  options: StepdownOptions,
-  call: (node: NodePort) => Promise<NodeReply<unknown>>,
-): Promise<Sent['replies']> {
-  const replies = await askAll(options.nodes, call, options);
-  return replies.map((reply, i) => ({ node: options.nodes[i]!.id, reply }));
-}
-
-function counted(replies: Sent['replies']): Sent {
-  return {
-    replies,
-    landed: replies.filter((r) => r.reply.outcome === 'accepted').length,
-    maybe: replies.filter((r) => r.reply.outcome === 'unknown').length,
-  };
-}
-
-function notTaken(options: StepdownOptions, plan: StepdownPlan, replies: Sent['replies']): SeqError {
-  const moved = replies.some(
-    ({ reply }) => reply.outcome === 'refused' && (reply.reason === 'EXPECTATION' || reply.reason === 'FENCING_ERROR'),
-  );
-  return new SeqError({
-    code: moved ? 'EXPECTATION' : 'REQUEST_REFUSED',
-    exit: moved ? EXIT.precondition : EXIT.tryAgain,
-    message:
-      `no node took the ${options.revoke ? 'release' : 'request'}: ` +
-      `${describeReplies(replies, options.nodes.length, 'took it')}`,
-    why: moved
-      ? `${plan.leader.id} no longer leads under epoch ${plan.leader.epoch}`
-      : 'every node refused before anything was written',
-    changed: 'nothing',
-    next: [seq('status')],
-    retryable: true,
-  });
+function probe({ nodes, limitMs, clock, expectedCluster }: StepdownOptions): ReturnType<typeof inspectWithProbes> {
+  return inspectWithProbes({ nodes, limitMs, clock, expectedCluster });
 }
 
 /**
@@ -206,12 +104,7 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
   options.step(`watching whether ${leader.id} still writes`);
   const startedAt = options.clock.now();
   await sleep(options, watchMs);
-  const { view } = await inspectWithProbes({
-    nodes: options.nodes,
-    limitMs: options.limitMs,
-    clock: options.clock,
-    expectedCluster: options.expectedCluster,
-  });
+  const { view } = await probe(options);
   const now = view.leader;
   if (now === null || now.owner !== leader.owner) {
     throw new SeqError({
@@ -241,8 +134,6 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
   });
 }
 
-// --- what became of it
-
 async function settle(
   options: StepdownOptions,
   plan: StepdownPlan,
@@ -254,7 +145,7 @@ async function settle(
   const by = successor ?? 'an unknown sequencer';
   if (successor === leader.id) throw await cameBack(options, plan, id, succession);
   const outcome = `${by} committed height ${succession.height} under epoch ${succession.epoch}`;
-  const warning = await audit(options, plan, succession.epoch, outcome);
+  const warnings = await audit(options, plan, succession.epoch, outcome);
   if (successor === null || (plan.named && successor !== to)) {
     throw new SeqError({
       code: 'WRONG_SUCCESSOR',
@@ -270,7 +161,7 @@ async function settle(
   }
   const { blockTimeMs } = plan;
   const gapBlocks = blockTimeMs === null ? null : Math.max(0, Math.round(succession.gapMs / blockTimeMs) - 1);
-  return { plan, done: { ...succession, to: successor, gapBlocks }, warnings: warning === '' ? [] : [warning] };
+  return { plan, done: { ...succession, to: successor, gapBlocks }, warnings };
 }
 
 /** Nothing was committed under a higher epoch in time. Is everything as before, or is the outcome unknown? */
@@ -278,17 +169,17 @@ async function explainSilence(
   options: StepdownOptions,
   plan: StepdownPlan,
   id: string,
-  height: Height,
+  before: Height,
 ): Promise<SeqError> {
   const { leader } = plan;
   const withdrawn = options.revoke ? false : await withdraw(options, id);
-  const before = height;
   // A leader that was reading the request at this moment steps down within two node timeouts. If it goes on committing,
   // it did not read it.
-  const { view } = await patientProbe(
-    options,
-    (seen) => seen.leader?.owner !== leader.owner || (seen.committed?.height ?? 0) > before + 1,
-  );
+  let view!: ClusterView;
+  await poll(options, { everyMs: 50, endAt: options.clock.now() + 3000 }, async () => {
+    ({ view } = await probe(options));
+    return view.leader?.owner !== leader.owner || (view.committed?.height ?? 0) > before + 1 ? true : undefined;
+  });
   const limit = `within ${Math.round(options.timeoutMs)} ms`;
   if (withdrawn && view.leader?.owner === leader.owner && (view.committed?.height ?? 0) > before + 1) {
     return new SeqError({
@@ -336,11 +227,8 @@ async function cameBack(
   succession: Succession,
 ): Promise<SeqError> {
   const { leader } = plan;
-  const replies = await onAll(options, (node) => node.call({ script: 'inspect' }, options.limitMs));
-  const waiting = replies.some(
-    ({ reply }) =>
-      reply.outcome === 'accepted' && (reply.value as { request: { id: string } | null }).request?.id === id,
-  );
+  const replies = await askAll(options.nodes, (node) => node.call({ script: 'inspect' }, options.limitMs), options);
+  const waiting = replies.some((reply) => reply.outcome === 'accepted' && reply.value.request?.id === id);
   if (!options.revoke && waiting && (await withdraw(options, id))) {
     return new SeqError({
       code: 'EXPECTATION',
@@ -383,58 +271,18 @@ async function writerOf(options: StepdownOptions, height: Height, hash: string, 
 
 /** Removes the request. True when every node answers that it does not hold it any more. */
 async function withdraw(options: StepdownOptions, id: string): Promise<boolean> {
-  const replies = await onAll(options, (node) => node.call({ script: 'clear_request', id }, options.limitMs));
+  const replies = await withdrawRequest(options, id);
   return replies.every(
     ({ reply }) => reply.outcome === 'accepted' || (reply.outcome === 'refused' && reply.reason === 'NOT_ADMITTED'),
   );
 }
 
-async function patientProbe(
-  options: StepdownOptions,
-  until: (view: Awaited<ReturnType<typeof inspectWithProbes>>['view']) => boolean,
-) {
-  const deadline = options.clock.now() + 3000;
-  for (;;) {
-    const seen = await inspectWithProbes({
-      nodes: options.nodes,
-      limitMs: options.limitMs,
-      clock: options.clock,
-      expectedCluster: options.expectedCluster,
-    });
-    if (until(seen.view) || options.clock.now() >= deadline) return seen;
-    await sleep(options, 50);
-  }
-}
-
-function audit(options: StepdownOptions, plan: StepdownPlan, epoch: Epoch, outcome: string): Promise<string> {
-  return recordChange(
-    options.nodes,
-    {
-      what: options.revoke ? 'stepdown --revoke' : 'stepdown',
-      reason: options.reason,
-      outcome,
-      epoch: String(plan.leader.epoch),
-      before: `${plan.leader.id} under epoch ${plan.leader.epoch}, height ${plan.height}`,
-      after: `epoch ${epoch}`,
-    },
-    options.operator,
-    options.clock,
-    options.limitMs,
-  );
-}
-
-/** Rejects with the signal's reason. */
-function sleep({ clock, signal }: StepdownOptions, ms: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => {
-      cancel();
-      reject(signal?.reason as Error);
-    };
-    const cancel = clock.after(ms, () => {
-      signal?.removeEventListener('abort', onAbort);
-      resolve();
-    });
-    if (signal?.aborted) onAbort();
-    else signal?.addEventListener('abort', onAbort, { once: true });
+function audit(options: StepdownOptions, plan: StepdownPlan, epoch: Epoch, outcome: string): Promise<string[]> {
+  return recordChange(options, {
+    what: options.revoke ? 'stepdown --revoke' : 'stepdown',
+    outcome,
+    epoch: String(plan.leader.epoch),
+    before: `${plan.leader.id} under epoch ${plan.leader.epoch}, height ${plan.height}`,
+    after: `epoch ${epoch}`,
   });
 }

@@ -2,33 +2,25 @@
 // leader's own term carries it out and records the outcome in the audit log. This side writes no block.
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { askAll, bounded } from '../../nodes/ask-all.js';
-import type { Operator } from '../../nodes/audit-record.js';
-import { pause } from '../../nodes/pause.js';
-import type { NodePort, Random } from '../../base/ports.js';
-import { describeReplies } from '../../protocol/describe.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { poll } from '../../nodes/pause.js';
+import { outcomeOf } from '../../nodes/requests.js';
 import { quorumOf } from '../../protocol/quorum.js';
-import type { LeaderRequest, NodeReply } from '../../protocol/types.js';
+import type { LeaderRequest } from '../../protocol/types.js';
 import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
+import { leaveRequest, notTaken, withdrawRequest } from '../operate/ask-leader.js';
+import type { AwaitedChange } from '../operate/operator-change.js';
 import type { TermOutcome } from './by-own-term.js';
-import type { EvidenceOptions } from './evidence.js';
 import type { Hand, RepairPlan } from './plan.js';
 
-export interface LeaderRepairOptions extends EvidenceOptions {
-  random: Random;
-  operator: Operator;
-  reason: string;
-  timeoutMs: number;
-  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
+export interface LeaderRepairOptions extends AwaitedChange {
+  /** Every node refused: nothing was changed after all. */
   unchanged: () => void;
-  step: (doing: string) => void;
 }
 
 const POLL_MS = 50;
 /** A request that vanished without a record is given up after this long. Its record is written before its removal. */
 const GONE_MS = 2000;
-/** This many audit records are searched for the leader's answer. */
-const AUDIT_READ = 50;
 
 /** Who is asked, in which term, and how one repair is told from another. */
 interface Asked {
@@ -47,11 +39,18 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
       changed: 'nothing',
       next: [],
     });
-  const asked: Asked = { leader: plan.hand.leader, id: options.random.hex(8) };
-  await refuseSecond(asked, options);
-  options.step(`asking ${asked.leader.id} to repair`);
+  const { leader } = plan.hand;
+  await refuseSecond(leader, options);
+  options.step(`asking ${leader.id} to repair`);
   options.changing('unknown', []);
-  await leaveRequest(plan, asked, options);
+  const wish = { kind: 'repair', to: '', plan: writeOrder(orderFor(plan, options)) };
+  const { id, replies } = await leaveRequest(options, leader, wish, options.timeoutMs);
+  const refusal = notTaken(replies, leader, 'request', seq('repair plan'));
+  if (refusal !== null) {
+    options.unchanged();
+    throw refusal;
+  }
+  const asked: Asked = { leader, id };
   options.step(`waiting for ${asked.leader.id} to carry it out`);
   const askedAt = options.clock.now();
   const outcome = await answerOf(asked.id, options);
@@ -61,7 +60,7 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
 }
 
 /** The leader carries out one repair at a time. */
-async function refuseSecond({ leader }: Asked, options: LeaderRepairOptions): Promise<void> {
+async function refuseSecond(leader: Asked['leader'], options: LeaderRepairOptions): Promise<void> {
   const { requests } = await requestsOn(options);
   const other = requests.find((one) => one.kind === 'repair' && one.epoch === leader.epoch);
   if (other === undefined) return;
@@ -70,46 +69,6 @@ async function refuseSecond({ leader }: Asked, options: LeaderRepairOptions): Pr
     exit: EXIT.tryAgain,
     message: `${other.by} has asked ${leader.id} for a repair, and it is not done yet`,
     why: 'the leader carries out one repair at a time',
-    changed: 'nothing',
-    next: [seq('repair plan')],
-    retryable: true,
-  });
-}
-
-/** Puts the request on the nodes. One node that took it, or may have taken it, is enough: the leader reads them all. */
-async function leaveRequest(plan: RepairPlan, { leader, id }: Asked, options: LeaderRepairOptions): Promise<void> {
-  const { nodes, limitMs, clock } = options;
-  const request: LeaderRequest = {
-    id,
-    kind: 'repair',
-    to: '',
-    plan: writeOrder(orderFor(plan, options)),
-    by: options.operator.by,
-    reason: options.reason,
-    epoch: leader.epoch,
-  };
-  const call = (node: NodePort): Promise<NodeReply<unknown>> =>
-    node.call(
-      {
-        script: 'request_leader',
-        request,
-        ttlMs: Math.max(1, Math.round(options.timeoutMs)),
-        expect: { leader: leader.id, epoch: leader.epoch },
-      },
-      limitMs,
-    );
-  const answers = await askAll(nodes, call, { limitMs, clock });
-  const replies = answers.map((reply, i) => ({ node: nodes[i]!.id, reply }));
-  if (replies.some(({ reply }) => reply.outcome !== 'refused')) return;
-  options.unchanged();
-  const moved = replies.some(({ reply }) => reply.outcome === 'refused' && reply.reason === 'EXPECTATION');
-  throw new SeqError({
-    code: moved ? 'EXPECTATION' : 'REQUEST_REFUSED',
-    exit: moved ? EXIT.precondition : EXIT.tryAgain,
-    message: `no node took the request: ${describeReplies(replies, nodes.length, 'took it')}`,
-    why: moved
-      ? `${leader.id} no longer leads under epoch ${leader.epoch}`
-      : 'every node refused before anything was written',
     changed: 'nothing',
     next: [seq('repair plan')],
     retryable: true,
@@ -132,12 +91,7 @@ function orderFor(plan: RepairPlan, { timeoutMs }: LeaderRepairOptions): RepairO
 
 /** Takes a request back that the leader did not answer in time. What the leader did until now is unknown. */
 async function withdraw({ leader, id }: Asked, waitedMs: number, options: LeaderRepairOptions): Promise<SeqError> {
-  const { nodes, limitMs, clock } = options;
-  const replies = await askAll(nodes, (node) => node.call({ script: 'clear_request', id }, limitMs), {
-    limitMs,
-    clock,
-  });
-  const withdrawn = replies.some((reply) => reply.outcome === 'accepted');
+  const withdrawn = (await withdrawRequest(options, id)).some(({ reply }) => reply.outcome === 'accepted');
   return new SeqError({
     code: 'REPAIR_UNANSWERED',
     exit: EXIT.outcomeUnknown,
@@ -200,26 +154,17 @@ async function requestsOn({
 
 /** The record that the leader writes at the end of the request. Null when none came in time. */
 async function answerOf(id: string, options: LeaderRepairOptions): Promise<string | null> {
-  const { nodes, limitMs, clock, signal, timeoutMs } = options;
-  const until = clock.now() + timeoutMs + 500;
+  const { nodes, clock, timeoutMs } = options;
   let goneAt: number | null = null;
-  for (;;) {
-    for (const node of nodes) {
-      const read =
-        node.readAudit === undefined ? null : await bounded(node.readAudit(AUDIT_READ, limitMs), limitMs, clock);
-      const record =
-        read?.outcome === 'accepted'
-          ? read.value.find((one) => one['what'] === 'request' && one['id'] === id)
-          : undefined;
-      if (record !== undefined) return record['outcome'] ?? '';
-    }
+  const answer = await poll(options, { everyMs: POLL_MS, endAt: clock.now() + timeoutMs + 500 }, async () => {
+    const outcome = await outcomeOf(id, options);
+    if (outcome !== '') return outcome;
     // A request stays until its outcome is recorded. If it is gone without a record, another operator's request
     // replaced it, or it has expired. A node that does not answer proves nothing.
     const { requests, answered } = await requestsOn(options);
     if (requests.some((one) => one.id === id) || answered < quorumOf(nodes.length)) goneAt = null;
     else goneAt ??= clock.now();
-    if (clock.now() >= until || (goneAt !== null && clock.now() - goneAt > GONE_MS)) return null;
-    await pause(clock, POLL_MS);
-    signal?.throwIfAborted();
-  }
+    return goneAt !== null && clock.now() - goneAt > GONE_MS ? null : undefined;
+  });
+  return answer ?? null;
 }

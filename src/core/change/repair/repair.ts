@@ -3,28 +3,18 @@
 // ever writes. Success means that the nodes were read again and are in order.
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import type { Random } from '../../base/ports.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { recordChange } from '../../nodes/audit-record.js';
 import { displaced } from '../../protocol/configuration.js';
 import { nodeMoved, requireExpectedOf } from '../../nodes/change-all.js';
 import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evidence.js';
 import { planRepair, type Hand, type RepairPlan, type RepairWish } from './plan.js';
-import { repairByLeader } from './by-leader.js';
+import { repairByLeader, type LeaderRepairOptions } from './by-leader.js';
 import { repairByTerm, type RepairedNode, type TermOutcome } from './by-own-term.js';
 
-export interface RepairOptions extends EvidenceOptions, RepairWish {
-  random: Random;
-  operator: Operator;
-  reason: string;
+export interface RepairOptions extends EvidenceOptions, RepairWish, Omit<LeaderRepairOptions, 'expectedCluster'> {
   host: string;
   expect: { leader?: string; epoch?: number };
-  dryRun: boolean;
-  /** For the leader's part. */
-  timeoutMs: number;
   confirm: (plan: RepairPlan) => Promise<void>;
-  changing: (state: 'unknown' | 'some', nodes: string[]) => void;
-  unchanged: () => void;
-  step: (doing: string) => void;
 }
 
 export interface Repaired {
@@ -80,7 +70,7 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
     unfinished.length === 0
       ? `repaired by ${by} under epoch ${result.epoch}`
       : `not finished: ${unfinished.join('; ')}`;
-  const warning = await recordRepair(plan, result, outcome, options);
+  const warnings = await recordRepair(plan, result, outcome, options);
   if (unfinished.length > 0)
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
@@ -97,7 +87,7 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
     plan,
     done: { by, epoch: result.epoch, nodes: result.nodes, blocks, ms },
     after,
-    warnings: warning === '' ? [] : [warning],
+    warnings,
   };
 }
 
@@ -143,26 +133,24 @@ function unfinishedWork(plan: RepairPlan, result: TermOutcome, after: RepairPlan
   ];
 }
 
-/** Writes the audit record. Returns the warning when a node did not take it, '' otherwise. */
-function recordRepair(plan: RepairPlan, result: TermOutcome, outcome: string, options: RepairOptions): Promise<string> {
+/** Writes the audit record. Returns warnings. */
+function recordRepair(
+  plan: RepairPlan,
+  result: TermOutcome,
+  outcome: string,
+  options: RepairOptions,
+): Promise<string[]> {
   const removed = (one: RepairPlan['steps'][number]): string => (one.removes === '' ? '' : `; ${one.removes}`);
   const before = plan.steps.map((one) => `${one.node} ${one.kind} ${one.from}-${one.to}: ${one.why}${removed(one)}`);
   const chosen = plan.chosen.map((one) => `${one.height}:${one.hash}`).join(', ');
-  return recordChange(
-    options.nodes,
-    {
-      what: 'repair',
-      reason: options.reason,
-      plan: plan.digest,
-      outcome: outcome.slice(0, 1000),
-      epoch: String(result.epoch),
-      before: before.join('\n').slice(0, 4000),
-      after: `height ${result.height} ${result.hash}${chosen === '' ? '' : `; chosen ${chosen}`}`,
-    },
-    options.operator,
-    options.clock,
-    options.limitMs,
-  );
+  return recordChange(options, {
+    what: 'repair',
+    plan: plan.digest,
+    outcome: outcome.slice(0, 1000),
+    epoch: String(result.epoch),
+    before: before.join('\n').slice(0, 4000),
+    after: `height ${result.height} ${result.hash}${chosen === '' ? '' : `; chosen ${chosen}`}`,
+  });
 }
 
 /** Why nobody may write now. Some causes end by themselves, so a retry helps. The others need an operator. */

@@ -40,7 +40,7 @@ const AUDIT_READ = 1000;
 const ORPHANS_READ = 100;
 
 export async function undoRepair(options: RepairOptions): Promise<Undone> {
-  const { clock, nodes, limitMs, step } = options;
+  const { step } = options;
   step('reading what every node holds, and the last repair');
   const last = await lastRepair(options);
   const evidence = await gatherEvidence(options);
@@ -80,21 +80,14 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
     bad.length === 0
       ? `height ${found.block.height} is ${found.block.hash} again`
       : `not finished: ${bad.map((node) => `${node.node}: ${node.why}`).join('; ')}`;
-  const warning = await recordChange(
-    nodes,
-    {
-      what: 'repair undo',
-      reason: options.reason,
-      plan: plan.digest,
-      outcome,
-      epoch: String(result.epoch),
-      before: `height ${last.height} ${last.hash}`,
-      after: `height ${result.height} ${result.hash}`,
-    },
-    options.operator,
-    clock,
-    limitMs,
-  );
+  const unrecorded = await recordChange(options, {
+    what: 'repair undo',
+    plan: plan.digest,
+    outcome,
+    epoch: String(result.epoch),
+    before: `height ${last.height} ${last.hash}`,
+    after: `height ${result.height} ${result.hash}`,
+  });
   if (bad.length > 0 || after.steps.length > 0) {
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
@@ -112,7 +105,7 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
     plan,
     why: '',
     done: { by: result.owner, epoch: result.epoch },
-    warnings: [...warnings, ...(warning === '' ? [] : [warning])],
+    warnings: [...warnings, ...unrecorded],
   };
 }
 

@@ -4,7 +4,7 @@ import { advice, inLane, seq, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { recordChange } from '../../nodes/audit-record.js';
-import { pause } from '../../nodes/pause.js';
+import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../members/lane-nodes.js';
 import {
   drainOrder,
@@ -106,7 +106,7 @@ async function order(
   change: { before: string; after: string },
   options: SteerOptions & { id: string },
 ): Promise<string[]> {
-  const { id, nodes, operator, clock, limitMs, reason } = options;
+  const { id, nodes } = options;
   options.step(`leaving the order for ${id} on the nodes`);
   options.changing('unknown', []);
   const stored = await askProcessLane(options, call);
@@ -116,14 +116,12 @@ async function order(
       'it counts when a quorum has it, and silent nodes may have it',
     );
   options.changing('some', [...stored.keys()]);
-  const record = { what: 'lane drain', reason, ...change, outcome: 'asked' };
-  return [await recordChange(nodes, record, operator, clock, limitMs)].filter((warning) => warning !== '');
+  return recordChange(options, { what: 'lane drain', ...change, outcome: 'asked' });
 }
 
 /** After a pause, what the process says of itself. Null: too few nodes show it. */
 async function recordOf({ id, instance }: FleetMember, options: SteerOptions): Promise<FleetMember | null> {
-  await pause(options.clock, POLL_MS, options.signal);
-  options.signal.throwIfAborted();
+  await sleep(options, POLL_MS);
   const record = newestRecords((await processViews(options)) ?? []).find((one) => one.id === id);
   const now = record === undefined ? null : memberOf(record);
   if (now === null || now.instance === instance) return now;

@@ -1,17 +1,17 @@
 // `seq lane move`, `pin`, `unpin` and `balance` (docs/LANES.md). They move nothing themselves: they write into the
 // registry where a lane belongs, and watch its leader hand it over. So a command that is broken off leaves nothing half
 // done, and two of them cannot pull a lane to and fro.
-import { seq, shellLine, type NextStep } from '../../base/steps.js';
-import type { ErrorCode } from '../../base/error-codes.js';
+import { seq, shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { recordChange } from '../../nodes/audit-record.js';
-import { pause } from '../../nodes/pause.js';
+import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../members/lane-nodes.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { placementOrder } from '../../fleet/placement.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { changeLanes, readRegistry, type Registry } from '../../fleet/registry.js';
 import { laneNotFound } from '../members/remove-lanes.js';
+import { refused } from '../operate/operator-change.js';
 import {
   processViews,
   readLeads,
@@ -94,19 +94,16 @@ function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): Lan
   refuseNewerEntries({ lanes, possible: lanes }, wish.names);
   const gone = named((entry) => entry?.state !== 'open');
   if (gone.length > 0)
-    throw refused(
-      'LANE_REMOVED',
-      `${namesText(gone)}: closed or removed by seq lane rm`,
-      'nobody is to lead it',
+    throw refused('LANE_REMOVED', `${namesText(gone)}: closed or removed by seq lane rm`, 'nobody is to lead it', [
       seq('lane ls'),
-    );
+    ]);
   const pinned = named((entry) => wish.verb === 'move' && entry?.place?.pinned && entry.place.on !== wish.to);
   if (pinned.length > 0)
     throw refused(
       'LANE_PINNED',
       `${namesText(pinned)}: pinned to another process`,
       'a pin holds until it is changed or removed',
-      shellLine(options.command.replace('lane move', 'lane pin')),
+      [shellLine(options.command.replace('lane move', 'lane pin'))],
     );
   return wish.names.map((name) => lanes.get(name)!);
 }
@@ -144,7 +141,7 @@ function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes:
         'CANDIDATE_NOT_READY',
         `${to.id} cannot take ${lead.lane} over: ${why}`,
         'a lane goes to a process that runs it and may lead it',
-        seq('status', { lane: lead.lane }),
+        [seq('status', { lane: lead.lane })],
       );
   }
 }
@@ -156,7 +153,7 @@ async function write(
   registry: Registry,
   options: SteerOptions,
 ): Promise<string[]> {
-  const { nodes, random, operator, clock, limitMs, reason, command } = options;
+  const { random, operator, clock, command } = options;
   // The least writer loses a tie. So a lane that is closed at the same moment stays closed.
   const stamp = { writer: `00000000${random.hex(4)}`, by: operator.by, atMs: Math.floor(clock.wall()) };
   const entries = changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
@@ -164,25 +161,18 @@ async function write(
   options.changing('unknown', []);
   options.changing('some', (await changeLanes(options, registry, entries, [shellLine(command)])).stored);
   const before = namesText(changed.map(({ name }) => name));
-  const change = {
-    what: `lane ${wish.verb}`,
-    reason,
-    before,
-    after: 'to' in wish ? `on ${wish.to}` : 'by rank',
-    outcome: 'placed',
-  };
-  return [await recordChange(nodes, change, operator, clock, limitMs)].filter((warning) => warning !== '');
+  const after = 'to' in wish ? `on ${wish.to}` : 'by rank';
+  return recordChange(options, { what: `lane ${wish.verb}`, before, after, outcome: 'placed' });
 }
 
 async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options: SteerOptions): Promise<void> {
-  const { clock, timeoutMs, signal } = options;
+  const { clock, timeoutMs } = options;
   const endAt = clock.now() + timeoutMs;
   const open = new Map(moves.map(({ name, to }) => [name, to!]));
   while (open.size > 0) {
     options.step(`waiting until ${namesText([...open.keys()])} have moved`);
     // A reading costs the nodes time for each lane.
-    await pause(clock, POLL_MS + open.size, signal);
-    signal.throwIfAborted();
+    await sleep(options, POLL_MS + open.size);
     const leads = await readLeads(options, [...open.keys()]);
     for (const { lane, leader, committed } of leads) if (committed && leader === open.get(lane)) open.delete(lane);
     const first = leads.find(({ lane }) => open.has(lane));
@@ -205,8 +195,4 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
       retryable: true,
     });
   }
-}
-
-function refused(code: ErrorCode, message: string, why: string, next: NextStep): SeqError {
-  return new SeqError({ code, exit: EXIT.precondition, message, why, changed: 'nothing', next: [next] });
 }

@@ -4,7 +4,7 @@ import { advice, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
-import { pause } from '../../nodes/pause.js';
+import { sleep } from '../../nodes/pause.js';
 import type { NodeView } from '../../protocol/types.js';
 import { namesText } from '../members/lane-nodes.js';
 import { drainOrder, liveProcesses, orderCall, orderIn, type FleetMember } from '../../fleet/processes.js';
@@ -58,7 +58,7 @@ export async function claimDeparture(
   lanes: readonly string[],
   options: SteerOptions,
 ): Promise<string[]> {
-  const { nodes, operator, clock, random, signal } = options;
+  const { nodes, operator, clock, random } = options;
   const quorum = quorumOf(nodes.length);
   const note = async (token: string): Promise<boolean> => {
     const call = { ...orderCall(intentOf(process.id), token, operator.by), ttlMs: INTENT_TTL_MS };
@@ -82,8 +82,7 @@ export async function claimDeparture(
     await note('');
     // An intent may still be withdrawn. Without any in the way, the refusal is final.
     if (refusal !== undefined && staying.length === others.length) throw refusal;
-    await pause(clock, random.unit() * RETRY_WITHIN_MS, signal);
-    signal.throwIfAborted();
+    await sleep(options, random.unit() * RETRY_WITHIN_MS);
   }
   throw noSuccessor(`the processes that would take the lanes of ${process.id} are being drained, too`, options);
 }
