@@ -1,40 +1,62 @@
-// Hints that a lock was released or a request arrived. They are messages that our scripts PUBLISH, and keyspace events
-// of the lock (`E`, `x` and `g`: a release is a DEL) where the server sends them. A hint only makes a probe earlier
-// (docs/PROTOCOL.md section 7). A lost hint costs time and nothing else.
+// Hints that a lock was released or a request arrived, for one lane or many over one connection. They are messages that
+// our scripts PUBLISH, and keyspace events of the lock (`E`, `x` and `g`: a release is a DEL) where the server sends
+// them. A lane's channel is subscribed while somebody listens to it. A hint only makes a probe earlier
+// (docs/PROTOCOL.md section 7), so a lost hint costs time and nothing else.
 import type { NodeHint } from '../../base/ports.js';
 import { Connection, send, type ConnectionSettings } from './connection.js';
 import type { Wire } from './wire/wire.js';
 
-export type Hint = NodeHint;
-
 const SUBSCRIBE_LIMIT_MS = 1000;
 const RETRY_MS = 500;
 
+type Listener = (hint: NodeHint) => void;
+
+export interface LaneHints {
+  add(listener: Listener): () => void;
+  close(): void;
+}
+
 export class Hints {
-  private readonly listeners = new Set<(hint: Hint) => void>();
+  private readonly listeners = new Map<string, Set<Listener>>();
+  /** Lock → channel of its lane. */
+  private readonly locks = new Map<string, string>();
   private readonly connection: Connection;
-  private readonly channels: string[];
+  private readonly events: string[];
+  /** The channels that were subscribed, on this connection. */
+  private subscribed: { client: Wire; channels: Set<string> } | null = null;
   private retry: NodeJS.Timeout | null = null;
+  private asking = false;
+  private again = false;
   private closed = false;
 
-  constructor(
-    settings: ConnectionSettings,
-    private readonly hintChannel: string,
-    private readonly lockKey: string,
-  ) {
+  constructor(settings: ConnectionSettings) {
     this.connection = new Connection(settings);
     this.connection.onLost(() => this.later());
     const { db } = settings.address;
-    this.channels = [hintChannel, `__keyevent@${db}__:expired`, `__keyevent@${db}__:del`];
+    this.events = [`__keyevent@${db}__:expired`, `__keyevent@${db}__:del`];
   }
 
-  add(listener: (hint: Hint) => void): () => void {
-    this.listeners.add(listener);
-    if (this.listeners.size === 1) void this.subscribe();
-    return () => {
-      this.listeners.delete(listener);
-      const client = this.connection.ready;
-      if (this.listeners.size === 0 && client !== null) this.connection.drop(client);
+  lane(channel: string, lock: string): LaneHints {
+    const mine = new Set<Listener>();
+    const remove = (listener: Listener): void => {
+      mine.delete(listener);
+      const all = this.listeners.get(channel);
+      all?.delete(listener);
+      if (all?.size !== 0) return;
+      this.listeners.delete(channel);
+      this.locks.delete(lock);
+      void this.subscribe();
+    };
+    return {
+      add: (listener) => {
+        const all = this.listeners.get(channel) ?? new Set();
+        mine.add(listener);
+        this.listeners.set(channel, all.add(listener));
+        this.locks.set(lock, channel);
+        if (all.size === 1) void this.subscribe();
+        return () => remove(listener);
+      },
+      close: () => [...mine].forEach(remove),
     };
   }
 
@@ -45,30 +67,57 @@ export class Hints {
     this.connection.close();
   }
 
+  /** Makes the subscriptions what the listeners need. One round at a time: later changes are the next round's. */
   private async subscribe(): Promise<void> {
-    if (this.closed || this.listeners.size === 0) return;
-    const answer = await this.connection.run(SUBSCRIBE_LIMIT_MS, async (client) => {
-      this.listen(client);
-      // One command for each channel: a user who may not read one channel still gets the others.
-      const results = await Promise.allSettled(this.channels.map((channel) => send(client, 'subscribe', [channel])));
-      if (results.every((one) => one.status === 'rejected')) throw (results[0] as PromiseRejectedResult).reason;
-    });
-    if (!answer.answered) this.later();
-  }
-
-  private listen(client: Wire): void {
-    client.onMessage = (channel, message) => {
-      if (channel === this.hintChannel) {
-        if (message === 'released' || message === 'request') this.tell(message);
-        else if (message === 'handed-over') this.tell('gone');
-      } else if (message === this.lockKey) {
-        this.tell('gone');
+    this.again = true;
+    if (this.asking) return;
+    this.asking = true;
+    while (this.again && !this.closed) {
+      this.again = false;
+      await Promise.resolve(); // many lanes that start together are one round
+      if (this.listeners.size === 0) {
+        if (this.connection.ready !== null) this.connection.drop(this.connection.ready);
+        break;
       }
-    };
+      const answer = await this.connection.run(SUBSCRIBE_LIMIT_MS, (client) => this.change(client));
+      if (!answer.answered) this.later();
+    }
+    this.asking = false;
   }
 
-  private tell(hint: Hint): void {
-    for (const listener of [...this.listeners]) listener(hint);
+  private async change(client: Wire): Promise<void> {
+    const first = this.subscribed?.client !== client;
+    if (first) {
+      this.subscribed = { client, channels: new Set() };
+      client.onMessage = (channel, message) => this.heard(channel, message);
+    }
+    const { channels } = this.subscribed!;
+    const added = [...this.listeners.keys()].filter((channel) => !channels.has(channel));
+    const gone = [...channels].filter((channel) => !this.listeners.has(channel));
+    for (const channel of added) channels.add(channel);
+    for (const channel of gone) channels.delete(channel);
+    // One command for each channel: a user who may not read one channel still gets the others.
+    const results = await Promise.allSettled(
+      client.together(() => [
+        ...[...(first ? this.events : []), ...added].map((channel) => send(client, 'subscribe', [channel])),
+        ...gone.map((channel) => send(client, 'unsubscribe', [channel])),
+      ]),
+    );
+    if (!first || results.some(({ status }) => status === 'fulfilled')) return;
+    // Nothing is subscribed, so the next round begins again.
+    this.subscribed = null;
+    throw (results[0] as PromiseRejectedResult).reason;
+  }
+
+  private heard(channel: string, message: string): void {
+    const lane = this.events.includes(channel) ? this.locks.get(message) : channel;
+    const hint: NodeHint | null =
+      lane !== channel || message === 'handed-over'
+        ? 'gone'
+        : message === 'released' || message === 'request'
+          ? message
+          : null;
+    if (hint !== null) for (const listener of [...(this.listeners.get(lane ?? '') ?? [])]) listener(hint);
   }
 
   private later(): void {

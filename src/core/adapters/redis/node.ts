@@ -2,14 +2,7 @@
 // a server does makes it throw (docs/PROTOCOL.md sections 1, 4, 11). Calls, the leader's blocks, bulk transfers, the
 // tail and hints have one connection each, so that none delays another. Each connection opens when it is first used.
 import { setTimeout } from 'node:timers/promises';
-import type {
-  BackfillBatch,
-  ClusterIdentity,
-  NodeCheckup,
-  NodePort,
-  NodeReading,
-  OrphansRead,
-} from '../../base/ports.js';
+import type { BackfillBatch, ClusterIdentity, NodeCheckup, NodePort, NodeReading, OrphansRead, NodeHint } from '../../base/ports.js';
 import type {
   Block,
   EntriesRead,
@@ -38,7 +31,7 @@ import {
 import { checkUp } from './checkup.js';
 import { parseEntries } from './entries.js';
 import { parseErrorReply } from './error-replies.js';
-import { Hints, type Hint } from './hints.js';
+import { Hints, type LaneHints } from './hints.js';
 import { hintChannelOf, keysOf } from './keys.js';
 import {
   grantCommand,
@@ -115,7 +108,7 @@ interface Lines {
   writes: Connection;
   bulk: Connection;
   tailing: Connection;
-  hints: Pick<Hints, 'add' | 'close'>;
+  hints: LaneHints;
   /** Null on shared connections: they have one for all lanes. */
   witness: Witness | null;
   /** Other lanes use these connections, too. */
@@ -142,7 +135,7 @@ export class RedisNode implements NodePort {
   private readonly asking: ScriptContext;
   private lines: Lines;
   private reachedBy!: Pick<RedisNodeOptions, 'url' | 'sentinel'>;
-  private readonly listeners = new Map<(hint: Hint) => void, () => void>();
+  private readonly listeners = new Map<(hint: NodeHint) => void, () => void>();
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
   /** Bytes that have come of the tail's answer that is under way. */
   private tailed = () => 0;
@@ -264,6 +257,7 @@ export class RedisNode implements NodePort {
       return { address, calls, writes, bulk, shared, tailing: bulk, witness: null, hints: own };
     }
     const calls = new Connection(settings);
+    const hints = new Hints(settings);
     return {
       address,
       shared,
@@ -272,7 +266,7 @@ export class RedisNode implements NodePort {
       writes: new Connection(settings),
       bulk: new Connection(settings),
       tailing: new Connection(settings),
-      hints: new Hints(settings, hintChannel, lock),
+      hints: { add: hints.lane(hintChannel, lock).add, close: () => hints.close() },
     };
   }
 
@@ -542,7 +536,7 @@ export class RedisNode implements NodePort {
     }));
   }
 
-  onHint(listener: (hint: Hint) => void): () => void {
+  onHint(listener: (hint: NodeHint) => void): () => void {
     this.listeners.set(listener, this.lines.hints.add(listener));
     return () => {
       this.listeners.get(listener)?.();

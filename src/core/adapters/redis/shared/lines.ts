@@ -4,7 +4,7 @@
 import type { ScriptName } from '../../../protocol/types.js';
 import { Connection, type ConnectionSettings } from '../connection.js';
 import { BatchedCalls } from './batched-calls.js';
-import { SharedHints } from './hints.js';
+import { Hints } from '../hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
 import { ServerWitness } from './server-witness.js';
 import { SharedTail } from './tail.js';
@@ -29,7 +29,7 @@ export class SharedLines {
   readonly writes: Connection;
   readonly bulk: Connection;
   readonly tail: SharedTail;
-  readonly hints: SharedHints;
+  readonly hints: Hints;
   readonly witness: ServerWitness;
   private readonly all: Connection[];
   private readonly batches: { calls: BatchedCalls; writes: BatchedCalls };
@@ -44,7 +44,7 @@ export class SharedLines {
     this.all = [this.calls, this.writes, this.bulk, busy, quiet];
     this.batches = { calls: new BatchedCalls(this.calls), writes: new BatchedCalls(this.writes) };
     this.tail = new SharedTail(busy, quiet);
-    this.hints = new SharedHints(settings);
+    this.hints = new Hints(settings);
     this.witness = new ServerWitness(this.calls);
   }
 
