@@ -1,7 +1,7 @@
 // What does a block contain, and what is its hash? The hash covers everything in which two blocks can differ
 // (docs/PROTOCOL.md section 2). So everywhere else, "the same hash" means "the same block".
 import crypto, { createHash } from 'node:crypto';
-import type { Block, Hash } from '../protocol/types.js';
+import type { Block, Hash, Height } from '../protocol/types.js';
 
 const BLOCK_TAG = Buffer.from('seq/block/1\0');
 const GENESIS_TAG = Buffer.from('seq/genesis/1\0');
@@ -54,4 +54,12 @@ export function genesisHash(clusterId: string, lane: string): Hash {
 /** Builds a block and computes its hash. */
 export function makeBlock(parts: Omit<Block, 'hash'>): Block {
   return { ...parts, hash: blockHash(parts) };
+}
+
+/**
+ * The stream id after which the entries of `height` begin; an id is `<height>-<epoch>`. `<height>-0` would not do: a
+ * recovery by release 0.1.0 may have written an entry under epoch 0, and a tail excludes the id that it is given.
+ */
+export function idBelow(height: Height): string {
+  return `${height - 1}-18446744073709551615`;
 }

@@ -3,6 +3,7 @@
 // holders say what q is: entries of an epoch that a node had not shown before count only after an `inspect` of it. On
 // each node, the next read waits until the last batch has been judged. So a slow reader holds at most one small batch
 // per node.
+import { idBelow } from '../format/block.js';
 import { pause } from '../nodes/pause.js';
 import { compareVersions, type Configuration } from '../protocol/configuration.js';
 import { enoughCopies, shownBy, type Enough, type Shown } from '../protocol/copies.js';
@@ -94,7 +95,7 @@ class Tails {
       generation: -1,
       shown: null,
       shownEpoch: 0,
-      afterId: `${next}-0`,
+      afterId: idBelow(next),
       release: () => undefined,
     }));
   }
@@ -185,7 +186,7 @@ class Tails {
     tail.admitted = view !== null;
     if (view === null || view.incarnation !== tail.incarnation) {
       tail.copies.clear();
-      tail.afterId = `${this.next}-0`;
+      tail.afterId = idBelow(this.next);
     }
     tail.incarnation = view?.incarnation ?? '';
     tail.shown = view && shownBy(view, read);

@@ -132,7 +132,8 @@ export function addBlock(terms: Term[], { copied = false, ...row }: MatrixRow & 
     // The second block is certainly this term's own, and was made when it was committed.
     if (last.blocks === 1 && last.openMs !== undefined)
       last.gapBeforeMs = Math.max(last.openMs, row.timestamp - last.lastAt);
-    Object.assign(last, { heightTo: row.height, blocks: last.blocks + 1, lastAt: row.timestamp });
+    // A height in between belongs to this term, also when its entries name no epoch.
+    Object.assign(last, { heightTo: row.height, blocks: row.height - last.heightFrom + 1, lastAt: row.timestamp });
     return;
   }
   terms.push({

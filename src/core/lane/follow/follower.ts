@@ -3,6 +3,7 @@
 // that it is admitted. Its calls and its tail may reach two servers, so every answer of the tail must come from the
 // memory that the probe has shown (I7).
 import type { Clock, NodePort, Random } from '../../base/ports.js';
+import { idBelow } from '../../format/block.js';
 import { committedPrefix, type LedgerAnomaly } from '../../protocol/ledger.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
@@ -397,7 +398,7 @@ export class Follower {
       // Only an empty read shows that a single source of payloads has run dry.
       const waitMs = nodes.every((_, at) => this.source.reads(at)) ? tailMs : Math.min(pollMs, tailMs);
       view.rests = waitMs > pollMs;
-      const reply = await node.tail(after || `${this.options.head().height + 1}-0`, waitMs, readLimit);
+      const reply = await node.tail(after || idBelow(this.options.head().height + 1), waitMs, readLimit);
       if (!here()) return;
       view.rests = false;
       if (reply.outcome !== 'accepted') {
