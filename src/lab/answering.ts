@@ -3,7 +3,7 @@
 // of our process counts.
 import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
-import { httpGet } from './http-get.js';
+import { getJson } from './http-get.js';
 import { pathsOf, type Place } from './plan.js';
 import { lastLines, waitUntil } from './processes.js';
 import { stateOf, type ProcessIdentity } from './process-identity.js';
@@ -69,11 +69,5 @@ async function answersAs(place: Place, pid: number): Promise<boolean> {
     const answer = await redisAnswer(place.port, ASK_LIMIT_MS);
     return answer !== null && answer.up && answer.pid === pid;
   }
-  const answer = await httpGet(place.port, '/livez', ASK_LIMIT_MS);
-  if (answer === null || answer.status !== 200) return false;
-  try {
-    return (JSON.parse(answer.body) as { pid?: unknown }).pid === pid;
-  } catch {
-    return false;
-  }
+  return (await getJson(place.port, '/livez', ASK_LIMIT_MS))?.['pid'] === pid;
 }

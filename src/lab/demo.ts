@@ -18,7 +18,7 @@ import type { DemoFile } from './demo-file.js';
 import { readFeed, type Feed, type FeedBlock } from './feed.js';
 import { urlOf } from './plan.js';
 import { waitUntil } from './processes.js';
-import { httpGet } from './http-get.js';
+import { getJson } from './http-get.js';
 import { openState, type LabState } from './state.js';
 import { rowsOf } from './status.js';
 
@@ -300,7 +300,7 @@ async function readyFollower(
     { what: `${followers.map((row) => row.name).join(' or ')} to be ready to lead`, timeoutMs, everyMs: 50, signal },
     async () => {
       for (const row of followers) {
-        const status = row.port === null ? null : parseStatus(await httpGet(row.port, '/v1/status', 1000));
+        const status = row.port === null ? null : await getJson(row.port, '/v1/status', 1000);
         if (status?.['ready'] === true && row.port !== null) return { name: row.name, port: row.port };
       }
       return undefined;
@@ -316,7 +316,7 @@ async function untilInFlight(port: number, blockTimeMs: number, signal: AbortSig
   const until = performance.now() + Math.min(Math.max(blockTimeMs, 50), 1000);
   while (performance.now() < until) {
     signal.throwIfAborted();
-    const inbox = parseStatus(await httpGet(port, '/v1/status', 500))?.['inbox'] as { items?: number } | undefined;
+    const inbox = (await getJson(port, '/v1/status', 500))?.['inbox'] as { items?: number } | undefined;
     if ((inbox?.items ?? 0) > 0) return;
   }
 }
@@ -394,15 +394,6 @@ export function gate(): { opened: Promise<void>; open: () => void } {
     open = resolve;
   });
   return { opened, open };
-}
-
-function parseStatus(answer: { status: number; body: string } | null): Record<string, unknown> | null {
-  if (answer === null || answer.status !== 200) return null;
-  try {
-    return JSON.parse(answer.body) as Record<string, unknown>;
-  } catch {
-    return null;
-  }
 }
 
 function noSuccessor(why: string, next: readonly NextStep[]): SeqError {

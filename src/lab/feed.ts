@@ -1,7 +1,8 @@
 // A sequencer's live feed of committed blocks (`GET /v1/blocks?from=H`), read until stopped, each block with its time
 // of arrival. A feed that ends by itself is an error. A watcher must not take silence for "nothing was committed".
-import { get } from 'node:http';
+import type { CommittedBlock } from '../core/base/ports.js';
 import { itemCountOf } from '../core/format/items.js';
+import { fetchFromPeer } from '../core/nodes/peer-feed.js';
 
 export interface FeedBlock {
   height: number;
@@ -18,54 +19,23 @@ export interface Feed {
   readonly broken: string | null;
 }
 
-const MOST_LINE = 64 * 1024 * 1024;
+/** A feed of the lab may be quiet for as long as its sequencer is paused. */
+const IDLE_MS = 86_400_000;
+
+/** The blocks from `from` on, each checked as a follower checks a peer's. Throws SeqError when the feed ends. */
+export function liveBlocks(url: string, from: number, signal: AbortSignal): AsyncGenerator<CommittedBlock> {
+  return fetchFromPeer({ url, after: { height: from - 1, hash: null }, idleMs: IDLE_MS, signal });
+}
 
 export function readFeed(port: number, from: number, onBlock: (block: FeedBlock) => void): Feed {
-  let broken: string | null = null;
-  let stopped = false;
-  let rest = '';
-  const fail = (why: string): void => {
-    if (!stopped) broken ??= why;
+  const stopped = new AbortController();
+  const feed = { broken: null as string | null, stop: () => stopped.abort() };
+  const read = async (): Promise<void> => {
+    for await (const { height, epoch, data } of liveBlocks(`http://127.0.0.1:${port}`, from, stopped.signal))
+      onBlock({ height, epoch, items: itemCountOf(data), bytes: data.length, arrivedAtMs: performance.now() });
   };
-  const request = get({ host: '127.0.0.1', port, path: `/v1/blocks?from=${from}`, agent: false }, (response) => {
-    if (response.statusCode !== 200) fail(`the feed was refused with ${response.statusCode}`);
-    response.setEncoding('utf8');
-    response.on('data', (chunk: string) => {
-      const arrivedAtMs = performance.now();
-      const lines = (rest + chunk).split('\n');
-      rest = lines.pop() ?? '';
-      if (rest.length > MOST_LINE) request.destroy(new Error('a line without end'));
-      for (const line of lines) take(line, arrivedAtMs);
-    });
-    response.on('error', (error) => fail(error.message));
-    response.on('close', () => fail('the feed ended'));
+  read().catch((error: unknown) => {
+    if (!stopped.signal.aborted) feed.broken = (error as Error).message;
   });
-  request.on('error', (error) => fail(error.message));
-
-  function take(line: string, arrivedAtMs: number): void {
-    try {
-      const { height, epoch, data, error } = JSON.parse(line) as {
-        height?: number;
-        epoch?: number;
-        data?: string;
-        error?: { message?: string };
-      };
-      if (typeof height !== 'number' || typeof epoch !== 'number' || typeof data !== 'string')
-        return fail(error?.message ?? 'a line that is no block');
-      const bytes = Buffer.from(data, 'base64');
-      onBlock({ height, epoch, items: itemCountOf(bytes), bytes: bytes.length, arrivedAtMs });
-    } catch {
-      fail('a line that is no block');
-    }
-  }
-
-  return {
-    stop: () => {
-      stopped = true;
-      request.destroy();
-    },
-    get broken() {
-      return broken;
-    },
-  };
+  return feed;
 }

@@ -1,24 +1,18 @@
-// One HTTP request with a time limit, to a sequencer of the lab on loopback.
-import { get } from 'node:http';
+// Asks a sequencer of the lab, on loopback, for a JSON object.
+import { parseObject } from '../core/base/http-answer.js';
+import { httpCall } from '../core/base/http-call.js';
 
-/** A GET on loopback with a time limit. Null when there is no answer in time. Bodies are cut at 4 MiB. */
-export function httpGet(port: number, path: string, limitMs: number): Promise<{ status: number; body: string } | null> {
-  return new Promise((resolve) => {
-    const request = get({ host: '127.0.0.1', port, path, agent: false }, (response) => {
-      let body = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        if (body.length < 4 * 1024 * 1024) body += chunk;
-      });
-      response.on('end', () => end({ status: response.statusCode ?? 0, body }));
-      response.on('error', () => end(null));
-    });
-    const end = (result: { status: number; body: string } | null): void => {
-      clearTimeout(timer);
-      request.destroy();
-      resolve(result);
-    };
-    const timer = setTimeout(() => end(null), limitMs);
-    request.on('error', () => end(null));
-  });
+const MOST_BYTES = 4 * 1024 * 1024;
+
+/** `at`: a port of loopback, or a URL. Undefined unless an object came with status 200 within the limit. */
+export async function getJson(
+  at: number | string,
+  path: string,
+  limitMs: number,
+  signal?: AbortSignal,
+): Promise<Record<string, unknown> | undefined> {
+  const url = typeof at === 'number' ? `http://127.0.0.1:${at}` : at;
+  const limits = { limitMs, connectMs: limitMs, maxReplyBytes: MOST_BYTES };
+  const answer = await httpCall({ url, path, ...limits, ...(signal && { signal }) });
+  return answer.outcome === 'answered' && answer.status === 200 ? parseObject(answer.body) : undefined;
 }

@@ -2,13 +2,13 @@
 // processes as the lab, in a directory of its own. On request there is a TCP proxy between every sequencer and every
 // node. Invariant: no process is left when the cluster is closed, or when this process ends in any way but SIGKILL.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { httpCall } from '../core/base/http-call.js';
 import { isPortTaken, START_LIMIT_MS, waitUntilAnswering } from './answering.js';
 import { freePorts } from './free-port.js';
-import { httpGet } from './http-get.js';
+import { getJson } from './http-get.js';
 import {
   checkSettings,
   DEFAULT_SETTINGS,
@@ -309,10 +309,7 @@ export class PrivateCluster {
 
   /** `/v1/status` of a sequencer; null while it does not answer. */
   async status(name: string, limitMs = 1000): Promise<Record<string, unknown> | null> {
-    const answer = await httpGet(this.port(name), '/v1/status', limitMs);
-    if (answer === null || answer.status !== 200) return null;
-    const body = JSON.parse(answer.body) as Record<string, unknown>;
-    return (body['data'] ?? body) as Record<string, unknown>;
+    return (await getJson(this.port(name), '/v1/status', limitMs)) ?? null;
   }
 
   /** The sequencer that says that it leads. Null when none does. */
@@ -361,41 +358,18 @@ export class PrivateCluster {
   }
 
   /** One request. Rejects when there is no answer within the limit. */
-  http(
+  async http(
     name: string,
-    method: string,
+    method: 'GET' | 'POST',
     path: string,
     options: { body?: string | Uint8Array; headers?: Record<string, string>; limitMs?: number } = {},
   ): Promise<HttpAnswer> {
-    const limitMs = options.limitMs ?? 5000;
-    return new Promise((resolve, reject) => {
-      const sent = request(
-        { host: '127.0.0.1', port: this.port(name), method, path, headers: options.headers ?? {}, agent: false },
-        (response) => {
-          const chunks: Buffer[] = [];
-          response.on('data', (chunk: Buffer) => chunks.push(chunk));
-          response.on('error', fail);
-          response.on('end', () => {
-            clearTimeout(timer);
-            resolve({
-              status: response.statusCode ?? 0,
-              headers: response.headers,
-              body: Buffer.concat(chunks).toString('utf8'),
-            });
-          });
-        },
-      );
-      const fail = (error: Error): void => {
-        clearTimeout(timer);
-        reject(error);
-      };
-      const timer = setTimeout(
-        () => sent.destroy(new Error(`${method} ${path} at ${name}: no answer within ${limitMs} ms`)),
-        limitMs,
-      );
-      sent.on('error', fail);
-      sent.end(options.body);
-    });
+    const { body, headers = {}, limitMs = 5000 } = options;
+    const limits = { limitMs, connectMs: limitMs, maxReplyBytes: Infinity };
+    const sent = { method, path, headers, ...(body !== undefined && { body: Buffer.from(body) }) };
+    const answer = await httpCall({ url: this.url(name), ...sent, ...limits });
+    if (answer.outcome !== 'answered') throw new Error(`${method} ${path} at ${name}: ${answer.why}`);
+    return { status: answer.status, headers: answer.headers, body: answer.body.toString('utf8') };
   }
 
   /** Runs a command of this program against these nodes. Returns the `data` of its envelope. */

@@ -24,7 +24,7 @@ import {
 import { lastLines, stopProcess, waitUntil } from './processes.js';
 import { stateOf } from './process-identity.js';
 import { findRedisServer } from './redis-server.js';
-import { httpGet } from './http-get.js';
+import { getJson } from './http-get.js';
 import { startRecorded } from './start.js';
 import { readState, withLabLock, writeState, type LabState, type ProcessRecord } from './state.js';
 import { rowsOf, type ProcessRow } from './status.js';
@@ -289,13 +289,6 @@ async function commitAbove(head: number, directory: string, state: LabState, sig
 
 /** The height in a sequencer's store. Null when the sequencer does not answer. */
 async function storedHeight(port: number, limitMs = 500): Promise<number | null> {
-  const answer = await httpGet(port, '/v1/status', limitMs);
-  if (answer === null || answer.status !== 200) return null;
-  try {
-    const body = JSON.parse(answer.body) as { height?: unknown; data?: { height?: unknown } };
-    const height = Number(body.height ?? body.data?.height);
-    return Number.isSafeInteger(height) ? height : null;
-  } catch {
-    return null;
-  }
+  const height = (await getJson(port, '/v1/status', limitMs))?.['height'];
+  return typeof height === 'number' ? height : null;
 }

@@ -1,8 +1,7 @@
 // Who leads the lanes of a lab? Its sequencers are asked (`GET /v1/lanes`).
 import { seq } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
-import { parseObject } from '../../core/base/http-answer.js';
-import { httpGet } from '../http-get.js';
+import { getJson } from '../http-get.js';
 import { waitUntil } from '../processes.js';
 import type { LabState } from '../state.js';
 import { rowsOf } from '../status.js';
@@ -54,8 +53,7 @@ export function sharesOf(leaders: Leaders): { name: string; lanes: number }[] {
 
 /** Empty when the sequencer does not answer. */
 async function rolesAt(port: number): Promise<Map<string, LaneRole>> {
-  const answer = await httpGet(port, '/v1/lanes', ASK_MS);
-  const { lanes = [] } = (parseObject(Buffer.from(answer?.body ?? '')) ?? {}) as { lanes?: LaneRole[] };
+  const lanes = ((await getJson(port, '/v1/lanes', ASK_MS))?.['lanes'] ?? []) as LaneRole[];
   return new Map(lanes.map((one) => [one.lane, one]));
 }
 

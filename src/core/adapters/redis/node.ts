@@ -2,7 +2,15 @@
 // a server does makes it throw (docs/PROTOCOL.md sections 1, 4, 11). Calls, the leader's blocks, bulk transfers, the
 // tail and hints have one connection each, so that none delays another. Each connection opens when it is first used.
 import { setTimeout } from 'node:timers/promises';
-import type { BackfillBatch, ClusterIdentity, NodeCheckup, NodePort, NodeReading, OrphansRead, NodeHint } from '../../base/ports.js';
+import type {
+  BackfillBatch,
+  ClusterIdentity,
+  NodeCheckup,
+  NodePort,
+  NodeReading,
+  OrphansRead,
+  NodeHint,
+} from '../../base/ports.js';
 import type {
   Block,
   EntriesRead,
