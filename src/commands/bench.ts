@@ -8,7 +8,7 @@ import { operatorOf } from '../cli/support/operator.js';
 import { benchEffect, benchPlan, benchResult } from '../cli/present/bench.js';
 import type { Result } from '../cli/present/result.js';
 import { MAX_BLOCK_BYTES } from '../core/base/config.js';
-import { recordChange } from '../core/nodes/audit-record.js';
+import { auditChange } from '../core/nodes/audit-record.js';
 import { LIFE_MS, measureLane } from '../core/bench/bench.js';
 import { limitLeftLanes } from '../core/bench/leftovers.js';
 import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
@@ -93,7 +93,7 @@ export default class Bench extends SeqCommand {
     const operator = operatorOf(this.id ?? '', this.argv);
     const recording = { nodes: cluster.nodes, limitMs, clock: systemClock, operator, reason: flags.reason ?? '' };
     const record = async (outcome: string): Promise<void> => {
-      for (const text of await recordChange(recording, { what: 'bench', before: '', after: '', outcome }))
+      for (const text of await auditChange(recording, { what: 'bench', before: '', after: '', outcome }))
         this.warning(text);
     };
     const announce = async (): Promise<void> => {

@@ -13,7 +13,7 @@ import { FORMAT_LEVEL } from '../format/level.js';
 import { refuseNewerNodes } from '../format/newer.js';
 import { releasesOf, releasesText, type SequencerRelease } from '../format/skew.js';
 import { askAll } from '../nodes/ask-all.js';
-import { recordChange } from '../nodes/audit-record.js';
+import { auditChange } from '../nodes/audit-record.js';
 import { changeMembers } from './operate/change-members.js';
 import type { NodePort } from '../base/ports.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
@@ -140,7 +140,7 @@ async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ w
   try {
     const warnings = await raiseRecords(nodes, options);
     const change = { what: 'cluster upgrade', before: 'format level 1', after: `format level ${FORMAT_LEVEL}` };
-    const unrecorded = await recordChange({ ...options, nodes }, { ...change, outcome: 'raised' });
+    const unrecorded = await auditChange({ ...options, nodes }, { ...change, outcome: 'raised' });
     if (isLed(found)) await askLeader(nodes, found, options);
     return { warnings: warnings.length > 0 ? warnings : unrecorded };
   } finally {

@@ -12,7 +12,7 @@ import { TIMES } from '../base/times.js';
 import type { HeardTime } from './lead/chain-time.js';
 import type { MemoryFact } from './lead/retention.js';
 import { LAST_WORD_LENGTH, LAST_WORD_TTL_MS } from '../format/last-word.js';
-import { recordChange } from '../nodes/audit-record.js';
+import { auditChange } from '../nodes/audit-record.js';
 
 export interface PresencesOptions {
   nodes(): readonly NodePort[];
@@ -114,7 +114,7 @@ export class Presences {
     const operator = { by: id, host: facts.host ?? '', command: '' };
     await Promise.all([
       this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
-      recordChange({ nodes: nodes(), limitMs: timing.nodeTimeoutMs, clock, operator, reason }, change),
+      auditChange({ nodes: nodes(), limitMs: timing.nodeTimeoutMs, clock, operator, reason }, change),
     ]);
   }
 

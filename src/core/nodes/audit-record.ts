@@ -37,7 +37,7 @@ export interface Recording {
 }
 
 /** Returns warnings: one when fewer than a quorum took the record. */
-export async function recordChange(recording: Recording, change: Change): Promise<string[]> {
+export async function auditChange(recording: Recording, change: Change): Promise<string[]> {
   const { nodes, limitMs, clock, operator, reason } = recording;
   const record = { at: String(clock.wall()), ...operator, ...change, reason, plan: change.plan ?? '' };
   const call = { script: 'audit', record, maxRecords: RECORDS } as const;
@@ -45,4 +45,15 @@ export async function recordChange(recording: Recording, change: Change): Promis
   const taken = replies.filter((reply) => reply.outcome === 'accepted').length;
   if (taken >= quorumOf(nodes.length)) return [];
   return [`the audit record of this change is on ${taken} of ${nodes.length} nodes only`];
+}
+
+/** As `auditChange`, for a recovery. Returns the warning, or ''. */
+export async function recordChange(
+  nodes: readonly NodePort[],
+  { reason, ...change }: Change & { reason: string },
+  operator: Operator,
+  clock: Clock,
+  limitMs: number,
+): Promise<string> {
+  return (await auditChange({ nodes, limitMs, clock, operator, reason }, change))[0] ?? '';
 }

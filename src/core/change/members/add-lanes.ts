@@ -2,7 +2,7 @@
 // (docs/decisions/0015). So an open entry names a lane that exists. Many lanes go in pieces. After a break the same
 // command goes on: what is made is found, what is listed is left as it is.
 import { shellLine } from '../../base/steps.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap.js';
 import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
@@ -104,7 +104,7 @@ async function registryFor(options: AddLanesOptions): Promise<Registry> {
 /** One record for all of them: its text has the first names and their number. */
 function recordAdded(lanes: readonly AddedLane[], options: AddLanesOptions): Promise<string[]> {
   const after = namesText(lanes.map(({ name }) => name));
-  return recordChange(options, { what: 'lane add', before: 'not listed', after, outcome: 'open' });
+  return auditChange(options, { what: 'lane add', before: 'not listed', after, outcome: 'open' });
 }
 
 function cautions(made: readonly (MadeLane & { name: string })[]): string[] {

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type LaneState, type Lanes } from '../../fleet/entries.js';
 import { keepRegistry } from '../../fleet/keep-registry.js';
@@ -64,7 +64,7 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
   await setState(options, (await keepRegistry(options)).registry, 'removed', [shellLine(command)]);
   const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome: 'removed' };
-  return { plan, removed: [...names], warnings: [...new Set(left.flat()), ...(await recordChange(options, change))] };
+  return { plan, removed: [...names], warnings: [...new Set(left.flat()), ...(await auditChange(options, change))] };
 }
 
 function planOf(names: readonly string[], lanes: Lanes, probes: readonly FoundLane[], cluster: string): RemovePlan {

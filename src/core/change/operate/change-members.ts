@@ -3,7 +3,7 @@
 // the configuration says.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { requireExpected } from '../../nodes/change-all.js';
 import type { NodePort } from '../../base/ports.js';
@@ -75,7 +75,7 @@ export async function changeMembers(options: ChangeMembersOptions): Promise<Chan
   const { view, configuration } = await untilMade(options, plan, startedAt + timeoutMs);
   const retired = await retireRemoved(options);
   const version = versionText(configuration.version);
-  const warnings = await recordChange(
+  const warnings = await auditChange(
     { ...options, nodes: membersOf(options, plan.change) },
     {
       what: plan.change.kind === 'set' ? 'cluster set' : 'cluster resize',

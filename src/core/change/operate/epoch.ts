@@ -6,7 +6,7 @@ import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Epoch } from '../../protocol/types.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { epochsOf, type EpochView } from '../../inspect/view/epochs.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { LeaderRow } from '../../inspect/view/cluster-view.js';
@@ -109,7 +109,7 @@ export async function healEpochs(options: HealOptions): Promise<HealDone> {
   const outcome = changes
     .map((change) => `${change.id}: ${change.outcome === 'accepted' ? 'raised' : change.why}`)
     .join('; ');
-  const warnings = await recordChange(options, {
+  const warnings = await auditChange(options, {
     what: 'epoch heal',
     plan: plan.digest,
     outcome,

@@ -4,7 +4,7 @@
 import { seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { changeOf, unexpected, type NodeChange } from '../../nodes/change-all.js';
 import { sleep } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
@@ -75,7 +75,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   const after = await readView(options);
   for (const change of changes) settle(change, plan, after);
   const outcome = changes.map(({ id, outcome: how, why }) => `${id}: ${how === 'accepted' ? 'freed' : why}`).join('; ');
-  const warnings = await recordChange(options, {
+  const warnings = await auditChange(options, {
     what: 'stepdown --revoke',
     outcome,
     // With this field, history says that it ended the term. A lock beside a leader ends nobody's.

@@ -5,7 +5,7 @@ import { seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Expectation } from '../../protocol/types.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
@@ -69,7 +69,7 @@ async function mark(
     .filter((change) => change.outcome !== 'accepted')
     .map((change) => `${change.id} did not take the ${what}: ${change.why}`);
   const outcome = after.hold === null ? 'no hold stands' : `held by ${after.hold.by} on ${after.hold.nodes} nodes`;
-  const unrecorded = await recordChange(options, {
+  const unrecorded = await auditChange(options, {
     what,
     before: before.hold === null ? 'no hold' : `held by ${before.hold.by}: ${before.hold.reason}`,
     after: wish,

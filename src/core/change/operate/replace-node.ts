@@ -11,7 +11,7 @@ import { displaced, memberOf } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import { refuseUnfit } from './bootstrap.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { nodeMoved, requireExpected } from '../../nodes/change-all.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js';
@@ -69,7 +69,7 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
   const view = await untilAdmitted(options, plan, startedAt + timeoutMs);
   const nodes = options.nodes.map((node) => (node.id === id ? options.successor : node));
   const { margin } = await inspectCluster({ nodes, limitMs, clock, expectedCluster: options.expectedCluster });
-  const warnings = await recordChange(
+  const warnings = await auditChange(
     { ...options, nodes },
     {
       what: 'node replace',

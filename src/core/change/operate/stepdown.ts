@@ -6,7 +6,7 @@ import { EXIT, SeqError } from '../../base/errors.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { poll, sleep } from '../../nodes/pause.js';
 import { type Epoch, type Height, sequencerOf } from '../../protocol/types.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { askAll } from '../../nodes/ask-all.js';
@@ -278,7 +278,7 @@ async function withdraw(options: StepdownOptions, id: string): Promise<boolean> 
 }
 
 function audit(options: StepdownOptions, plan: StepdownPlan, epoch: Epoch, outcome: string): Promise<string[]> {
-  return recordChange(options, {
+  return auditChange(options, {
     what: options.revoke ? 'stepdown --revoke' : 'stepdown',
     outcome,
     epoch: String(plan.leader.epoch),

@@ -3,7 +3,7 @@
 // ever writes. Success means that the nodes were read again and are in order.
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { displaced } from '../../protocol/configuration.js';
 import { nodeMoved, requireExpectedOf } from '../../nodes/change-all.js';
 import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evidence.js';
@@ -143,7 +143,7 @@ function recordRepair(
   const removed = (one: RepairPlan['steps'][number]): string => (one.removes === '' ? '' : `; ${one.removes}`);
   const before = plan.steps.map((one) => `${one.node} ${one.kind} ${one.from}-${one.to}: ${one.why}${removed(one)}`);
   const chosen = plan.chosen.map((one) => `${one.height}:${one.hash}`).join(', ');
-  return recordChange(options, {
+  return auditChange(options, {
     what: 'repair',
     plan: plan.digest,
     outcome: outcome.slice(0, 1000),

@@ -8,7 +8,7 @@ import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { Block, NodeReply, NodeView } from '../../protocol/types.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { gatherEvidence, mark, type RepairEvidence } from './evidence.js';
 import { planRepair, type RepairPlan, type RepairStep } from './plan.js';
@@ -80,7 +80,7 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
     bad.length === 0
       ? `height ${found.block.height} is ${found.block.hash} again`
       : `not finished: ${bad.map((node) => `${node.node}: ${node.why}`).join('; ')}`;
-  const unrecorded = await recordChange(options, {
+  const unrecorded = await auditChange(options, {
     what: 'repair undo',
     plan: plan.digest,
     outcome,

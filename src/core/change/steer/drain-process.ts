@@ -3,7 +3,7 @@
 import { advice, inLane, seq, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../members/lane-nodes.js';
 import {
@@ -116,7 +116,7 @@ async function order(
       'it counts when a quorum has it, and silent nodes may have it',
     );
   options.changing('some', [...stored.keys()]);
-  return recordChange(options, { what: 'lane drain', ...change, outcome: 'asked' });
+  return auditChange(options, { what: 'lane drain', ...change, outcome: 'asked' });
 }
 
 /** After a pause, what the process says of itself. Null: too few nodes show it. */

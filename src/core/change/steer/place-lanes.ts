@@ -3,7 +3,7 @@
 // done, and two of them cannot pull a lane to and fro.
 import { seq, shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { recordChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../members/lane-nodes.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
@@ -162,7 +162,7 @@ async function write(
   options.changing('some', (await changeLanes(options, registry, entries, [shellLine(command)])).stored);
   const before = namesText(changed.map(({ name }) => name));
   const after = 'to' in wish ? `on ${wish.to}` : 'by rank';
-  return recordChange(options, { what: `lane ${wish.verb}`, before, after, outcome: 'placed' });
+  return auditChange(options, { what: `lane ${wish.verb}`, before, after, outcome: 'placed' });
 }
 
 async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options: SteerOptions): Promise<void> {
