@@ -5,6 +5,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import module from 'node:module';
 import { fileURLToPath } from 'node:url';
 
+const defaulted = ['NODE_ENV', 'SHELL', 'HOME'].filter((name) => process.env[name] === undefined);
 process.env.NODE_ENV ??= 'production';
 const argv = process.argv.slice(2);
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -25,7 +26,7 @@ if (isForCoreutils(argv)) {
   await nameHomeAndShell();
   const { main } = await built();
   // Only `false` means a signal: an older build of dist/ returns nothing.
-  if ((await main({ argv, root, end: (code) => process.exit(code) })) === false) endBySignal();
+  if ((await main({ argv, root, defaulted, end: (code) => process.exit(code) })) === false) endBySignal();
   // All output has left the process. A socket to a node that hangs must not keep the process alive.
   process.exit();
 }

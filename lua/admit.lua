@@ -140,9 +140,23 @@ if head ~= want_head or head_hash ~= want_head_hash then
   return { 'refused', 'NOT_READY', 'head', string.format('%d', head), 'hash', head_hash }
 end
 
+-- common: lock times
+-- No lease of `seq lock` is longer. A time that is more than twice as far ahead is from before a step of the clock.
+local LONGEST_LOCK_MS = 60000
+local clock = redis.call('TIME')
+local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
+local function left_of(text)
+  local left = (tonumber(string.match(text or '', '^%d+')) or 0) - now
+  return (left > 0 and left <= 2 * LONGEST_LOCK_MS) and left or 0
+end
+local function after(ms) return string.format('%d', now + ms) end
+-- end common
+
 local first = redis.pcall('HDEL', admission_key, 'pending', 'pending_owner', 'pending_epoch', 'challenge')
 if type(first) == 'table' then return first end
 must('SET', lock_key, owner, 'PX', ttl_ms)
 must('SET', epoch_key, writer_epoch_text)
 must('HSET', admission_key, 'incarnation', nonce, 'claimant', owner)
+-- I14: the former memory may have held a lease of `seq lock`. There are none below format level 2.
+if record[2] ~= node_id then must('HSET', admission_key, 'locks_doubt', after(LONGEST_LOCK_MS) .. ' blind') end
 return { 'accepted', nonce, string.format('%d', head), string.format('%d', head_epoch), head_hash, string.format('%d', floor), floor_hash }

@@ -181,10 +181,36 @@ if config ~= '' then
   end
 end
 
+-- I14: after a change of the members, a quorum may lack every node that knows of a lease of `seq lock`. Quorums meet
+-- across one removal, so the node may then still say what it knows. A node that joins, or a second removal, is blind.
+local function doubt_about_locks()
+  local before, members = string.match(here, '|(.*)'), string.match(config, '|(.*)')
+  if not before or not members then return nil end
+  local joins, removed = not find(before, ' ' .. node_id .. '=', 1, true), 0
+  for member in string.gmatch(before, ' [^ =]+=') do
+    if not find(members, member, 1, true) then removed = removed + 1 end
+  end
+  if removed == 0 and not joins then return nil end
+  -- common: lock times
+  -- No lease of `seq lock` is longer. A time that is more than twice as far ahead is from before a step of the clock.
+  local LONGEST_LOCK_MS = 60000
+  local clock = redis.call('TIME')
+  local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
+  local function left_of(text)
+    local left = (tonumber(string.match(text or '', '^%d+')) or 0) - now
+    return (left > 0 and left <= 2 * LONGEST_LOCK_MS) and left or 0
+  end
+  local function after(ms) return string.format('%d', now + ms) end
+  -- end common
+  local sees = removed == 1 and not joins and left_of(redis.call('HGET', admission_key, 'locks_doubt')) == 0
+  return after(LONGEST_LOCK_MS) .. (sees and ' sees' or ' blind')
+end
+
 -- A record of the first release names the memory in another form. From now on a sequencer of that version sees this node as
 -- restarted.
 local renamed = not string.find(record[3], '+', 1, true) and run_id(server, replication)
 local field = node_field(record[2], config)
+local doubt = here ~= config and field ~= node_id and doubt_about_locks()
 if acquiring or writer_epoch > epoch or here ~= config or renamed or field ~= record[2] then
   local first = redis.pcall('HDEL', admission_key, 'claimant')
   if type(first) == 'table' then return first end
@@ -193,6 +219,7 @@ if acquiring or writer_epoch > epoch or here ~= config or renamed or field ~= re
   must('HSET', admission_key, 'claimant', owner)
   if here ~= config then must('HSET', admission_key, 'config', config) end
   if field ~= record[2] then must('HSET', admission_key, 'node', field) end
+  if doubt then must('HSET', admission_key, 'locks_doubt', doubt) end
   if renamed then must('HSET', admission_key, 'run', renamed) end
 end
 return { 'accepted', incarnation, record[6], record[7], head_hash, record[9], floor_hash }

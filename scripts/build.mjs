@@ -126,7 +126,11 @@ const ownWrapAnsi = {
 async function bundle(outdir) {
   await build({
     absWorkingDir: root,
-    entryPoints: [join(root, 'src/cli/start/main.ts'), ...sources(join(root, 'src/commands'))],
+    entryPoints: [
+      join(root, 'src/cli/start/main.ts'),
+      join(root, 'src/core/adapters/lock/guard.ts'),
+      ...sources(join(root, 'src/commands')),
+    ],
     outdir,
     outbase: join(root, 'src'),
     chunkNames: 'chunks/[name]-[hash]',

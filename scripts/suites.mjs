@@ -30,6 +30,8 @@ export const LONG = {
   'test/sim/broken.test.ts': SEARCH,
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
+  'test/integration/lock.test.ts': LEASES,
+  'test/integration/fence.test.ts': COMMANDS,
   'test/chaos/chaos.test.ts': SEARCH,
   'test/lua/plain-way.test.ts': COMBINATIONS,
   'test/integration/one-or-many.test.ts': COMMANDS,

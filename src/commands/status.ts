@@ -3,9 +3,11 @@ import type { Fleet } from '../cli/compose/listed-lanes.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
+import { withLocks } from '../cli/present/cluster/locks.js';
 import type { Result } from '../cli/present/result.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import { readLocks } from '../core/nodes/keep-locks.js';
 
 export default class Status extends SeqCommand {
   static override summary = 'Show who leads, what is committed, how many nodes may still be lost, and what to do next';
@@ -39,9 +41,15 @@ export default class Status extends SeqCommand {
     if (listed !== null) return this.performLanes(listed);
     this.step('asking every node');
     const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
-    const { view } = await readLane(scope.options(reading));
+    const showsLocks = cluster.identity.lane === '' && flags['from-bundle'] === undefined;
+    // A node that has cost its timeout once is not waited for again.
+    const answering = cluster.nodes.filter(({ id }) => cluster.views.get(id)?.outcome === 'accepted');
+    const [{ view }, locks] = await Promise.all([
+      readLane(scope.options(reading)),
+      showsLocks ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock }) : null,
+    ]);
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
-    const result = statusResult(view, shown);
+    const result = withLocks(statusResult(view, shown), locks);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     const others = view.verdict === 'OK' ? await scope.judgeOthers() : null;

@@ -92,6 +92,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ]) as [string, Sample][]),
   ['store:downgrade', { args: [], elsewhere: 'test/integration/store-migration.test.ts' }],
   ['run', { args: [], elsewhere: 'test/integration/run-refusals.test.ts' }],
+  ['lock', { args: [], elsewhere: 'test/integration/lock.test.ts' }],
   ['chaos', { args: [], elsewhere: 'test/chaos/chaos.test.ts' }],
   ['lab:down', { args: [] }],
 ];

@@ -36,6 +36,7 @@ import {
   type MemoryNodeState,
   type MemoryRecord,
 } from './memory-state.js';
+import { doubtAfterAdmission, doubtAfterClaim, lockScript, type LockMutant } from './memory-locks.js';
 import { withLastWords } from '../../src/core/format/last-word.js';
 
 export interface MemoryIdentity {
@@ -46,7 +47,7 @@ export interface MemoryIdentity {
 }
 
 /** Switches single rules off, so that the model can show that each is needed. */
-export interface Mutant {
+export interface Mutant extends LockMutant {
   /** claim and write_block do not check who holds the lock. */
   noOwnerCheck?: boolean;
   /** A node accepts a lower epoch, and an equal one from any term. */
@@ -166,6 +167,10 @@ function run(
       return noteLanes(s, record, call);
     case 'read_lanes':
       return readLanes(s, record);
+    case 'read_locks':
+    case 'hold_lock':
+    case 'vouch_locks':
+      return lockScript(s, record, call, now, mutant);
   }
 }
 
@@ -403,8 +408,10 @@ function claim(
     if (!mutant.noMemberCheck && named !== null && named !== record.incarnation)
       return refused('NOT_MEMBER', { actual: record.incarnation });
   }
+  const before = record.config;
   record.config = config;
   Object.assign(record, levelAfter(record, config));
+  doubtAfterClaim(record, before, now, mutant);
   if (s.lock === null && call.acquireTtlMs !== undefined) lockUntil(s, call.owner, call.acquireTtlMs, now);
   promise(s, record, call.owner, call.epoch);
   return accepted(s, headFacts(record));
@@ -825,6 +832,7 @@ function admit(s: MemoryNodeState, call: Call<'admit'>, now: number, mutant: Mut
   record.pendingEpoch = 0;
   record.incarnation = call.nonce;
   record.claimant = call.owner;
+  doubtAfterAdmission(record, now, mutant);
   s.epoch = call.epoch;
   lockUntil(s, call.owner, call.ttlMs, now);
   return accepted(s, headFacts(record));

@@ -48,6 +48,15 @@ export interface MemoryRecord {
   level?: number;
   /** Set in a retired node only: its new address, 'removed' after the removal of its lane, or '-'. */
   movedTo?: string;
+  /** Until then it grants no lock of `seq lock`. `sees`: what it knows of leases still counts. */
+  locksDoubt?: { readonly untilMs: number; readonly sees: boolean };
+}
+
+/** `seq:locks`. */
+export interface MemoryLocks {
+  readonly fence: bigint;
+  readonly busyUntilMs: number;
+  readonly leases: ReadonlyMap<string, { readonly owner: Owner; readonly fence: string; readonly untilMs: number }>;
 }
 
 export interface MemoryNodeState {
@@ -79,6 +88,7 @@ export interface MemoryNodeState {
   /** `seq:roster`. */
   posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;
   founding: { readonly cluster: string; readonly runId: string } | null;
+  locks: MemoryLocks | null;
   /** The same server in PROCESS_LANE, where a test runs fleets. Wipes and restarts leave the link. */
   processes?: MemoryNodeState;
 }
@@ -104,6 +114,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     lanesMark: '',
     posts: new Map(),
     founding: null,
+    locks: null,
   };
 }
 
@@ -175,6 +186,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
             usedNonces: r.usedNonces,
             challenge: r.challenge,
             config: r.config,
+            ...(r.locksDoubt === undefined ? {} : { locksDoubt: r.locksDoubt }),
             ...(r.movedTo === undefined ? {} : { movedTo: r.movedTo }),
           },
     entries: s.entries.slice(),
@@ -190,6 +202,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     lanesMark: s.lanesMark,
     posts: s.posts,
     founding: s.founding,
+    locks: s.locks,
   };
 }
 

@@ -36,6 +36,7 @@ const ARROWS: Record<string, string> = {
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
   'core/change': 'core/fleet core/inspect/view core/lane/lead core/nodes core/read',
   'core/bench': 'core/change core/nodes',
+  'core/lock': 'core/change core/fleet core/nodes',
   'core/submit': 'core/nodes',
   'core/fuel': 'core/inspect/view core/nodes',
 
@@ -45,6 +46,7 @@ const ARROWS: Record<string, string> = {
   'core/adapters/produce': '',
   'core/adapters/serve': 'core/host',
   'core/adapters/log': '',
+  'core/adapters/lock': '',
   'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',
   'core/adapters/backup': 'core/nodes core/read',
 
@@ -60,6 +62,7 @@ const ARROWS: Record<string, string> = {
   'cli/submit': 'cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support core/inspect/view',
   'cli/compose': `
+    core/adapters/lock core/lock
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
     core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/store core/change
     core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
@@ -77,6 +80,7 @@ const ARROWS: Record<string, string> = {
   lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
   tui: 'core/fleet core/inspect core/inspect/view core/nodes',
   commands: `
+    core/lock
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
     cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
     core/adapters/serve core/bench core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes

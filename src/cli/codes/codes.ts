@@ -12,6 +12,7 @@ import type { Code } from './code.js';
 import { DATA } from './data.js';
 import { FUEL, FUEL_MESSAGES } from './fuel.js';
 import { LAB } from './lab.js';
+import { LOCKS } from './locks.js';
 import { OPERATOR } from './operator.js';
 import { REFUSALS } from './refusals.js';
 import { SHELL } from './shell.js';
@@ -30,6 +31,7 @@ const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['data', DATA],
   ['lab', LAB],
   ['operator', OPERATOR],
+  ['command line', LOCKS],
   ['fuel', FUEL],
   // Last: a code of the same name says more.
   ['word', WORDS],
@@ -37,10 +39,17 @@ const GROUPS: [CodeKind, Record<string, Code>][] = [
 ];
 
 /** Does not compile while one of these codes has no entry. */
-void ({ ...REFUSALS, ...VERDICTS, ...TERMS, ...SHELL, ...DATA, ...LAB, ...OPERATOR, ...FUEL } satisfies Record<
-  ErrorCode | AlarmCode | TermEndCode | ReasonCode | FindingCode | ViolationCode,
-  Code
->);
+void ({
+  ...REFUSALS,
+  ...VERDICTS,
+  ...TERMS,
+  ...SHELL,
+  ...DATA,
+  ...LAB,
+  ...OPERATOR,
+  ...LOCKS,
+  ...FUEL,
+} satisfies Record<ErrorCode | AlarmCode | TermEndCode | ReasonCode | FindingCode | ViolationCode, Code>);
 
 export interface Explained extends Code {
   code: string;

@@ -37,8 +37,8 @@ export async function laneAccess(
   };
 }
 
-/** Throws NO_ANSWER or NOT_INITIALISED: lanes belong to a cluster, and its default lane says which. */
-export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
+/** Throws NO_ANSWER or NOT_INITIALISED: lanes and locks belong to a cluster, and its default lane says which. */
+export function requireCluster(cluster: Cluster): void {
   const answered = [...cluster.views.values()].filter(({ outcome }) => outcome === 'accepted').length;
   const needed = quorumOf(cluster.nodes.length);
   if (cluster.identity.cluster === '' && answered < needed)
@@ -60,6 +60,11 @@ export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
       changed: 'nothing',
       next: [seq('status'), seq('cluster recover', { 'dry-run': true })],
     });
+}
+
+/** Throws as `requireCluster` does. */
+export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
+  requireCluster(cluster);
   const lanes = await cluster.lanes();
   return {
     ...(await laneAccess(cluster)),

@@ -8,6 +8,7 @@ import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
 import { masked } from '../../core/adapters/log/redact.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
+import { noteDefaulted } from '../support/environment.js';
 import { toSeqError, usageError } from '../support/failure.js';
 import { GLOBAL_FLAGS } from '../support/flags.js';
 import { anyThreadHangs } from '../support/hung-threads.js';
@@ -23,6 +24,8 @@ export interface Launch {
   argv: string[];
   /** Folder of package.json. */
   root: string;
+  /** Variables that were not set, and that the launcher has given a value. */
+  defaulted?: readonly string[];
   /** Ends the process at once: only for a second Ctrl-C. */
   end(code: number): void;
 }
@@ -31,7 +34,8 @@ export interface Launch {
  * Resolves when the answer has left the process and process.exitCode is set. False: a thread waits for a disk, and only
  * a signal ends the process.
  */
-export async function main({ argv, root, end }: Launch): Promise<boolean> {
+export async function main({ argv, root, defaulted = [], end }: Launch): Promise<boolean> {
+  noteDefaulted(defaulted);
   watchStreams();
   listenForSignals(end);
   try {

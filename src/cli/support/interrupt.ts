@@ -32,10 +32,20 @@ export function onHangup(listener: () => void): void {
   hangup = listener;
 }
 
+let isDiverted = false;
+
+/** These signals go to `listener` and end nothing, until the returned function is called. */
+export function divertSignals(names: readonly NodeJS.Signals[], listener: (name: NodeJS.Signals) => void): () => void {
+  isDiverted = true;
+  for (const name of names) process.on(name, listener);
+  return () => void (isDiverted = false);
+}
+
 /** `end` ends the process at once with that code. bin/run.js provides it: nothing in src ends the process. */
 export function listenForSignals(end: (code: number) => void): void {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
+      if (isDiverted) return;
       if (name === 'SIGHUP' && hangup !== null) return hangup();
       if (controller.signal.aborted) end(EXITS[name]);
       else controller.abort(new Interrupted(name, EXITS[name]));

@@ -16,6 +16,8 @@ let failure: Error | undefined;
 let abandoned = false;
 /** stdout is the log of a process that goes on without a reader. */
 let isLog = false;
+/** stdout belongs to a command that this process runs. */
+let isLent = false;
 const waiters = new Set<(error: Error) => void>();
 
 function fail(error: NodeJS.ErrnoException): void {
@@ -51,6 +53,11 @@ export function stdoutIsLog(): void {
   isLog = true;
 }
 
+/** From here on, what would go to stdout goes to stderr. */
+export function lendStdout(): void {
+  isLent = true;
+}
+
 /** What still waits for a reader is given up: the process is about to end. */
 export function abandonOutput(): void {
   abandoned = true;
@@ -65,6 +72,7 @@ export function onOutputFailure(listener: (error: Error) => void): () => void {
 
 /** Writes to stdout and waits while the reader is slow. Throws ReaderGone or SeqError 74. */
 export async function writeOut(text: string | Uint8Array): Promise<void> {
+  if (isLent) return writeErr(Buffer.from(text).toString());
   if (failure) throw failure;
   if (abandoned || text.length === 0) return;
   await new Promise<void>((resolve, reject) => {

@@ -4,6 +4,7 @@ import type { SeqError } from '../base/errors.js';
 import { entryText, type Lanes } from '../fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
+import { keepLocks } from '../nodes/keep-locks.js';
 import { pause } from '../nodes/pause.js';
 import type { Clock } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
@@ -59,6 +60,11 @@ export async function keepAndTell(
 ): Promise<{ lanes: Lanes; whole: boolean } | null> {
   try {
     const { registry, written } = await keepRegistry(at, known);
+    // The locks of `seq lock` count by the same memories, and so need the same care at the same moments.
+    await keepLocks(
+      [...registry.answers.values()].map(({ port }) => port),
+      at,
+    );
     for (const [node, count] of written)
       if (count > 0)
         log.line('info', `${node} lacked ${count} entries of the lanes: it has them now`, { node, event: 'lanes' });

@@ -239,8 +239,43 @@ export type NodeCall =
       drop: readonly string[];
       founds: string;
     }
+  /** The leases of `seq lock`: that of one name, or all for ''. */
+  | { script: 'read_locks'; name: string }
+  | { script: 'hold_lock'; step: LockStep; name: string; owner: Owner; fence: string; ttlMs: number }
+  /** Ends the doubt of this memory, under the configuration of this version. See `vouchers` in lock.ts. */
+  | { script: 'vouch_locks'; incarnation: Incarnation; version: string; fence: string; busyMs: number }
   /** Deletes what the node holds of a retired lane, except the record. */
   | { script: 'forget_lane' };
+
+export type LockStep = 'take' | 'confirm' | 'renew' | 'free';
+
+/** One node's copy of a lease of `seq lock`. Fences are decimal texts. */
+export interface LockLease {
+  name: string;
+  owner: Owner;
+  fence: string;
+  leftMs: number;
+}
+
+/** What every answer about locks says of its node. */
+export interface LockNodeFacts {
+  config: string;
+  timeMs: number;
+  /** The highest fence of any lock that the node knows. */
+  fence: string;
+  /** For this long it grants no lock, unless it is vouched for: there may be leases that it does not know. */
+  doubtMs: number;
+}
+
+export interface LocksView extends LockNodeFacts {
+  /** It is in doubt, and what it knows of leases proves nothing either. */
+  blind: boolean;
+  /** For this long it grants no lock, because others knew of a lease when they vouched for it. */
+  busyMs: number;
+  /** The most that is left of any lease, and of `busyMs`. */
+  longestMs: number;
+  leases: LockLease[];
+}
 
 /** A node that forgot the lane registry gets it again. With the last call it remembers: `marks`. */
 export interface LanesFill {
@@ -300,6 +335,9 @@ export interface CallResult {
   read_lanes: { epoch: Epoch; config: string; mark: string; entries: LaneText[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;
+  read_locks: LocksView;
+  hold_lock: LockNodeFacts;
+  vouch_locks: Record<string, never>;
 }
 
 /** Why one of our scripts refused. */

@@ -21,6 +21,8 @@ export interface NodeKeys {
   lanes: string;
   /** The posts of the stores. They belong to no lane either. */
   roster: string;
+  /** The leases of `seq lock`. They count by the admissions of the default lane. */
+  locks: string;
 }
 export type KeyName = keyof NodeKeys;
 
@@ -60,6 +62,7 @@ export function keysOf(lane: string): NodeKeys {
     audit: `${prefix}ops:audit`,
     lanes: 'seq:lanes',
     roster: 'seq:roster',
+    locks: 'seq:locks',
   };
 }
 

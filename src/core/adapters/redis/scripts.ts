@@ -9,6 +9,7 @@ import { genesisHash } from '../../format/block.js';
 import { InvariantError } from '../../base/errors.js';
 import { familyOf } from '../../format/generation.js';
 import type { ClusterIdentity } from '../../base/ports.js';
+import { hintLaneOf } from '../../format/lock-names.js';
 import { readNodeField, whyNewer } from '../../format/node-record.js';
 import { whyStray } from '../../protocol/configuration.js';
 import type {
@@ -24,6 +25,7 @@ import type {
 } from '../../protocol/types.js';
 import type { KeyName, NodeKeys } from './keys.js';
 import { hintChannelOf } from './keys.js';
+import { parseLockFacts, parseLocks } from './lock-replies.js';
 import { parsePresence, presencePairs } from './wire/presence-record.js';
 import { byName, eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withLastWords } from '../../format/last-word.js';
@@ -497,6 +499,26 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
         return { id: text(id), digest: text(digest), ageMs: whole(ageMs), text: text(post) };
       }).sort((a, b) => (a.id < b.id ? -1 : 1)),
     }),
+  },
+  read_locks: { keys: [...BASE, 'locks'], args: ['name'], build: (call) => [call.name], parse: parseLocks },
+  hold_lock: {
+    keys: [...BASE, 'locks'],
+    args: ['step', 'name', 'owner', 'fence', 'ttl_ms', 'channel'],
+    build: ({ step, name, owner, fence, ttlMs }) => [
+      step,
+      name,
+      owner,
+      fence,
+      String(ttlMs),
+      hintChannelOf(hintLaneOf(name)),
+    ],
+    parse: parseLockFacts,
+  },
+  vouch_locks: {
+    keys: [...BASE, 'locks'],
+    args: ['meant', 'version', 'fence', 'busy_ms'],
+    build: (call) => [call.incarnation, call.version, call.fence, String(call.busyMs)],
+    parse: nothing,
   },
   forget_lane: {
     keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit'],

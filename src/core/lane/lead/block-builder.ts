@@ -8,6 +8,7 @@ import type { Clock, Produced, Producer } from '../../base/ports.js';
 import { stepdownCode } from '../../protocol/term-codes.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
 import { TIMES } from '../../base/times.js';
+import { fenceOf } from '../../protocol/fence.js';
 import type { Inbox } from './inbox.js';
 import type { TermDriver } from './term-driver.js';
 
@@ -202,7 +203,14 @@ export class BlockBuilder {
       const deadlineMs = Math.max(1, driver.leaseMs() - nodeTimeoutMs);
       const made = await this.within(
         deadlineMs,
-        producer.produce({ height, parent, epoch: driver.state.epoch, deadlineMs, items }),
+        producer.produce({
+          height,
+          parent,
+          epoch: driver.state.epoch,
+          fence: fenceOf(driver.state),
+          deadlineMs,
+          items,
+        }),
       );
       if (this.wanted !== wanted) return;
       this.declined = items.length > 0 && made.taken === 0;

@@ -1,0 +1,91 @@
+import { Args, Flags } from '@oclif/core';
+import { SeqCommand } from '../cli/command/base-command.js';
+import { runLocked, waitForLock, type LockRequest } from '../cli/compose/lock.js';
+import { usageError } from '../cli/support/failure.js';
+import { durationFlag } from '../cli/support/flags.js';
+import { operatorOf } from '../cli/support/operator.js';
+import { lendStdout, writeErr } from '../cli/support/output.js';
+import { printable } from '../core/base/printable.js';
+import { advice } from '../core/base/steps.js';
+import { lockLost, requireLockName } from '../core/lock/errors.js';
+import { LONGEST_LOCK_MS } from '../core/protocol/lock.js';
+
+const DEFAULT_TTL_MS = 10_000;
+const SHORTEST_TTL_MS = 500;
+const FORM = advice('seq lock NAME -- COMMAND [ARGUMENT…]');
+
+export default class Lock extends SeqCommand {
+  static override summary = 'Run a command while it holds a lock of the cluster, with a fencing token';
+  static override description = [
+    'Waits for the lease, starts the command after -- with SEQUENCER_LOCK and SEQUENCER_FENCE in its environment, ' +
+      'renews the lease while it runs, and exits with its code. Terminal, input, output and signals pass through.',
+    'When the lease cannot be renewed, the command gets SIGTERM, and SIGKILL before the lease can have ended, also ' +
+      'when seq is killed or stopped. A whole machine can pause, so let your database check the fence (docs/LOCKS.md).',
+    'Exits 75 when the lock is busy or was lost, 69 without a quorum, and 126 or 127 when the command cannot be run.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> lock nightly-report -c prod -- ./report.sh',
+    '<%= config.bin %> lock migrate -c prod --no-wait -- npm run migrate',
+    '<%= config.bin %> lock backup -c prod --ttl 30s --wait 1m -- ./backup.sh',
+  ];
+  static override args = { name: Args.string({ required: true, description: 'the name of the lock' }) };
+  static override flags = {
+    ttl: durationFlag({ description: 'the lease: how long others wait for a holder that died, 500ms to 1m (10s)' }),
+    wait: durationFlag({ description: 'give up after this time (never)' }),
+    'no-wait': Flags.boolean({ exclusive: ['wait'], description: 'give up at once when somebody holds the lock' }),
+  };
+  static override strict = false;
+  static override ownsTimeout = true;
+  /** An attempt that is interrupted gives back what it has taken. */
+  static override graceMs = 2500;
+  protected readonly kind = 'lock';
+  private words: string[] = [];
+
+  /** oclif drops the `--` marker: what follows it is the command, whatever it contains. */
+  override async init(): Promise<void> {
+    const marker = this.argv.indexOf('--');
+    if (marker >= 0) [this.words, this.argv] = [this.argv.slice(marker + 1), this.argv.slice(0, marker)];
+    if (this.words.length > 0) lendStdout();
+    await super.init();
+  }
+
+  protected async perform(): Promise<null> {
+    const { args, argv, flags } = await this.parse(Lock);
+    const { name } = args;
+    const { ttl: ttlMs = DEFAULT_TTL_MS } = flags;
+    requireLockName(name);
+    if (argv.length > 1 || !this.words[0]) throw usageError('the command to run must follow --', [FORM]);
+    if (flags.lane !== undefined || flags.on !== undefined)
+      throw usageError('a lock belongs to the whole cluster: leave out --lane and --on', [FORM]);
+    if (flags.timeout !== undefined)
+      throw usageError('--timeout is not for seq lock', [
+        advice('--wait limits the wait; timeout(1) limits a command'),
+      ]);
+    if (ttlMs < SHORTEST_TTL_MS || ttlMs > LONGEST_LOCK_MS)
+      throw usageError('--ttl must be from 500ms to 1m', [advice('the lease is renewed, so a command may run longer')]);
+    const request: LockRequest = {
+      name,
+      ttlMs: Math.round(ttlMs),
+      waitMs: flags['no-wait'] ? 0 : (flags.wait ?? Infinity),
+      operator: operatorOf(this.id ?? '', this.argv),
+      signal: this.signal,
+      open: () => this.cluster({ lane: '' }),
+      note: (text) => this.note(printable(text)),
+    };
+    this.step(`waiting for lock ${name}`);
+    const held = await waitForLock(request);
+    this.step(`running the command with fence ${held.lease.fence}`);
+    const end = await runLocked(held, this.words, request);
+    if (end.outcome === 'lost') throw lockLost(name, held.lease.fence, held.lease.refusals);
+    if (!end.released) this.warning(`no quorum confirmed the release of lock ${name}: it ends with its lease`);
+    process.exitCode = end.outcome === 'exited' ? end.code : notStarted(this.words[0], end.error);
+    return null;
+  }
+}
+
+/** As a shell does it: a line, and 127 for a command that is not found, else 126. */
+function notStarted(command: string, { code, message }: NodeJS.ErrnoException): number {
+  const why = code === 'ENOENT' ? 'it was not found' : code === 'EACCES' ? 'it is not executable' : message;
+  writeErr(`${printable(`seq lock cannot run ${command}: ${why}`)}\n`);
+  return code === 'ENOENT' ? 127 : 126;
+}

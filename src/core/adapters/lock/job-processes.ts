@@ -1,0 +1,149 @@
+// The processes of the command that `seq lock` runs, and their end at a deadline. `seq` and its guard each have one of
+// these, so the command ends in time while either of them runs. Without a terminal the command leads a process group.
+// On Linux, its descendants and whoever inherited its mark are found too, also outside of that group.
+import { readFileSync, readdirSync } from 'node:fs';
+
+export interface JobIdentity {
+  /** The name of a variable in the command's environment. Each lock has its own, so that locks can be nested. */
+  mark: string;
+  /** 0 while the command is being started: then only the mark finds it. */
+  pid: number;
+  /** False on a terminal, where the command shares the process group of `seq`. */
+  hasGroup: boolean;
+}
+
+/** In ms of `systemTime`. */
+export interface Deadlines {
+  stopAt: number;
+  killAt: number;
+}
+
+interface ProcessFacts {
+  pid: number;
+  parent: number;
+  group: number;
+  /** The foreground process group of its terminal; -1 without a terminal. */
+  foreground: number;
+  /** Tells it from a later process with the same id. */
+  startedAt: string;
+}
+
+const CHECK_MS = 10;
+/** A process in an uninterruptible wait dies when that wait ends. It runs no more code of its own. */
+const DYING_MS = 1000;
+
+/** The monotonic clock of the machine, in ms. Unlike `performance.now()`, it is the same in all processes. */
+export function systemTime(): number {
+  return Number(process.hrtime.bigint() / 1000n) / 1000;
+}
+
+export class JobProcesses {
+  /** Another process has sent SIGTERM. Many programs take a second one as the order to skip their clean-up. */
+  wasAskedToEnd = false;
+  /** A descendant stays known after the death of its parent. */
+  private readonly known = new Map<number, string>();
+  private ending: Promise<void> | undefined;
+
+  constructor(readonly identity: JobIdentity) {}
+
+  /** SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left. A second call joins the first. */
+  end(killAt: () => number, reach: 'group' | 'all' = 'all'): Promise<void> {
+    return (this.ending ??= this.endNow(killAt, reach));
+  }
+
+  /** `group`: without processes that have left the command's process group on purpose, such as an agent. */
+  private async endNow(killAt: () => number, reach: 'group' | 'all'): Promise<void> {
+    let targets = this.targets(reach);
+    // A stopped process handles SIGTERM only once it runs again.
+    if (!this.wasAskedToEnd) for (const signal of ['SIGTERM', 'SIGCONT'] as const) send(targets, signal);
+    for (let killedAt = Infinity; targets.length > 0 && systemTime() < killedAt + DYING_MS;) {
+      if (systemTime() >= killAt()) {
+        send(targets, 'SIGKILL');
+        killedAt = Math.min(killedAt, systemTime());
+      }
+      await new Promise((done) => setTimeout(done, CHECK_MS));
+      targets = this.targets(reach);
+    }
+  }
+
+  /** Ids for `kill`, each process once: a negative one is a process group. */
+  private targets(reach: 'group' | 'all'): number[] {
+    const { pid, hasGroup } = this.identity;
+    const group = hasGroup ? pid : factsOf(process.pid)?.group;
+    const isAlive = pid > 0 && exists(hasGroup ? -pid : pid);
+    if (reach === 'group' && hasGroup && !isAlive) return [];
+    const all = livingProcesses();
+    if (all.length === 0) return isAlive ? [hasGroup ? -pid : pid] : [];
+    const family = this.familyAmong(all).filter((one) => reach === 'all' || one.group === group);
+    if (!hasGroup) return family.map((one) => one.pid);
+    const outside = family.filter((one) => one.group !== pid).map((one) => one.pid);
+    return family.length > outside.length ? [-pid, ...outside] : outside;
+  }
+
+  private familyAmong(all: readonly ProcessFacts[]): ProcessFacts[] {
+    const { pid, hasGroup, mark } = this.identity;
+    const family = new Set(
+      all.filter(
+        (one) =>
+          (pid > 0 && (hasGroup ? one.group : one.pid) === pid) ||
+          this.known.get(one.pid) === one.startedAt ||
+          read(`/proc/${one.pid}/environ`).includes(`${mark}=`),
+      ),
+    );
+    for (const member of family) {
+      this.known.set(member.pid, member.startedAt);
+      for (const one of all) if (one.parent === member.pid) family.add(one);
+    }
+    return [...family];
+  }
+}
+
+/** True when keys such as Ctrl-C reach this process's group. Without /proc, that is assumed. */
+export function isInForeground(): boolean {
+  const own = factsOf(process.pid);
+  return own === null || own.foreground === own.group;
+}
+
+/** [] where there is no /proc. */
+function livingProcesses(): ProcessFacts[] {
+  try {
+    return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? (factsOf(Number(name)) ?? []) : []));
+  } catch {
+    return [];
+  }
+}
+
+/** Null for a process that is gone, or that only waits for its parent to ask for its exit status. */
+function factsOf(pid: number): ProcessFacts | null {
+  const stat = read(`/proc/${pid}/stat`);
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  if (stat === '' || fields[0] === 'Z' || fields[0] === 'X') return null;
+  const [parent, group, foreground] = [Number(fields[1]), Number(fields[2]), Number(fields[5])];
+  return { pid, parent, group, foreground, startedAt: fields[19] ?? '' };
+}
+
+function read(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+function exists(target: number): boolean {
+  try {
+    return process.kill(target, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}
+
+export function send(targets: readonly number[], signal: NodeJS.Signals): void {
+  for (const target of targets) {
+    try {
+      process.kill(target, signal);
+    } catch {
+      // It has ended meanwhile, or belongs to another user.
+    }
+  }
+}

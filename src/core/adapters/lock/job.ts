@@ -1,0 +1,129 @@
+// Runs the command of `seq lock` as if `seq` were not there, and ends it before its lease can have ended. On a terminal
+// the command stays in the process group of `seq`: a group of its own would need a session of its own in Node, and so
+// lose /dev/tty, Ctrl-C and Ctrl-Z.
+import { spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { closeSync, constants as files, openSync } from 'node:fs';
+import { constants } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import type { GuardOrder } from './guard.js';
+import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from './job-processes.js';
+
+/** `code` is as a shell gives it: 128 + the number of a signal. */
+export type JobEnd =
+  { outcome: 'exited'; code: number } | { outcome: 'lost' } | { outcome: 'not-started'; error: Error };
+
+const GUARD = fileURLToPath(new URL('./guard.js', import.meta.url));
+const GUARD_AGAIN_MS = 100;
+/** What the command has left behind in its process group gets this long between SIGTERM and SIGKILL. */
+const LEFTOVER_MS = 2000;
+/** A terminal sends these to its whole foreground group, so the command has got them already. */
+const FROM_TERMINAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
+
+export class Job {
+  readonly ended: Promise<JobEnd>;
+  private readonly processes: JobProcesses;
+  private guard: ChildProcess | undefined;
+  private deadlines: Deadlines;
+  private timer: NodeJS.Timeout | undefined;
+  private isLost = false;
+  private isOver = false;
+
+  constructor(words: readonly string[], env: NodeJS.ProcessEnv, deadlines: Deadlines) {
+    const mark = `SEQUENCER_JOB_${randomBytes(8).toString('hex').toUpperCase()}`;
+    this.processes = new JobProcesses({ mark, pid: 0, hasGroup: !hasTerminal() });
+    this.deadlines = deadlines;
+    this.ended = this.run(words, { ...env, [mark]: '1' }).finally(() => {
+      this.isOver = true;
+      clearTimeout(this.timer);
+      this.guard?.kill('SIGKILL');
+    });
+  }
+
+  /** The lease was renewed. */
+  extend(deadlines: Deadlines): void {
+    if (this.isLost || this.isOver) return;
+    this.deadlines = deadlines;
+    this.watch();
+  }
+
+  /** Passes on a signal that `seq` has got. */
+  forward(signal: NodeJS.Signals): void {
+    const { pid, hasGroup } = this.processes.identity;
+    if (pid === 0 || this.isOver || (!hasGroup && FROM_TERMINAL.includes(signal) && isInForeground())) return;
+    send([hasGroup ? -pid : pid], signal);
+  }
+
+  private async run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<JobEnd> {
+    const { identity } = this.processes;
+    let code: number;
+    try {
+      // The guard comes first, so that the command is never without one.
+      const guard = this.startGuard();
+      if (guard.pid === undefined) await exitOf(guard);
+      if (systemTime() >= this.deadlines.stopAt) return { outcome: 'lost' };
+      const child = spawn(command!, args, { stdio: 'inherit', detached: identity.hasGroup, env });
+      identity.pid = child.pid ?? 0;
+      this.watch();
+      code = await exitOf(child);
+    } catch (error) {
+      return { outcome: 'not-started', error: error as Error };
+    }
+    const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
+    const killAt = systemTime() + LEFTOVER_MS;
+    await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), isLost ? 'all' : 'group');
+    return isLost ? { outcome: 'lost' } : { outcome: 'exited', code };
+  }
+
+  private watch(): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.lose(), Math.max(0, this.deadlines.stopAt - systemTime()));
+    this.tellGuard();
+  }
+
+  private tellGuard(): void {
+    const order: GuardOrder = { ...this.processes.identity, ...this.deadlines };
+    this.guard?.stdin?.write(`${JSON.stringify(order)}\n`);
+  }
+
+  /** The guard sends the signals, so that the command gets each once. This is for a guard that is gone or stopped. */
+  private lose(): void {
+    this.isLost = true;
+    clearTimeout(this.timer);
+    const { stopAt, killAt } = this.deadlines;
+    const end = (): void => void this.processes.end(() => killAt);
+    this.timer = setTimeout(end, Math.max(0, (stopAt + killAt) / 2 - systemTime()));
+  }
+
+  private startGuard(): ChildProcess {
+    // No variable of the caller, such as NODE_OPTIONS or the mark of an outer lock, is meant for the guard.
+    const guard = spawn(process.execPath, [GUARD], { stdio: ['pipe', 'pipe', 'ignore'], detached: true, env: {} });
+    this.guard = guard;
+    guard.on('error', () => undefined);
+    guard.stdin?.on('error', () => undefined);
+    guard.stdout?.once('data', () => {
+      this.isLost = true;
+      this.processes.wasAskedToEnd = true;
+      if (!this.isOver) void this.processes.end(() => this.deadlines.killAt);
+    });
+    guard.once('exit', () => setTimeout(() => this.isOver || this.isLost || this.startGuard(), GUARD_AGAIN_MS).unref());
+    this.tellGuard();
+    return guard;
+  }
+}
+
+function exitOf(child: ChildProcess): Promise<number> {
+  return new Promise((resolve, reject) => {
+    child.once('error', reject);
+    child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]));
+  });
+}
+
+function hasTerminal(): boolean {
+  try {
+    closeSync(openSync('/dev/tty', files.O_RDONLY | files.O_NONBLOCK));
+    return true;
+  } catch {
+    return false;
+  }
+}

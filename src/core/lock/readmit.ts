@@ -1,0 +1,42 @@
+// Who re-admits a node where no sequencer runs? `seq lock` does, by the term of a repair (docs/PROTOCOL.md section 5).
+// It carries out only what a leader would do by itself, and leaves every decision to `seq repair`.
+import type { NodePort } from '../base/ports.js';
+import { applyRepair, plannedRepair, type RepairOptions } from '../change/repair/repair.js';
+import type { RepairPlan } from '../change/repair/plan.js';
+import { keepRegistry } from '../fleet/keep-registry.js';
+
+export type ReadmitOptions = Pick<
+  RepairOptions,
+  'expectedCluster' | 'limitMs' | 'clock' | 'random' | 'operator' | 'host'
+>;
+
+const NOTHING = (): void => undefined;
+
+/** Returns the nodes that were brought up to date. Throws what a repair throws. */
+export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOptions): Promise<string[]> {
+  const options: RepairOptions = {
+    ...given,
+    ...{ nodes, lane: '', choose: [], without: [], expect: {}, dryRun: false, timeoutMs: 0, command: 'seq repair' },
+    ...{ progress: NOTHING, changing: NOTHING, unchanged: NOTHING, step: NOTHING },
+    reason: 'seq lock found a node that does not count, and no sequencer runs',
+    confirm: async (plan) => {
+      if (!isRoutine(plan)) throw new Error('the nodes have changed since they were read');
+    },
+  };
+  const { plan, evidence } = await plannedRepair(options);
+  // A sequencer that does not re-admit was told not to, or is about to lead.
+  const hasSequencer = evidence.nodes.some(({ view }) => view?.sequencers.some(({ role }) => role !== 'stopping'));
+  if (hasSequencer || !isRoutine(plan)) return [];
+  const { done } = await applyRepair(options);
+  await keepRegistry({ ...given, nodes }).catch(NOTHING);
+  return done?.nodes.map(({ node }) => node) ?? [];
+}
+
+function isRoutine({ hand, steps, undecidable }: RepairPlan): boolean {
+  return (
+    hand.by === 'own-term' &&
+    steps.length > 0 &&
+    steps.every(({ kind }) => kind !== 'replace') &&
+    undecidable.every((one) => one.class === 'silent')
+  );
+}

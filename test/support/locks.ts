@@ -1,0 +1,56 @@
+// `seq lock` as a process on real servers, for tests and benchmarks. It runs without a terminal, wherever the test runs.
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { bin, environment, newHome } from './spawn-seq.js';
+
+export class LockRun {
+  stdout = '';
+  stderr = '';
+  readonly child: ChildProcessWithoutNullStreams;
+  /** The exit code of `seq`, or its signal. */
+  readonly ended: Promise<number | string>;
+  /** As `ended`, once all output was read. A command that outlives `seq` keeps the pipes open. */
+  readonly closed: Promise<number | string>;
+
+  /** `args`: all that follows `seq lock`. */
+  constructor(args: readonly string[], env: Record<string, string> = {}) {
+    const options = { env: environment((home ??= newHome()), env), detached: true };
+    this.child = spawn(process.execPath, [bin, 'lock', ...args], options);
+    this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
+    this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
+    this.child.stdin.on('error', () => undefined);
+    const end = (event: string): Promise<number | string> =>
+      new Promise((resolve) =>
+        this.child.once(event, (code: number | null, signal: string) => resolve(code ?? signal)),
+      );
+    [this.ended, this.closed] = [end('exit'), end('close')];
+  }
+
+  /** Resolves with the first match in that stream. Rejects when the output ends without one. */
+  says(pattern: RegExp, stream: 'stdout' | 'stderr' = 'stdout'): Promise<RegExpExecArray> {
+    return new Promise((resolve, reject) => {
+      const look = (): void => {
+        const found = pattern.exec(this[stream]);
+        if (found !== null) resolve(found);
+      };
+      this.child[stream].on('data', look);
+      look();
+      void this.closed.then((end) => reject(new Error(`no ${pattern} before ${end}: ${this.stdout}${this.stderr}`)));
+    });
+  }
+
+  kill(signal: NodeJS.Signals = 'SIGKILL'): void {
+    this.child.kill(signal);
+  }
+}
+
+let home: string | undefined;
+
+/** False for a process that is gone, or that only waits for its parent to notice. */
+export function isAlive(pid: number | string): boolean {
+  try {
+    return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  } catch {
+    return false;
+  }
+}
