@@ -8,7 +8,7 @@ import { largestItem } from '../adapters/produce/batch.js';
 import type { SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
-import { HOST_TIMES } from '../base/times.js';
+import { HOST_TIMES, TIMES } from '../base/times.js';
 import { generationOf } from '../format/generation.js';
 import { pause } from '../nodes/pause.js';
 import { Inbox } from '../lane/lead/inbox.js';
@@ -79,8 +79,10 @@ export class HostedLane implements RunningLane {
     this.parts.url = hostUrl === '' || seat.path === null ? '' : below(hostUrl, seat.path);
     this.started = true;
     this.sequencer.start();
-    // Over a slow link, a later takeover would otherwise spend several round trips on opening connections.
-    this.cancelPrepare = ports.clock.after(ttlMs, () => seat.nodes.forEach((node) => void node.prepare?.(ttlMs)));
+    // Over a slow link, a later takeover would otherwise spend several round trips on opening connections. In a
+    // rolling restart it comes as soon as this sequencer is ready.
+    const prepare = (): void => seat.nodes.forEach((node) => void node.prepare?.(ttlMs));
+    this.cancelPrepare = ports.clock.after(TIMES.takeoverMs, prepare);
   }
 
   /** A lane that never started writes no last record: it would replace that of a running process with the same id. */
