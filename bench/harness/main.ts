@@ -15,6 +15,7 @@ import type { Bench, Outcome } from './words.js';
 const ORDER = [
   'client',
   'applications',
+  'replicas',
   'commit',
   'scan',
   'etcd',

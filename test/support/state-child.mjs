@@ -1,5 +1,5 @@
 // A child with a state, digests and snapshots, for any number of lanes, with --apply or as a producer. Its state is a
-// hash over all items. An item `bug:ID` makes the child of sequencer ID go wrong, unless the file of --fixed exists.
+// hash over all items. An item `bug:ID[:KIND]` makes the child of sequencer ID go wrong, unless --fixed exists.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,12 +19,21 @@ function open({ lane, id, snapshot }) {
   say({ type: 'opened', lane, height: snapshot?.height ?? 0 });
 }
 
+const BUGS = {
+  clock: (entry) => ({ ...entry, at: Date.now() }),
+  random: (entry) => ({ ...entry, items: entry.items + Math.random() }),
+  order: (entry) => Object.fromEntries(Object.entries(entry).reverse()),
+  bit: (entry) => ({ ...entry, items: entry.items ^ 1024 }),
+};
+
 function apply({ lane, items, data }) {
   const state = lanes.get(lane);
   for (const item of items ?? JSON.parse(Buffer.from(data, 'base64').toString())) {
-    const isWrong = Buffer.from(item.data, 'base64').toString() === `bug:${state.id}` && !existsSync(flags.fixed ?? '');
-    state.digest = createHash('sha256').update(`${state.digest} ${item.data} ${isWrong}`).digest('hex').slice(0, 16);
-    state.items++;
+    const [word, id, kind = 'bit'] = Buffer.from(item.data, 'base64').toString().split(':');
+    const entry = { before: state.digest, data: item.data, items: ++state.items };
+    const isWrong = word === 'bug' && id === state.id && !existsSync(flags.fixed ?? '');
+    const text = JSON.stringify(isWrong ? BUGS[kind](entry) : entry);
+    state.digest = createHash('sha256').update(text).digest('hex').slice(0, 16);
   }
   say({ type: 'ack', lane, state: state.digest });
 }

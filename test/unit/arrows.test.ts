@@ -44,11 +44,12 @@ const ARROWS: Record<string, string> = {
   'core/adapters/redis': 'core/fuel',
   'core/adapters/store': '',
   'core/adapters/produce': '',
+  'core/adapters/snapshot': '',
   'core/adapters/serve': 'core/host',
   'core/adapters/log': '',
   'core/adapters/lock': '',
   'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',
-  'core/adapters/backup': 'core/nodes core/read',
+  'core/adapters/backup': 'core/adapters/snapshot core/nodes core/read',
 
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
   'cli/codes': 'core/fuel core/inspect/view',
@@ -64,7 +65,8 @@ const ARROWS: Record<string, string> = {
   'cli/compose': `
     core/adapters/lock core/lock
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
-    core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/store core/change
+    core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/snapshot
+    core/adapters/store core/change
     core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/config core/adapters/redis core/fuel core/inspect/view core/nodes`,

@@ -6,9 +6,11 @@ import { mustHold, readBackup, windowFrom } from '../../core/adapters/backup/rea
 import type { BackupSource } from '../../core/adapters/backup/save.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import type { Watcher } from '../../core/adapters/backup/verify.js';
+import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Height } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
+import { snapshotToRestore, type SnapshotToRestore } from './backup-snapshots.js';
 
 type OnClose = (close: () => Promise<void> | void) => void;
 
@@ -34,7 +36,8 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
   onClose(() => folder.close());
   const chains = folder.lanes.map((name) => {
     const { cluster, lane, generation, config, first, head, range } = folder.chainOf(name)!;
-    return { note: { cluster, lane, generation, config }, first: first(), head: head().height, read: range };
+    const [note, snapshots] = [{ cluster, lane, generation, config }, snapshotFolder(dir, { cluster, lane })];
+    return { note, first: first(), head: head().height, read: range, snapshots };
   });
   return { chains, registry: folder.registry };
 }
@@ -49,21 +52,29 @@ export interface Restore extends Watcher {
   fromHeight?: Height | undefined;
 }
 
+interface RestoredLane {
+  chain: NotedChain;
+  first: Height;
+  height: Height;
+  snapshot?: SnapshotToRestore | undefined;
+}
+
 /** Progress is counted in blocks. Resolves with the range of each restored lane. */
-export async function restoreBackup(request: Restore): Promise<{ chain: NotedChain; first: Height; height: Height }[]> {
+export async function restoreBackup(request: Restore): Promise<RestoredLane[]> {
   const { target, toHeight, fromHeight, signal } = request;
   const catalog = await requireCatalog(target, request.lane);
   const chains = currentChains(catalog, target.name);
   if (toHeight !== undefined && chains.length > 1)
     throw usageError(`--to-height needs --lane: the backup has ${chains.length} lanes, each with its own heights`, []);
-  const wanted = chains.map((chain) => ({ chain, first: 1, height: toHeight ?? headOf(chain) }));
+  const wanted = chains.map((chain): RestoredLane => ({ chain, first: 1, height: toHeight ?? headOf(chain) }));
   for (const lane of wanted) {
     const { chain, height } = lane;
     if (height > headOf(chain)) throw backupNotFound(target.name, `block ${height}: it ends at ${headOf(chain)}`);
     lane.first = firstOf(chain, height);
+    lane.snapshot = await snapshotToRestore(target, chain, height);
     if (fromHeight !== undefined && fromHeight > lane.first && height > 0) {
       mustHold(target, chain, height, height);
-      lane.first = Math.min(fromHeight, await windowFrom(target, chain, height));
+      lane.first = Math.min(fromHeight, await windowFrom(target, chain, height), (lane.snapshot?.height ?? height) + 1);
     }
     mustHold(target, chain, lane.first, height);
   }
@@ -79,8 +90,9 @@ export async function restoreBackup(request: Restore): Promise<{ chain: NotedCha
   const { restoreStore } = await import('../../core/adapters/store/restore.js');
   await restoreStore(
     request.dir,
-    wanted.map(({ chain, first, height }) => ({
+    wanted.map(({ chain, first, height, snapshot }) => ({
       ...chain.note,
+      snapshot,
       blocks: counted(readBackup(target, chain, first, height)),
     })),
     catalog.registry,

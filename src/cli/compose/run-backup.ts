@@ -25,6 +25,7 @@ export interface BackupSettings {
 /** One line of the child: the envelope of a round. */
 interface Round {
   data?: { asOf: string } | null;
+  warnings?: string[];
   error?: { code: string; message: string; why: string } | null;
 }
 
@@ -75,9 +76,10 @@ export class RunningBackup {
     this.child?.unref();
   }
 
-  private take({ data, error }: Round): void {
+  private take({ data, error, warnings = [] }: Round): void {
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
+    for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
     if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });
     [this.asOfMs, this.failure] = [Date.parse(data.asOf), ''];
     this.noteLag();

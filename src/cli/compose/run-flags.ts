@@ -13,6 +13,7 @@ const RUN_FLAGS = [
   'node-timeout',
   'priority',
   'capacity',
+  'snapshot-every',
   'log-level',
   'peer',
 ];

@@ -9,6 +9,7 @@ import {
 } from '../../core/adapters/backup/catalog.js';
 import { describeDamage, laneName, type Damage } from '../../core/adapters/backup/errors.js';
 import type { SavedChain } from '../../core/adapters/backup/save.js';
+import type { BackedSnapshot, SavedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { Height } from '../../core/protocol/types.js';
@@ -22,17 +23,24 @@ const count = (number: number, what: string): string => `${number} ${what}${numb
 const ok = (reason: string): Result['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
 /** `asOfMs`: the backup has every block that the source had then. */
-export function presentSaved(target: string, lanes: SavedChain[], asOfMs: number): Result {
-  const added = sum(lanes.map(({ addedBlocks }) => addedBlocks));
+export function presentSaved(target: string, lanes: SavedChain[], asOfMs: number, saved: SavedSnapshots): Result {
+  const { added: snapshots, warnings } = saved;
+  const blocks = count(sum(lanes.map(({ addedBlocks }) => addedBlocks)), 'block');
+  const added = snapshots.length === 0 ? blocks : `${blocks} and ${count(snapshots.length, 'snapshot')}`;
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
   return {
-    data: { target, asOf: new Date(asOfMs), lanes },
-    verdict: ok(`${target} holds ${count(lanes.length, 'lane')} of the source; ${count(added, 'block')} added`),
+    data: { target, asOf: new Date(asOfMs), lanes, snapshots },
+    warnings,
+    verdict: ok(`${target} holds ${count(lanes.length, 'lane')} of the source; ${added} added`),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
   };
 }
 
-function lanesOf({ chains }: Catalog): {
+/** `snapshots`: of each chain. */
+function lanesOf(
+  { chains }: Catalog,
+  snapshots: BackedSnapshot[][],
+): {
   lane: string;
   cluster: string | null;
   firstHeight: Height;
@@ -40,8 +48,9 @@ function lanesOf({ chains }: Catalog): {
   missingBlocks: number;
   files: number;
   bytes: number;
+  snapshots: BackedSnapshot[];
 }[] {
-  return chains.map(({ lane, note, segments, begins }) => ({
+  return chains.map(({ lane, note, segments, begins }, index) => ({
     lane,
     cluster: note ? `${note.cluster}.${note.generation}` : null,
     firstHeight: firstOf({ segments, begins }),
@@ -51,8 +60,12 @@ function lanesOf({ chains }: Catalog): {
     ),
     files: segments.length,
     bytes: sum(segments.map(({ bytes }) => bytes)),
+    snapshots: snapshots[index] ?? [],
   }));
 }
+
+const heldRows = (lanes: ReturnType<typeof lanesOf>) =>
+  lanes.map(({ snapshots, ...lane }) => named({ ...lane, snapshotHeight: snapshots[0]?.height }));
 
 /** A backup that begins above block 1 has no gap. One that was continued above a gap has. */
 function gapWarnings({ chains }: Catalog): string[] {
@@ -64,6 +77,7 @@ function gapWarnings({ chains }: Catalog): string[] {
 }
 
 const FIRST = number('firstHeight', 'FIRST');
+const SNAPSHOT = number('snapshotHeight', 'SNAPSHOT');
 const HELD = [
   LANE,
   { key: 'cluster' },
@@ -72,35 +86,43 @@ const HELD = [
   number('missingBlocks', 'MISSING'),
   number('files'),
   number('bytes'),
+  SNAPSHOT,
 ];
 
-export function presentCatalog(target: string, catalog: Catalog): Result {
-  const lanes = lanesOf(catalog);
+export function presentCatalog(target: string, catalog: Catalog, snapshots: BackedSnapshot[][]): Result {
+  const lanes = lanesOf(catalog, snapshots);
   return {
     data: { target, lanes },
-    tables: [{ columns: HELD, rows: lanes.map(named) }],
+    tables: [{ columns: HELD, rows: heldRows(lanes) }],
     warnings: [...catalog.damagedNotes.map(describeDamage), ...gapWarnings(catalog)],
   };
 }
 
-export function presentVerified(target: string, catalog: Catalog, found: Damage[]): Result {
-  const lanes = lanesOf(catalog);
-  const damages = found.map(({ lane, range, file, why }) => ({
+export function presentVerified(
+  target: string,
+  catalog: Catalog,
+  found: Damage[],
+  snapshots: BackedSnapshot[][] = [],
+): Result {
+  const lanes = lanesOf(catalog, snapshots);
+  const damages = found.map(({ lane, range, snapshot, file, why }) => ({
     lane,
     heightFrom: range?.from ?? null,
     heightTo: range?.to ?? null,
+    ...(snapshot !== undefined && { snapshotHeight: snapshot }),
     file,
     why,
   }));
   const data = { target, lanes, damages };
   if (found.length === 0) {
+    const saved = snapshots.flat().length;
     const blocks = count(sum(lanes.map(({ firstHeight, height }) => height - firstHeight + 1)), 'block');
     return {
       data,
-      verdict: ok(`every hash and link of ${blocks} holds`),
+      verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
       warnings: gapWarnings(catalog),
       next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
-      tables: [{ columns: HELD, rows: lanes.map(named) }],
+      tables: [{ columns: HELD, rows: heldRows(lanes) }],
     };
   }
   const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
@@ -108,6 +130,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     LANE,
     number('heightFrom', 'FROM'),
     number('heightTo', 'TO'),
+    SNAPSHOT,
     { key: 'why', prose: true },
     { key: 'file', wide: true },
   ];
@@ -126,18 +149,19 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
 export function presentRestored(
   target: string,
   store: string,
-  restored: { chain: NotedChain; first: Height; height: Height }[],
+  restored: { chain: NotedChain; first: Height; height: Height; snapshot?: { height: Height } | undefined }[],
 ): Result {
-  const lanes = restored.map(({ chain: { lane, note }, first, height }) => ({
+  const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,
     cluster: `${note.cluster}.${note.generation}`,
     firstHeight: first,
     height,
+    snapshotHeight: snapshot?.height ?? null,
   }));
   return {
     data: { target, store, lanes },
     verdict: ok(`${store} is a store of ${count(lanes.length, 'lane')}`),
-    tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height')], rows: lanes.map(named) }],
+    tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
       advice('if the cluster still runs, start a sequencer with this --store: it fetches the newer blocks'),
       advice('after the loss of all nodes and stores, give this --store to seq cluster recover (docs/BACKUP.md)'),

@@ -1,5 +1,6 @@
 import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
+import { SnapshotWriter } from '../../cli/compose/backup-snapshots.js';
 import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { presentSaved } from '../../cli/present/backup.js';
@@ -13,8 +14,9 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 export default class BackupCreate extends BackupCommand {
   static override summary = "Add a sequencer's chains to a backup";
   static override description = [
-    'Copies every lane of a store, or of a running sequencer, into immutable, compressed files. The sequencer may ' +
-      'run meanwhile. A repeat adds only what the backup lacks, and several writers may share one target.',
+    'Copies every lane of a store, or of a running sequencer, into immutable, compressed files, with the ' +
+      'newest snapshot of its child. The sequencer may run meanwhile. ' +
+      ' A repeat adds only what the backup lacks, and several writers may share one target.',
     'For s3://, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and ' +
       'the other places where the AWS SDK looks. ' +
       'A sequencer does the same continuously with seq run --backup.',
@@ -32,6 +34,7 @@ export default class BackupCreate extends BackupCommand {
   };
   protected readonly kind = 'backup.create';
   private readonly writer = new BackupWriter(systemClock);
+  private readonly snapshots = new SnapshotWriter();
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupCreate);
@@ -46,6 +49,7 @@ export default class BackupCreate extends BackupCommand {
     this.step('writing the backup');
     this.changing();
     const saved = await this.writer.save(target, { ...source, chains }, this.watcher('saved', 'blocks'));
-    return presentSaved(args.target, saved, asOfMs);
+    const snapshots = await this.snapshots.save(target, chains, this.watcher('saved', 'bytes of a snapshot'));
+    return presentSaved(args.target, saved, asOfMs, snapshots);
   }
 }

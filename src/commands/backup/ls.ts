@@ -1,10 +1,11 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
+import { backedSnapshots } from '../../cli/compose/backup-snapshots.js';
 import { presentCatalog } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/adapters/backup/catalog.js';
 
 export default class BackupLs extends BackupCommand {
-  static override summary = 'Show the lanes and heights that a backup holds';
+  static override summary = 'Show the lanes, heights and snapshots that a backup holds';
   static override description = 'Needs no cluster, and reads no block: seq backup verify does that.';
   static override examples = ['<%= config.bin %> backup ls /mnt/backup/seq'];
   static override args = TARGET_ARG;
@@ -12,6 +13,8 @@ export default class BackupLs extends BackupCommand {
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupLs);
-    return presentCatalog(args.target, await requireCatalog(await this.openTarget(args.target), flags.lane));
+    const target = await this.openTarget(args.target);
+    const catalog = await requireCatalog(target, flags.lane);
+    return presentCatalog(args.target, catalog, await backedSnapshots(target, catalog));
   }
 }

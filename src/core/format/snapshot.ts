@@ -10,6 +10,8 @@ import type { Hash, Height } from '../protocol/types.js';
 import { formatNewer } from './newer.js';
 
 const SNAPSHOT_FORMAT = 1;
+/** In the directory of a store. */
+export const SNAPSHOTS_FOLDER = 'snapshots';
 export const MOST_MANIFEST_BYTES: number = 16 * 1024 ** 2;
 /** `HEIGHT-DIGEST`. Ids sort by height. */
 export const SNAPSHOT_ID = '\\d{16}-[0-9a-f]{32}';

@@ -69,7 +69,7 @@ export interface ChaosReport {
 }
 
 /** Alarm codes that mean that the chain itself is broken. */
-const BROKEN = new Set(['CONFLICT', 'CHAIN_MISMATCH', 'BUG', 'STORE_AHEAD']);
+const BROKEN = new Set(['CONFLICT', 'CHAIN_MISMATCH', 'BUG', 'STORE_AHEAD', 'STATE_DIVERGED']);
 
 /** Adds what the sequencers have logged to the record of each lane. Returns their alarms. */
 export async function readLogs(cluster: PrivateCluster, lanes: readonly Lane[]): Promise<ChaosReport['alarms']> {

@@ -8,15 +8,18 @@ export const laneName = (lane: string): string => (lane === '' ? 'the default la
 /** A file that is wrong, or heights that no sound file holds. */
 export interface Damage {
   lane: string;
-  /** null for a note. */
+  /** null for a note or a snapshot. */
   range: { from: Height; to: Height } | null;
+  /** The height of a snapshot. */
+  snapshot?: Height;
   /** null where a file is missing. */
   file: string | null;
   why: string;
 }
 
-export function describeDamage({ lane, range, file, why }: Damage): string {
-  const where = range === null ? 'a note' : `blocks ${range.from} to ${range.to}`;
+export function describeDamage({ lane, range, snapshot, file, why }: Damage): string {
+  const other = snapshot === undefined ? 'a note' : `the snapshot at height ${snapshot}`;
+  const where = range === null ? other : `blocks ${range.from} to ${range.to}`;
   return `${where} of ${laneName(lane)}${file === null ? '' : ` (${file})`}: ${why}`;
 }
 

@@ -22,7 +22,7 @@ export const MOST_FILE_BYTES: number = 24 * 1024 ** 2;
 export const RECORD_BYTES = 20;
 const PARENT_BYTES = 32;
 /** The fastest level: a continuous backup shares its processors with a sequencer. */
-const COMPRESSION = { level: 1, chunkSize: 256 * 1024 };
+export const COMPRESSION = { level: 1, chunkSize: 256 * 1024 };
 
 /** Whose chain a folder holds, and what a recovery needs besides its blocks. */
 export interface ChainNote {
@@ -82,7 +82,7 @@ export function segmentsFrom(folder: string, height: Height): string {
   return `${folder}/${digits(Math.floor(height / 1e6), 10)}/${digits(height, 16)}`;
 }
 
-async function digestOf(bytes: Uint8Array): Promise<string> {
+export async function digestOf(bytes: Uint8Array): Promise<string> {
   return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex', 0, 16);
 }
 

@@ -8,6 +8,7 @@ import { httpCall } from '../../base/http-call.js';
 import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { peerArchive } from '../../read/tail-peer.js';
+import { peerSnapshots } from '../snapshot/peer.js';
 import type { BackupSource, SourceChain } from './save.js';
 
 const LIMIT_MS = 10_000;
@@ -44,6 +45,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
     first: firstHeight,
     head: height,
+    snapshots: peerSnapshots(url, access, signal),
     async *read(from, to) {
       let next = from;
       try {

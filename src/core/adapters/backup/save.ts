@@ -1,6 +1,7 @@
 // Adds to a backup what it lacks of a sequencer's chains. Committed blocks never change, so a sequencer may run
 // meanwhile. Segments appear in the order of their heights: an interrupted run leaves a shorter backup, never a gap.
 import type { SeqError } from '../../base/errors.js';
+import type { SnapshotSource } from '../../base/snapshots.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import {
   RECORD_BYTES,
@@ -30,6 +31,7 @@ export interface SourceChain {
   note: ChainNote;
   first: Height;
   head: Height;
+  snapshots?: SnapshotSource;
   /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
   read(from: Height, to: Height): AsyncIterable<CommittedBlock> | Iterable<CommittedBlock>;
 }

@@ -2,7 +2,7 @@
 // and an index that names them. The index is written last, so an interrupted write leaves no snapshot.
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import { SeqError } from '../../base/errors.js';
+import type { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
 import {
@@ -15,12 +15,9 @@ import {
   snapshotDamaged,
 } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
-import { MOST_FILE_BYTES, SEGMENT_BYTES, matchesName } from './files.js';
+import { COMPRESSION, MOST_FILE_BYTES, SEGMENT_BYTES, digestOf, matchesName } from './files.js';
 import type { BackupTarget } from './target.js';
 
-const COMPRESSION = { level: 1, chunkSize: 256 * 1024 };
-const digestOf = async (bytes: Buffer): Promise<string> =>
-  Buffer.from(await crypto.subtle.digest('SHA-256', bytes)).toString('hex', 0, 16);
 const FILE = new RegExp(`^(${SNAPSHOT_ID})/((?:index-)?[0-9a-f]{32}\\.(?:gz|json))$`);
 
 export interface BackedSnapshot {
@@ -28,6 +25,12 @@ export interface BackedSnapshot {
   height: Height;
   /** Of its files in the backup. */
   bytes: number;
+}
+
+export interface SavedSnapshots {
+  added: { lane: string; height: Height; bytes: number }[];
+  /** Why a lane's newest snapshot is not in the backup. Its blocks are. */
+  warnings: string[];
 }
 
 /** Reads one chain's snapshots. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */

@@ -11,6 +11,7 @@ import type { SnapshotDraft, SnapshotFolder, SnapshotSource } from '../../base/s
 import { formatNewer } from '../../format/newer.js';
 import {
   MOST_MANIFEST_BYTES,
+  SNAPSHOTS_FOLDER,
   bytesOf,
   decodeManifest,
   encodeManifest,
@@ -28,7 +29,6 @@ import { STATE_FORMAT, isDispute } from '../../format/state-record.js';
 import type { Dispute } from '../../protocol/divergence.js';
 import { chunksOf, describeFile, listTree, sync } from './files.js';
 
-export const SNAPSHOTS_FOLDER = 'snapshots';
 const MANIFEST = 'manifest.json';
 const FILES = 'files';
 const DISPUTE = 'dispute.json';

@@ -1,9 +1,10 @@
 // Makes a store from chains that come from elsewhere. It is written into a draft directory, and appears in one step
 // when it is whole: a part of a chain must never pass for the chain in a recovery.
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeFolder } from '../../base/home.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { syncDirectory, type About } from './chain-file.js';
 import { lanesPath } from './environment.js';
@@ -15,6 +16,8 @@ import { takeWriterLock } from './writer-lock.js';
 export interface RestoredChain extends Omit<About, 'format'> {
   config?: string | undefined;
   blocks: AsyncIterable<CommittedBlock[]>;
+  /** Writes the snapshot of its child into a store's directory. */
+  snapshot?: { install(store: string): Promise<void> } | undefined;
 }
 
 /** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what a chain's blocks throw. */
@@ -36,6 +39,8 @@ export async function restoreStore(dir: string, chains: RestoredChain[], registr
     } finally {
       await stores.close();
     }
+    for (const { snapshot } of chains) await snapshot?.install(draft);
+    moveSnapshots(join(draft, SNAPSHOTS_FOLDER), join(dir, SNAPSHOTS_FOLDER));
     await markFirstChain(dir);
     renameSync(lanesPath(draft), lanesPath(dir));
     syncDirectory(dir);
@@ -43,6 +48,13 @@ export async function restoreStore(dir: string, chains: RestoredChain[], registr
     rmSync(draft, { recursive: true, force: true });
     lock.release();
   }
+}
+
+/** Snapshots that a lost store has left behind stay: a sequencer checks each against its chain. */
+function moveSnapshots(from: string, to: string): void {
+  if (!existsSync(from)) return;
+  if (existsSync(to)) cpSync(from, to, { recursive: true });
+  else renameSync(from, to);
 }
 
 async function isMarked(dir: string): Promise<boolean> {

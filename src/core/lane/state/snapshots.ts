@@ -18,6 +18,7 @@ import {
   decodeManifest,
   heightOfSnapshot,
   noSnapshots,
+  provenContent,
   snapshotDamaged,
   snapshotFailed,
 } from '../../format/snapshot.js';
@@ -77,8 +78,17 @@ export class Snapshots implements SnapshotApi {
     return this.ports.folder.manifest(id);
   }
 
-  content(id: string): AsyncIterable<Uint8Array> {
-    return this.ports.folder.content(id);
+  /** A snapshot that turns out to be damaged is replaced, while there is a state to take a new one from. */
+  async *content(id: string): AsyncGenerator<Uint8Array> {
+    const { folder } = this.ports;
+    try {
+      const manifest = decodeManifest(id, await folder.manifest(id));
+      for await (const { piece } of provenContent(id, manifest, folder.content(id))) yield piece;
+    } catch (error) {
+      if ((error as Partial<SeqError>).code === 'SNAPSHOT_DAMAGED')
+        this.change(() => this.replace(id, error)).catch((failure: unknown) => this.warn(failure));
+      throw error;
+    }
   }
 
   /** The lowest block that the child needs now, or at its next start. */
@@ -218,6 +228,16 @@ export class Snapshots implements SnapshotApi {
     const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed)];
     this.heights = kept.map(heightOfSnapshot);
     for (const id of held) if (!kept.includes(id)) await folder.remove(id);
+  }
+
+  private async replace(id: string, damage: unknown): Promise<void> {
+    const { folder } = this.ports;
+    // A snapshot that was pruned during the download lacks files, too.
+    if (!(await folder.held()).includes(id)) return;
+    this.warn(damage);
+    this.heights = this.heights.filter((height) => height !== heightOfSnapshot(id));
+    await folder.setAside(id);
+    this.takeUnasked();
   }
 
   private async dropDoubted(): Promise<void> {

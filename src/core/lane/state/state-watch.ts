@@ -217,9 +217,11 @@ export class StateWatch {
       if ((error as { code?: string }).code === 'FORMAT_NEWER') throw error;
       const reason = `an earlier verdict is lost, and the states are compared anew: ${(error as Error).message}`;
       emit({ type: 'alarm', code: 'STATE_DIVERGED', reason });
+      this.keep(null);
     }
     // A store that was restored to an earlier block no longer has the one in question.
-    if (dispute === null || dispute.height > store.head().height) return null;
+    if (dispute !== null && dispute.height > store.head().height) this.keep((dispute = null));
+    if (dispute === null) return null;
     if (trustsState !== true) return dispute;
     // Voters that have gone cannot outvote the operator. Those that live vote again.
     const own = dispute.votes.filter((vote) => vote.id === id);

@@ -1,0 +1,112 @@
+// Snapshots and divergence with real servers, sequencers and children (docs/EXEC.md).
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
+import { ask, Replicas } from '../support/replicas.js';
+
+endAllAfterEach();
+
+function flip(path: string): void {
+  const bytes = readFileSync(path);
+  bytes[bytes.length >> 1]! ^= 1;
+  writeFileSync(path, bytes);
+}
+
+test('snapshots: a few are kept; a restart takes the newest sound one; a damaged one is named', async () => {
+  const replicas = await Replicas.make(['--apply']);
+  const a = await replicas.start('a');
+  const heights: number[] = [];
+  for (const key of ['1', '2', '3', '4']) {
+    const { height } = await replicas.submit(a, key);
+    const { outcomes } = (await ask('snapshot', ...flagsOf(replicas.nodes))).data;
+    expect(outcomes).toMatchObject([{ sequencer: 'a', snapshot: { files: 2 } }]);
+    heights.push(Number(outcomes[0].snapshot.height));
+    expect(heights.at(-1)).toBeGreaterThanOrEqual(height);
+  }
+  const { digest } = await replicas.state(a);
+  await replicas.kill(a);
+  const kept = readdirSync(replicas.folder('a'));
+  expect(kept.map((id) => parseInt(id, 10))).toEqual(heights.slice(1));
+  flip(join(replicas.folder('a'), kept[2]!, 'files', 'db', 'state.json'));
+  const again = await replicas.start('a');
+  expect(await replicas.state(again)).toMatchObject({ digest, items: 4, openedAt: heights[2] });
+  expect(again.log.join('\n')).toMatch(/SNAPSHOT_DAMAGED.*db\/state.json\\" does not match its digest/);
+});
+
+test('snapshots: a producing child that writes for longer than the lease → it is not ended, and leads again', async () => {
+  const replicas = await Replicas.make(['--producer', 'exec'], ['--producer', 'exec']);
+  const a = await replicas.start('a', [], ['--snapshot-ms', '2500']);
+  await replicas.submit(a, 'before');
+  const taken = ask('snapshot', '--http', a.url);
+  let items = 1;
+  while (!a.log.some((line) => line.includes('"taken"'))) await replicas.submit(a, `meanwhile ${items++}`);
+  expect((await taken).data.verdict).toBe('OK');
+  await replicas.submit(a, 'after');
+  expect(await replicas.state(a)).toMatchObject({ items: items + 1, openedAt: 0 });
+  expect(a.log.join('\n')).toContain('busy with a snapshot');
+});
+
+test('divergence: an outvoted replica is named, refuses, stays out after a restart, and is back once it is fixed', async () => {
+  const replicas = await Replicas.make(['--apply']);
+  const nodes = flagsOf(replicas.nodes);
+  const a = await replicas.start('a');
+  await replicas.submit(a, 'first');
+  const [b, c] = await Promise.all([replicas.start('b'), replicas.start('c')]);
+  await Promise.all([replicas.state(b), replicas.state(c)]);
+  expect((await ask('snapshot', ...nodes)).data.reason).toBe('3 of 3 snapshots taken');
+  const { height } = await replicas.submit(a, 'bug:c');
+  const { digest } = await replicas.state(a);
+  const named = new RegExp(
+    `first differ at height ${height} \\(a, b: "${digest}"; c: "[0-9a-f]{16}"\\): c is outvoted`,
+  );
+  await replicas.untilFinding(named);
+  expect((await ask('check', 'all', ...nodes)).data).toMatchObject({ verdict: 'WARN', reasonCode: 'STATE_DIVERGED' });
+  expect(await (await fetch(`${a.url}/metrics`)).text()).toMatch(/^seq_finding\{.*code="STATE_DIVERGED".*\} 1$/m);
+  expect((await ask('stepdown', '--to', 'c', '--yes', ...nodes)).error.code).toBe('CANDIDATE_NOT_READY');
+  expect((await ask('snapshot', '--http', c.url)).error.code).toBe('STATE_DIVERGED');
+  expect(await c.get('/v1/snapshots')).toEqual({ snapshots: [] });
+  await replicas.kill(c);
+  const unfixed = await replicas.start('c');
+  const refusal = await fetch(`${unfixed.url}/v1/query`, { method: 'POST', body: '{}' });
+  expect([refusal.status, await refusal.json()]).toMatchObject([503, { error: { code: 'STATE_DIVERGED' } }]);
+  await replicas.kill(unfixed);
+  replicas.fix();
+  expect(await replicas.state(await replicas.start('c'))).toMatchObject({ digest });
+  await replicas.untilFinding(null);
+});
+
+test('divergence: no majority, and the leader dies → the other waits until an operator trusts it', async () => {
+  const replicas = await Replicas.make(['--apply']);
+  const a = await replicas.start('a');
+  await replicas.submit(a, 'first');
+  const b = await replicas.start('b');
+  await replicas.state(b);
+  await replicas.submit(a, 'bug:a');
+  await replicas.untilFinding(/there is no majority; a goes on; b will not take over/);
+  await replicas.submit(a, 'it goes on');
+  await Promise.all([replicas.kill(a), replicas.kill(b)]);
+  const waiting = await replicas.start('b');
+  await replicas.untilFinding(/there is no majority; b will not take over/);
+  expect(await waiting.leads()).toBeUndefined();
+  await replicas.kill(waiting);
+  await replicas.submit(await replicas.start('b', ['--trust-state']), 'b leads');
+  await replicas.start('a');
+  await replicas.untilFinding(/a is outvoted/);
+});
+
+test('many lanes: each has its snapshots and its own verdict', async () => {
+  const replicas = await Replicas.make(['--apply', '--lanes', '*']);
+  const nodes = flagsOf(replicas.nodes);
+  expect((await ask('lane', 'add', 'one', 'two', ...nodes)).error).toBeNull();
+  const [a, b] = await Promise.all([replicas.start('a'), replicas.start('b')]);
+  for (const lane of ['one', 'two']) await replicas.submit(a, `in ${lane}`, lane);
+  for (const lane of ['one', 'two']) await Promise.all([replicas.state(a, lane), replicas.state(b, lane)]);
+  expect((await ask('snapshot', '--lanes', '*', ...nodes)).data.reason).toBe('4 of 4 snapshots taken');
+  const c = await replicas.start('c');
+  for (const lane of ['one', 'two']) expect((await replicas.state(c, lane)).openedAt).toBeGreaterThan(0);
+  const { height } = await replicas.submit(a, 'bug:b', 'two');
+  await replicas.untilFinding(new RegExp(`at height ${height} .*b is outvoted`), '--lane', 'two');
+  expect((await ask('check', 'all', '--lanes', '*', ...nodes)).data.reasonCode).toBe('STATE_DIVERGED');
+  expect(await replicas.state(b, 'one')).toMatchObject({ items: 1 });
+});
