@@ -50,6 +50,7 @@ export const LONG = {
   'test/integration/acl.test.ts': COMMANDS,
   'test/integration/addresses.test.ts': LEASES,
   'test/integration/agreed-settings.test.ts': LEASES,
+  'test/integration/applications.test.ts': LEASES,
   'test/integration/backup-run.test.ts': LEASES,
   'test/integration/backup-s3.test.ts': COMMANDS,
   'test/integration/broken-off.test.ts': LEASES,

@@ -140,6 +140,15 @@ test.each([
   expect([answerOf(await lane.ask('count')), lane.failures.length]).toMatchObject([{ count: 1 }, 2]);
 });
 
+test('query: six different ones crash the child → no cool-down', async () => {
+  const lane = await start(hostOf(), { coolDownMs: 2 * LIMIT_MS });
+  for (let at = 1; at <= 6; at++) {
+    await lane.ready();
+    expect(await lane.ask(`crash ${at}`)).toMatchObject({ outcome: 'failed' });
+  }
+  await lane.ready();
+});
+
 test("query: it hangs the child of two lanes → one new child, and the other lane's query may be repeated", async () => {
   const host = hostOf({}, true);
   const laneOf = (lane: string) => start(host, { identity: { cluster: 'c1.1', lane }, answerMs: 1100 });

@@ -1,4 +1,5 @@
-// Chaos for minutes, with a seed of this commit: plain; five nodes with TLS and children; a fleet of 100 lanes.
+// Chaos for minutes, with a seed of this commit: plain; five nodes with TLS and children; a fleet of 100 lanes;
+// state machines with results and reads.
 import { expect, test } from 'vitest';
 import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
 
@@ -6,6 +7,7 @@ test.each([
   ['10m', '3', []],
   ['2m', '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
   ['5m', '3', ['--lanes', '100']],
+  ['3m', '3', ['--apply', '--ttl', '1s']],
 ])(
   'chaos: %s of every fault, %s nodes %j → no anomaly',
   async (duration, nodes, more) => {
@@ -17,6 +19,8 @@ test.each([
     );
     expect(ran.code).toBe(0);
     expect(document.data.rounds).toBeGreaterThan(3);
+    const { results, answers } = document.data.counts;
+    expect(results! > 0 && answers! > 0).toBe(more.some((flag) => flag === '--apply'));
   },
   1_600_000,
 );

@@ -113,7 +113,7 @@ withAnvil(`examples/evm.mjs (needs ${PACKAGE}): refusals, receipts, reads, and a
   const [first, second, afterGap] = await signedTransfers(anvil!, [0, 1, 7], 5);
   await withLab({ ttlMs: 4000, blockTimeMs: 1000, eager: true, bootstrap: false }, async (lab) => {
     const folder = newHome();
-    await lab.ask(['cluster', 'init', '--producer', 'exec', '--yes']);
+    await lab.ask(['cluster', 'init', '--producer', 'exec']);
     await startWithSigners(lab, folder);
     const urls = lab.sequencers.map(({ name }) => lab.url(name));
     const client = new SequencerClient({ urls, giveUpMs: STANDSTILL_MS });

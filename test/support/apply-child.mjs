@@ -16,7 +16,7 @@ function resultOf(state, item) {
 }
 
 function answerOf(state, query, line) {
-  if (query === 'crash') process.exit(3);
+  if (String(query).startsWith('crash')) process.exit(3);
   if (query === 'hang') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   if (query === 'slow') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   if (query === 'pid') return process.pid;

@@ -53,6 +53,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['context:rm', { args: ['other'] }],
   ['submit', { args: [...LAB, 'items.txt'] }],
   ['snapshot', { args: [] as string[], elsewhere: 'test/integration/snapshots.test.ts' }],
+  ['query', { args: [...LAB, '1'], elsewhere: 'test/integration/applications.test.ts' }],
   ['trace', { args: [...LAB, '--height', '1'], exit: [0, 1], probe: true }],
   ['bench', { args: [...LAB, '--dry-run'] }],
   ['hold', { args: [...LAB, '--for', '1m', '--reason', 'a test'] }],

@@ -30,13 +30,15 @@ export interface ServiceOptions {
   run: Record<string, string>;
   /** The command of an exec producer. Empty: there is none. */
   child: string[];
+  /** That command is a state machine (--apply), and no producer. */
+  applies?: boolean;
   http: { host: string; port: number };
   /** On the host. '' when there is none. */
   files: { token: string; cert: string; key: string; ca: string; clientCa: string };
 }
 
 /** Throws SeqError 78 when the sentinels of a node have settings of their own: no variable carries those. */
-export function serviceOf({ settings, run, child, http, files }: ServiceOptions): Service {
+export function serviceOf({ settings, run, child, applies, http, files }: ServiceOptions): Service {
   const watched = settings.nodes.find(({ sentinel }) => sentinel !== undefined);
   if (watched !== undefined)
     throw new SeqError({
@@ -53,7 +55,7 @@ export function serviceOf({ settings, run, child, http, files }: ServiceOptions)
     name,
     context: settings.context ?? '',
     lane: settings.lane,
-    args: child.length === 0 ? ['run'] : ['run', '--producer', 'exec', '--', ...child],
+    args: child.length === 0 ? ['run'] : ['run', ...(applies ? ['--apply'] : ['--producer', 'exec']), '--', ...child],
     env: {
       SEQ_NODE: nodeList(settings.nodes),
       ...(settings.lane === '' ? {} : { SEQ_LANE: settings.lane }),

@@ -24,7 +24,7 @@ const FIRST: [command: string, does: string][] = [
 
 /** Every command and topic of the first level. What is in no group is shown last, under MORE. */
 const GROUPS: [title: string, names: string[]][] = [
-  ['START', ['lab', 'context', 'config', 'cluster', 'lane', 'run', 'service', 'submit', 'lock', 'completion']],
+  ['START', ['lab', 'context', 'config', 'cluster', 'lane', 'run', 'service', 'submit', 'query', 'lock', 'completion']],
   ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'alerts', 'dashboard', 'explain']],
   ['JUDGE', ['check', 'wait', 'doctor']],
   ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'snapshot', 'store']],

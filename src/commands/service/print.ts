@@ -23,7 +23,7 @@ export default class ServicePrint extends SeqCommand {
   static override description = [
     'Made from the context in use: nodes, lane, timing, user, HTTP, and where passwords and certificates are.',
     'Secrets are named, never printed: systemd loads them as credentials, containers get them as files.',
-    'A command after -- is the exec producer, as in seq run.',
+    'A command after -- is the exec producer, or with --apply the state machine, as in seq run.',
     'The unit is for the host where it is printed. docs/DEPLOYING.md goes through each of the three.',
   ].join('\n');
   static override examples = [
@@ -50,6 +50,7 @@ export default class ServicePrint extends SeqCommand {
       dependsOn: ['http-cert'],
       description: "authority of callers' certificates: a caller without one is refused",
     }),
+    apply: Flags.boolean({ description: 'the command after -- is a state machine, as in seq run --apply' }),
     image: Flags.string({
       helpValue: 'IMAGE',
       description: "containers: image, as the checkout's Dockerfile builds it",
@@ -78,6 +79,8 @@ export default class ServicePrint extends SeqCommand {
       throw usageError(`unexpected argument ${child[0]}: a producer's command goes after --`, [
         seq('service print', { help: true }),
       ]);
+    if (flags.apply && child.length === 0)
+      throw usageError('--apply needs a command after --', [seq('service print', { help: true })]);
     const around = await this.surroundings();
     const get = (flag: string, fallback = '') => setting(around.sources, flag, asText, fallback).value;
     const listen = parseListen(get('http', '127.0.0.1:7070'));
@@ -95,6 +98,7 @@ export default class ServicePrint extends SeqCommand {
       settings: around.clusterSettings(),
       run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes') }) },
       child,
+      applies: flags.apply,
       http: { host: listen.host.includes(':') ? `[${listen.host}]` : listen.host, port: listen.port },
       files,
     });

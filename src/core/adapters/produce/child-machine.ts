@@ -278,7 +278,8 @@ export class ChildMachine implements StateMachine {
     this.failures++;
     const told = `the producer failed: ${why}`;
     this.state = { phase: 'down', why: told };
-    this.queries.failed(why);
+    // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
+    if (this.queries.failed(why)) this.failures = 1;
     this.maker?.failed(why);
     this.endSession(told);
     void host.close(this.session, how);

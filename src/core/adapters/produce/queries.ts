@@ -88,8 +88,8 @@ export class Queries {
     return true;
   }
 
-  /** The child has failed. The query that it was working on is blamed, unless it was killed from outside. */
-  failed(why: string): void {
+  /** The child has failed. True when the query in its hands is blamed; not when it was killed from outside. */
+  failed(why: string): boolean {
     const culprit = /ended by SIG(KILL|TERM)/.test(why) ? undefined : this.inWork();
     if (culprit !== undefined) {
       const name = nameOf(culprit.json);
@@ -102,6 +102,7 @@ export class Queries {
     this.sent.clear();
     this.window = 1;
     this.cancelDeadline();
+    return culprit !== undefined;
   }
 
   /** Answers that the child still owes are dropped when they come. */

@@ -10,6 +10,7 @@ import { BodyReader } from './body.js';
 import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
 import { refuseOtherChain } from './other-chain.js';
 import { ReadIndex, type ReadIndexOptions } from './read-index.js';
+import type { Shares } from './shares.js';
 import { withoutByteOrderMark } from './submission.js';
 
 export interface QueryRouteOptions extends ReadIndexOptions {
@@ -17,18 +18,17 @@ export interface QueryRouteOptions extends ReadIndexOptions {
   apiOf(request: FastifyRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
+  /** Each read that waits holds a connection, so they must leave most connections to submissions. */
+  reads: { shares: Shares; mostOfLane: number };
 }
 
 interface LaneReads {
   id: string;
   lane: string;
   index: ReadIndex;
-  /** Reads that wait for their answer. */
-  open: number;
 }
 
 const BODY_LIMITS = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
-const MOST_OPEN = 1024;
 const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer, or try again'] };
 
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
@@ -60,7 +60,7 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
 };
 
 export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): void {
-  const { apiOf, prefix, readMs } = options;
+  const { apiOf, prefix, readMs, reads } = options;
   const lanes = new WeakMap<SequencerApi, LaneReads>();
   const bodies = new BodyReader();
 
@@ -69,15 +69,16 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
     refuseOtherChain(request, api);
     if (!lanes.has(api)) {
       const { id, lane } = api.status();
-      lanes.set(api, { id, lane, index: new ReadIndex(api, options), open: 0 });
+      lanes.set(api, { id, lane, index: new ReadIndex(api, options) });
     }
     const lane = lanes.get(api)!;
-    if (lane.open >= MOST_OPEN) throw failure(lane, { outcome: 'busy', why: `${lane.open} reads wait already` });
-    lane.open += 1;
+    if (!reads.shares.hasRoom(lane.lane, 1, reads.mostOfLane))
+      throw failure(lane, { outcome: 'busy', why: `${reads.shares.total} reads wait already` });
+    reads.shares.add(lane.lane, 1);
     try {
       return await read(api, lane);
     } finally {
-      lane.open -= 1;
+      reads.shares.add(lane.lane, -1);
     }
   }
 

@@ -141,6 +141,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     outgoingToken: () => tokensOf(options)?.()[0].token,
     ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
   };
+  const reads = { shares: new Shares(), mostOfLane: Math.ceil(bounds.connections / 4) };
   const agents = new Agents({}, READ_CONNECTIONS);
   app.addHook('onClose', () => agents.close());
   // Every feed listens to these.
@@ -158,7 +159,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       closing: closing.signal,
       draining: () => directory.draining,
     });
-    queryRoutes(app, { ...one, ...outgoing, agents, readMs: Math.max(bounds.headMs, bounds.holdMs) });
+    queryRoutes(app, { ...one, ...outgoing, agents, reads, readMs: Math.max(bounds.headMs, bounds.holdMs) });
     traceRoute(app, { ...one, recent });
     snapshotRoutes(app, { ...one, stallMs: bounds.stallMs });
     submitRoute(app, {

@@ -1,0 +1,76 @@
+import { Args, Flags } from '@oclif/core';
+import { SeqCommand } from '../cli/command/base-command.js';
+import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { requireLane } from '../cli/compose/require-lane.js';
+import { Verbatim } from '../cli/present/envelope.js';
+import type { Result } from '../cli/present/result.js';
+import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
+import { usageError } from '../cli/support/failure.js';
+import { durationFlag } from '../cli/support/flags.js';
+import { advice } from '../core/base/steps.js';
+import { parseCursor } from '../core/format/cursor.js';
+import { fieldOf } from '../core/format/json-text.js';
+import { Querier } from '../core/submit/query.js';
+import { Sequencers } from '../core/submit/sequencers.js';
+
+export default class Query extends SeqCommand {
+  static override summary = "Ask the application's state, and print the answer of its child";
+  static override description = [
+    'The answer comes from a state that has every item that was acknowledged before this command began. Any ' +
+      'sequencer can give it. With --after, a state at that height or later is enough, and the nodes are not asked.',
+    'The sequencers need a child that answers queries (seq run --apply). -o json adds the height of the state.',
+  ].join('\n');
+  static override examples = [
+    `<%= config.bin %> query -c prod '{"book": "BTC"}'`,
+    `<%= config.bin %> query --http http://10.0.0.5:7070 --after 1200 '"count"'`,
+  ];
+  static override deadline = false;
+  static override args = {
+    query: Args.string({ required: true, ignoreStdin: true, description: 'one JSON value' }),
+  };
+  static override flags = {
+    after: Flags.string({ helpValue: 'HEIGHT|CURSOR', description: 'answer from a state at this place or later' }),
+    'give-up': durationFlag({ description: 'end after this long without an answer (10s)' }),
+    http: Flags.string({
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: 'URL',
+      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
+    }),
+    ...CALLER_FLAGS,
+  };
+  protected readonly kind = 'query';
+
+  protected async perform(): Promise<Result> {
+    const { flags, args } = await this.parse(Query);
+    checkAddresses(flags.http);
+    checkQuery(args.query, flags.after);
+    const access = await this.callerAccess();
+    const cluster = flags.http === undefined ? await this.cluster() : undefined;
+    if (cluster) await requireLane(cluster, () => this.surroundings(''));
+    const { options, meta } = sequencersOf(cluster, flags);
+    const sequencers = new Sequencers({ ...options, ...access });
+    this.onClose(() => sequencers.close());
+    this.step('asking a sequencer');
+    const querier = new Querier(sequencers, flags['give-up'] ?? 10_000);
+    const { height, answer, body } = await querier.query({ json: args.query, after: flags.after, signal: this.signal });
+    const text = `${fieldOf(body, 'answer')}\n`;
+    return {
+      data: { height, answer: new Verbatim(answer) },
+      texts: { table: text, wide: text, plain: text, csv: text },
+      ...meta(),
+    };
+  }
+}
+
+function checkQuery(query: string, after: string | undefined): void {
+  if (after !== undefined && !/^\d{1,15}$/.test(after) && typeof parseCursor(after) === 'string')
+    throw usageError('--after is neither a height nor a cursor', [advice('--after 1200')]);
+  try {
+    JSON.parse(query);
+  } catch (error) {
+    throw usageError(`the query is not JSON: ${(error as Error).message}`, [
+      advice(`quote it for the shell, and a text twice: seq query '{"book": "BTC"}', seq query '"count"'`),
+    ]);
+  }
+}
