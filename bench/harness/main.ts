@@ -26,6 +26,7 @@ const ORDER = [
   'slow-links',
   'crowd',
   'store',
+  'disk',
   'half-alive',
   'readmission',
   'resize',

@@ -36,6 +36,10 @@ export default class Run extends SeqCommand {
       helpValue: 'DIR',
       description: 'directory of the local chain (default: under $XDG_STATE_HOME/seq/run)',
     }),
+    keep: Flags.string({
+      helpValue: 'AGE|SIZE|BLOCKS',
+      description: 'remove older blocks from the store: 30d, 10GiB for all lanes, or a number for each (keep all)',
+    }),
     backup: Flags.string({
       helpValue: 'TARGET',
       description: 'keep a backup of the store in this directory or s3://BUCKET[/PREFIX]',

@@ -47,7 +47,9 @@ const allPages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8')
   });
 /** It needs a lab of lanes. All other pages share one lab with one lane. */
 export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
-export const pages = allPages.filter((page) => page !== fleetPage);
+/** They start sequencers of their own (test/integration/disk-runbooks.test.ts). */
+export const diskPages = allPages.filter(({ text }) => text.includes('seq backup '));
+export const pages = allPages.filter((page) => page !== fleetPage && !diskPages.includes(page));
 
 const home = newHome();
 // A slow test machine must not make nodes appear dead. (This is only for the commands here: sequencers have their own

@@ -1,6 +1,7 @@
 // The term reducer as a table: a situation, what the nodes answer, what the term asks for and how it ends
 // (docs/PROTOCOL.md sections 5–6).
 import { describe, expect, it } from 'vitest';
+import { beginAdmission, continueAdmission, onBegun } from '../../src/core/protocol/admission.js';
 import { nextWake, step } from '../../src/core/protocol/term.js';
 import {
   newTerm,
@@ -470,4 +471,19 @@ describe('term', () => {
       expect(scene.asked).toBe('ended(FENCED)');
     },
   );
+});
+
+it.each([
+  [9, 'backfill(10..20)@2', true],
+  [8, '', false],
+])('admission: the store begins at 10, and the node is filled up to %i → %j', (head, asked, goesOn) => {
+  const scene = new Scene({ ...chainTo(20), first: () => 10 }).claimed(NODES.map(() => facts(20, 'a20')));
+  const context = { state: scene.state, chain: scene.chain, now: 0, out: [] as Effect[] };
+  beginAdmission(context, 2);
+  onBegun(context, 2, yes({ head }));
+  continueAdmission({ ...context, out: (scene.effects = []) }, 2);
+  expect([scene.asked.match(/backfill\S+/)?.[0] ?? '', scene.state.nodes[2]!.admission !== null]).toEqual([
+    asked,
+    goesOn,
+  ]);
 });

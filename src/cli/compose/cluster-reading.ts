@@ -50,6 +50,8 @@ export function clusterReader(
       configuration: configuration?.version ?? null,
       clockAheadMs: ahead(clock.wall() - clock.now()),
       backupLagMs: facts.backupLagMs ?? null,
+      storeBytes: facts.storeBytes,
+      isOverBound: facts.keep === undefined ? undefined : facts.overBound !== undefined,
       storeFreeBytes: facts.storeFreeBytes ?? null,
     };
   };

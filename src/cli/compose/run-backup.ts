@@ -8,6 +8,10 @@ import type { SeqLog } from '../../core/adapters/log/log.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
+import { BackupReader } from '../../core/adapters/backup/backed-blocks.js';
+import type { ClusterIdentity } from '../../core/base/ports.js';
+import type { BackedBlocks } from '../../core/base/trimmed.js';
+import { openTarget } from './backups.js';
 
 const NICENESS = 10;
 /** A backup is behind after this many rounds without a success, and never before this time. */
@@ -24,7 +28,7 @@ export interface BackupSettings {
 
 /** One line of the child: the envelope of a round. */
 interface Round {
-  data?: { asOf: string } | null;
+  data?: { asOf: string; lanes: { lane: string; height: string }[] } | null;
   warnings?: string[];
   error?: { code: string; message: string; why: string } | null;
 }
@@ -32,10 +36,17 @@ interface Round {
 /** Keeps `backupLagMs` and `backupBehind` up to date in the facts of the presence records. */
 export class RunningBackup {
   private child: ChildProcess | undefined;
-  private isStopped = false;
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
   private failure = '';
+  /** By lane: the height up to which the last round has found or put the chain in the backup. */
+  private readonly saved = new Map<string, number>();
+  private readonly stopped = new AbortController();
+  private readonly reader = new BackupReader(() =>
+    openTarget(this.settings.target, this.stopped.signal, (close) =>
+      this.stopped.signal.addEventListener('abort', close),
+    ),
+  );
   private readonly timers: NodeJS.Timeout[];
 
   constructor(
@@ -49,8 +60,12 @@ export class RunningBackup {
     ];
   }
 
+  blocksOf(identity: ClusterIdentity): BackedBlocks {
+    return { ...this.reader.lane(identity), savedTo: () => this.saved.get(identity.lane) ?? 0 };
+  }
+
   private start(): void {
-    if (this.child !== undefined || this.isStopped) return;
+    if (this.child !== undefined || this.stopped.signal.aborted) return;
     const { target, everyMs } = this.settings;
     const flags = [`--store=${this.host.dir}`, '--watch', `--interval=${everyMs}ms`, '-o', 'ndjson', '-q'];
     // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
@@ -63,13 +78,14 @@ export class RunningBackup {
     child.on('error', (error) => this.failed('BACKUP_UNREACHABLE', `it could not be started: ${error.message}`));
     child.once('close', (_code, signal) => {
       this.child = undefined;
-      if (signal !== null && !this.isStopped) this.failed('BACKUP_UNREACHABLE', `its process was ended by ${signal}`);
+      if (signal !== null && !this.stopped.signal.aborted)
+        this.failed('BACKUP_UNREACHABLE', `its process was ended by ${signal}`);
     });
   }
 
   /** An interrupted write leaves no damage, so the child is not waited for. */
   stop(): void {
-    this.isStopped = true;
+    this.stopped.abort();
     for (const timer of this.timers) clearInterval(timer);
     this.child?.kill('SIGKILL');
     this.child?.stdout?.destroy();
@@ -80,6 +96,7 @@ export class RunningBackup {
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
+    for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
     if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });
     [this.asOfMs, this.failure] = [Date.parse(data.asOf), ''];
     this.noteLag();
@@ -88,6 +105,8 @@ export class RunningBackup {
   private failed(code: string, why: string): void {
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
+    // The target may have been lost, so nothing more is trimmed on its word.
+    this.saved.clear();
   }
 
   private noteLag(): void {

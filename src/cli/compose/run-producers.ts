@@ -5,6 +5,7 @@ import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { batchProducer } from '../../core/adapters/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
+import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from './run-settings.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
@@ -27,14 +28,22 @@ export async function producersOf(
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     log: (line) => log.line('info', line, { from: 'producer' }),
   });
-  return ({ identity, store, maxBlockBytes, emit }) => {
+  return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
     if (manyLanes && identity.lane === '') return batchProducer({ maxBlockBytes });
     const why = manyLanes ? 'its child has opened the lane again' : 'its child was started again';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);
-    const options = { host, identity, maxBlockBytes, onRestarted, warn, clock: systemClock, chain: store };
+    const options = {
+      host,
+      identity,
+      maxBlockBytes,
+      onRestarted,
+      warn,
+      clock: systemClock,
+      chain: new ChildChain({ store, backup }),
+    };
     return exec.applies ? applyProducer(options) : execProducer(options);
   };
 }

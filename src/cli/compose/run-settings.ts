@@ -19,7 +19,9 @@ import { agreedGiven, chosenSettings, type AgreedGiven } from './agreed-settings
 import { checkTarget } from './backups.js';
 import type { BackupSettings } from './run-backup.js';
 import { usageError } from '../support/failure.js';
+import { parseBound } from '../support/units.js';
 import {
+  asBound,
   asCount,
   asDuration,
   asList,
@@ -135,6 +137,7 @@ export async function runSettings(
   const lanes = lanesOf(get('lanes', asText, ''), cluster, { bootstrap, adoptNodes });
   const id = idOf(get('id', asText, hostname()));
   const store = get('store', asText, '');
+  const keep = get<string | undefined>('keep', asBound, undefined);
   const peers = get('peer', asList, [] as string[]);
   for (const peer of peers) {
     const target = targetOf(peer, '/v1/blocks');
@@ -146,6 +149,7 @@ export async function runSettings(
     lanes,
     timing,
     retention,
+    keep: keep === undefined ? undefined : parseBound(keep, '--keep'),
     exec,
     backup: backupOf(get('backup', asText, ''), get('backup-every', asDuration, BACKUP_EVERY_MS)),
     snapshotEvery: get('snapshot-every', asSnapshotEvery, SNAPSHOT_EVERY),

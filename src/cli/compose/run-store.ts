@@ -22,6 +22,8 @@ export interface RunStore {
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
   roster: RosterStore;
+  usedBytes(): number;
+  dormantLanes(): number;
   close(): Promise<void>;
 }
 
@@ -74,6 +76,8 @@ export async function openRunStore(
       write: (text) => stores.writeRoster(text),
       folder: () => atHand(stores.folder(), { id: settings.id, dir }),
     },
+    usedBytes: () => stores.usedBytes(),
+    dormantLanes: () => stores.dormantLanes(),
     close: () => closeInTime(stores, dir, log),
   };
 }

@@ -4,7 +4,7 @@ import type { SnapshotEvery } from '../../core/base/snapshots.js';
 import { seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { ConfigFile, ContextEntry } from './config-types.js';
-import { badValue, parseCount, parseDuration, parseSize } from '../support/units.js';
+import { badValue, parseBound, parseCount, parseDuration, parseSize } from '../support/units.js';
 
 type Origin = 'flag' | 'environment' | 'context' | 'config file' | 'default';
 
@@ -87,6 +87,7 @@ function fromFile<T>(parse: (text: string, what: string) => T, value: unknown, w
 export const asText = (text: string): string => text;
 export const asDuration = parseDuration;
 export const asSize = parseSize;
+export const asBound = (text: string, what: string): string => parseBound(text, what).text;
 export const asCount = (text: string, what: string): number => parseCount(text, what);
 /** A number of blocks, a duration, or `never`. */
 export const asSnapshotEvery = (text: string, what: string): SnapshotEvery => {
@@ -145,6 +146,7 @@ export const SETTING_READERS: Record<string, (text: string, what: string) => unk
   eager: asSwitch,
   rest: asSwitch,
   store: asText,
+  keep: asBound,
   backup: asText,
   backupEvery: asDuration,
   snapshotEvery: asSnapshotEvery,

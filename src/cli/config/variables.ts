@@ -16,6 +16,7 @@ const FLAGS = [
     'drain-timeout',
     'backup',
     'backup-every',
+    'keep',
     'snapshot-every',
   ],
   'apply',

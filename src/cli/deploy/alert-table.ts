@@ -63,6 +63,7 @@ export const FINDING_ALERTS = {
   RETENTION_LOST: see('A node is out of memory', 'warning', 'seq status -o wide'),
   STATE_DIVERGED: see(null, 'either'),
   BACKUP_BEHIND: see(null, 'warning'),
+  STORE_OVER_BOUND: see(null, 'warning'),
   STORE_DAMAGED: see(null, 'warning', 'seq doctor'),
 } satisfies Record<Exclude<ReasonCode, 'OK'>, FindingAlert>;
 

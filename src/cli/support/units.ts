@@ -71,6 +71,26 @@ export function parseCount(text: string, what = 'number', least = 0, or = ''): n
   return value;
 }
 
+/** `30d`, `10GiB` or `100000`: an age, a size or a number of blocks. */
+export function parseBound(
+  text: string,
+  what = 'bound',
+): { unit: 'ms' | 'bytes' | 'blocks'; amount: number; text: string } {
+  const wanted = 'an age like 30d (1s or more), a size like 10GiB (1MiB or more), or a number of blocks';
+  const unit = /^\d+$/.test(text) ? 'blocks' : text.endsWith('B') ? 'bytes' : 'ms';
+  const [parse, least] = (
+    { blocks: [parseCount, 1], bytes: [parseSize, 1024 ** 2], ms: [parseDuration, 1000] } as const
+  )[unit];
+  let amount = 0;
+  try {
+    amount = parse(text);
+  } catch {
+    // The error below names all three forms.
+  }
+  if (amount < least) throw badValue(what, text, wanted);
+  return { unit, amount, text };
+}
+
 /** 0 → `0ms`, 1500 → `1.5s`, 5400000 → `1h30m`. parseDuration reads this text back (rounded to 1 ms). */
 export function formatDuration(ms: number): string {
   const whole = Math.round(ms);

@@ -41,6 +41,8 @@ export type SeqEvent =
   /** A block of the local store is damaged, or it is right again. */
   | { type: 'store'; state: 'damaged' | 'repaired'; height: Height; why: string }
   | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string }
+  /** The local store has begun anew, at this block. */
+  | { type: 'store-begun'; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }
   | { type: 'alarm'; code: AlarmCode; reason: string; node?: string; height?: Height }
   /**

@@ -216,6 +216,9 @@ export interface ChainStore {
   checkDisk?(): Promise<void>;
   /** Keeps the lane's agreed settings, so that a recovery has them when every node has lost them. */
   keepSettings?(configuration: Configuration): void;
+  /** Notes who leads under this epoch, for `seq history`. Nobody waits for the write. */
+  noteLeader?(epoch: Epoch, leader: { id: string; height: Height }): void;
+  leaderOf?(epoch: Epoch): { id: string; height: Height } | undefined;
   /** The de-duplication window from the next block on. Keys that have left it do not come back. */
   keepKeys?(window: { dedupMs: number; dedupItems: number }): void;
   /**
@@ -234,6 +237,20 @@ export interface ChainStore {
   /** The lowest floor f so that blocks f+1…head keep within both limits (exact). At least first − 1. */
   retainedFloor(limits: { blocks: number; bytes: number }): Height;
   close(): Promise<void>;
+}
+
+/** The blocks of one epoch in a store. */
+export interface StoredTerm {
+  epoch: Epoch;
+  /** '' when this sequencer did not see who led. */
+  leader: string;
+  heightFrom: Height;
+  heightTo: Height;
+  firstAt: number;
+  lastAt: number;
+  /** It may have begun earlier: the store lacks the block below, or its epoch. */
+  trimmed: boolean;
+  gapBeforeMs: number | null;
 }
 
 /** One submitted item. An item without a key is not de-duplicated. */
@@ -380,6 +397,8 @@ export interface BlockTimes {
 }
 
 export interface SequencerApi {
+  /** At most `limit` terms of the local store that have blocks below this height, newest first. */
+  terms?(below: Height, limit: number): StoredTerm[];
   /** Of its child's state. Absent: it has no child. */
   readonly snapshots?: SnapshotApi | undefined;
   /** Absent: it runs without a child. */

@@ -105,6 +105,11 @@ export const HOST_TIMES = {
   nextRequestMs: 500,
   /** The last record of a process stays long enough for `seq lane drain --wait` to read it. */
   lastRecordMs: 30 * SECOND,
+  /** `--keep` looks for blocks to remove this often, and reports a bound that is exceeded for this long. */
+  keepMs: 250,
+  overBoundMs: 5 * SECOND,
+  /** The store is measured this often. Its growth is that of the last hour, and is known after `leastMs`. */
+  growth: { everyMs: 5 * SECOND, overMs: 60 * MINUTE, leastMs: MINUTE },
   /** A server that no lane has used for this long is let go. A lane writes its record at least twice in that time. */
   unusedNodeMs: 400 * SECOND,
 } as const;

@@ -62,6 +62,13 @@ const HOST = {
   /** The producer of its blocks, as lanes agree on it. */
   producer: text,
   storeFreeBytes: number,
+  /** What the store holds, and its growth once that is measured. */
+  storeBytes: number,
+  storeBytesPerDay: number,
+  /** Its `--keep`, the size at which that stops the store, and why it is exceeded while it is. */
+  keep: text,
+  storeLimitBytes: number,
+  overBound: text,
   backupLagMs: number,
   /** Since when the backup has not been written, and why. Absent while it keeps up. */
   backupBehind: text,

@@ -9,12 +9,14 @@ import { HOST_TIMES } from '../base/times.js';
 import type { LaneDirectory } from './directory.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
+import { Keeper } from './keeper.js';
 import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
 import { RegistryTurns } from './registry-turns.js';
+import { watchGrowth } from './store-growth.js';
 
 export class Host {
   private readonly instance: string;
@@ -30,6 +32,7 @@ export class Host {
   /** The newest lane of a host without --lanes. It answers for that lane while the next one is opened. */
   private only: HostedLane | undefined;
   private server: HostServer | undefined;
+  private keeper: Keeper | undefined;
   /** Lanes start once the host knows its address. */
   private url: string | null = null;
   private loopRanAt = 0;
@@ -102,6 +105,7 @@ export class Host {
     const [asked, failed] = [this.asked.signal, this.failed.signal];
     const watching = new AbortController();
     const watched = this.source.watch(watching.signal);
+    const stopWatchingStore = this.watchStore();
     supervisor?.ready(() => this.loopAgeMs());
     const left = Promise.race([this.source.leave(asked), aborted(failed)]);
     // A service manager limits the time after it was told of the stop, and an operator's drain has no limit. So it is
@@ -109,12 +113,33 @@ export class Host {
     void Promise.race([aborted(asked), left]).then(() => this.ports.clock.after(0, () => supervisor?.stopping()));
     await left;
     watching.abort();
+    stopWatchingStore();
     const error = failed.reason as SeqError | undefined;
     const code = (asked.reason as StopCode | undefined) ?? 'STOPPED';
     const reason = asked.aborted ? `${code} received` : 'drained';
     await Promise.all([this.lanes.stop(error?.code ?? code, error?.message ?? reason), watched]);
     if (error) throw error;
     if (!asked.aborted) await this.roster?.leave();
+  }
+
+  /** Measures the store, and keeps it within `--keep`. Returns the function that stops both. */
+  private watchStore(): () => void {
+    const { clock, facts, log, storeBytes: usedBytes, dormantLanes = () => 0 } = this.ports;
+    const { keep: bound } = this.settings;
+    if (usedBytes === undefined) return () => undefined;
+    const lanes = () =>
+      this.lanes.running().map(({ name, lane: { store, needed, sequencer } }) => ({ name, store, needed, sequencer }));
+    const hasAllLanes = () =>
+      this.source.isListed() && this.lanes.running().length + this.lanes.failed >= this.lanes.size;
+    const parts = { clock, facts, log, usedBytes, lanes };
+    const stopMeasuring = watchGrowth({ ...parts, bound });
+    this.keeper =
+      bound && new Keeper({ ...parts, bound, hasAllLanes, dormantLanes, fail: (error) => this.fail(error) });
+    this.keeper?.start();
+    return () => {
+      stopMeasuring();
+      this.keeper?.stop();
+    };
   }
 
   private async openLane(name: string): Promise<HostedLane> {
@@ -156,6 +181,7 @@ export class Host {
   private emit(lane: string, event: SeqEvent): void {
     this.source.log(lane, event);
     this.server?.observe(event, lane);
+    if (event.type === 'committed') this.keeper?.committed(event.bytes);
     // A node that has come back, or has another memory, is given the lane registry at once.
     if (lane === '' && event.type === 'node') this.turns.soon();
     // All lanes write to one disk.

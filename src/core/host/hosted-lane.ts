@@ -14,6 +14,7 @@ import { pause } from '../nodes/pause.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
+import { NeededBlocks } from './needed-blocks.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
 
 const INBOX_ITEMS = 200_000;
@@ -50,6 +51,8 @@ export interface HostedLaneOptions {
 
 export class HostedLane implements RunningLane {
   readonly sequencer: Sequencer;
+  readonly store: ChainStore;
+  readonly needed: NeededBlocks;
   readonly maxBlockBytes: number;
   readonly failure: Promise<SeqError>;
   readonly name: string;
@@ -70,6 +73,8 @@ export class HostedLane implements RunningLane {
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
     this.sequencer = new Sequencer(this.parts);
     this.failure = this.sequencer.failure;
+    this.store = options.store;
+    this.needed = new NeededBlocks(this.parts, () => this.sequencer.status());
   }
 
   /** `hostUrl`: where others reach the host; '' when they cannot. */
@@ -121,7 +126,8 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
   const { maxBlockBytes } = seat.agreed;
   const { retainBlocks, retainBytes } = settings.retention;
   const limits = { maxBlockBytes, retainBlocks, retainBytes };
-  const producer = ports.makeProducer({ identity, store, maxBlockBytes, emit });
+  const backup = ports.backedBlocks?.(identity);
+  const producer = ports.makeProducer({ identity, store, backup, maxBlockBytes, emit });
   const comparesProducer = path !== null && settings.producer !== '';
   const { ttlMs, blockTimeMs, nodeTimeoutMs } = timing;
   return {
@@ -131,6 +137,8 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
     maxItemsBytes: largestItem(maxBlockBytes),
     snapshots: producer.machine && ports.snapshots?.(identity),
     trustsState: settings.trustsState,
+    backup,
+    bounded: settings.keep !== undefined,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,

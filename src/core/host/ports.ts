@@ -13,7 +13,9 @@ import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { SequencerOptions } from '../lane/options.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { FolderAtHand } from '../change/recovery/witnesses.js';
+import type { BackedBlocks } from '../base/trimmed.js';
 import type { LaneDirectory } from './directory.js';
+import type { Bound } from './keep-plan.js';
 
 /** What all lanes of a host have alike. */
 export interface LaneSettings {
@@ -22,6 +24,8 @@ export interface LaneSettings {
   pid: number;
   timing: Timing;
   retention: Pick<Limits, 'retainBlocks' | 'retainBytes'>;
+  /** `--keep`. */
+  keep?: Bound | undefined;
   eager: boolean;
   /** A lane without work extends its lease, and makes no empty blocks. */
   rests: boolean;
@@ -71,6 +75,7 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
   makeProducer(lane: {
     identity: ClusterIdentity;
     store: ChainStore;
+    backup?: BackedBlocks | undefined;
     maxBlockBytes: number;
     emit: EmitEvent;
   }): Producer;
@@ -78,6 +83,8 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
   snapshots?(identity: ClusterIdentity): SnapshotPorts;
   /** What adapters add to the presence records, such as the free space of the store. It changes while the host runs. */
   facts: HostFacts;
+  /** A lane's blocks in the backup of `--backup`. */
+  backedBlocks?(identity: ClusterIdentity): BackedBlocks;
   /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }
@@ -95,6 +102,10 @@ export interface HostPorts extends LanePorts {
   roster?: RosterStore;
   /** Starts the HTTP server. `members`: the nodes that count now. Absent: the host has no address. */
   serve?(lanes: LaneDirectory, members: () => readonly NodePort[]): Promise<HostServer>;
+  /** What the store's lanes take on the disk, without the space that can be used again. */
+  storeBytes?(): number;
+  /** How many lanes the store holds that are not open. */
+  dormantLanes?(): number;
   supervisor?: Supervisor;
   /** The share of the time since the last call in which the event loop had work, 0 to 1. */
   utilization?(): number;

@@ -2,11 +2,13 @@
 import { advice } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
-import { BlockTrimmed } from '../base/trimmed.js';
+import type { BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
+import { olderBlocks } from './older-blocks.js';
 
 export interface BlockFeedOptions {
   store: ChainStore;
+  backup?: BackedBlocks | undefined;
   /** Highest height that readers may see. */
   reached(): Height;
   /** True when no more blocks will come. */
@@ -48,7 +50,11 @@ export class BlockFeed {
       } else if (this.options.store.damaged?.has(height)) {
         throw damagedBlock(height);
       } else if (height < this.options.store.first()) {
-        throw new BlockTrimmed(height, this.options.store.first(), "this sequencer's store");
+        for await (const older of olderBlocks(this.options, height)) {
+          if (signal.aborted) return;
+          yield older;
+          height++;
+        }
       } else {
         if (this.options.over()) return;
         await new Promise<void>((resolve) => {

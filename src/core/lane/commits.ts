@@ -26,6 +26,8 @@ export class Commits {
   readonly pipeline: CommitPipeline;
   readonly feed: BlockFeed;
   readonly times: RecentBlockTimes;
+  /** The store knows who leads under this epoch. */
+  private notedEpoch: Epoch = 0;
 
   constructor(
     private readonly options: SequencerOptions,
@@ -33,7 +35,12 @@ export class Commits {
   ) {
     const { store, clock, schedule } = options;
     this.times = new RecentBlockTimes(() => clock.wall(), schedule.tracedBlocks);
-    this.feed = new BlockFeed({ store, reached: () => this.pipeline.height, over: () => parts.role.stopping.aborted });
+    this.feed = new BlockFeed({
+      store,
+      backup: options.backup,
+      reached: () => this.pipeline.height,
+      over: () => parts.role.stopping.aborted,
+    });
     this.pipeline = new CommitPipeline({
       store,
       deliver: (block) => this.deliver(block),
@@ -48,6 +55,7 @@ export class Commits {
     this.times.committed(block);
     this.pipeline.take({ height, hash, parent, timestamp, data, epoch });
     this.parts.clusterState.reached(height);
+    if (epoch > this.notedEpoch) this.noteLeader(height, epoch, by);
     const items = itemCountOf(data);
     this.options.emit({ type: 'committed', height, hash, epoch, by, items, bytes: data.byteLength, commitMs });
   }
@@ -74,6 +82,13 @@ export class Commits {
     while (!over.signal.aborted && !this.parts.disk.stalled)
       await Promise.race([all, pause(clock, timing.pollMs, over.signal)]);
     over.abort();
+  }
+
+  private noteLeader(height: number, epoch: Epoch, by: 'leader' | 'follower'): void {
+    const leader = by === 'leader' ? { id: this.options.id, epoch } : this.parts.clusterState.leader;
+    if (leader?.epoch !== epoch) return;
+    this.notedEpoch = epoch;
+    this.options.store.noteLeader?.(epoch, { id: leader.id, height });
   }
 
   private async deliver(block: CommittedBlock): Promise<void> {

@@ -20,6 +20,7 @@ export function localChain(
   let waits = false;
   return {
     head: () => store.head(),
+    first: () => store.first(),
     hashAt,
     ...(seen ? { seen } : {}),
     trimFor(next) {

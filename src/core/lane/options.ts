@@ -5,6 +5,7 @@ import type { EmitEvent } from '../base/events.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
 import type { HostFacts, SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
+import type { BackedBlocks } from '../base/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
@@ -73,6 +74,10 @@ export interface SequencerOptions {
   peers: readonly string[];
   peerToken?: () => string;
   peerTls?: () => ClientTls;
+  /** With `--backup`. */
+  backup?: BackedBlocks | undefined;
+  /** It runs with `--keep`. */
+  bounded?: boolean;
   /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }

@@ -147,7 +147,7 @@ function joinStore(options: SequencerOptions, parts: Parts): void {
 function joinFollowing(options: SequencerOptions, parts: Parts): void {
   const { id, nodes, clock, store, timing, limits, random, schedule, producer, emit } = options;
   const { membership, role, commits, failure } = parts;
-  const bringUp = new BringUp(options, role.stopping, (block) => commits.follow(block, block.epoch));
+  const bringUp = new BringUp(options, role.stopping, commits);
   parts.contradictions = new Contradictions(options, failure);
   parts.review = new ProbeReview(options, parts);
   parts.election = new ElectionDriver(options, parts);

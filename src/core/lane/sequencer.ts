@@ -2,7 +2,15 @@
 // class is what its host sees. The rules are in the parts (parts.ts).
 import type { SeqError } from '../base/errors.js';
 import type { StopCode } from '../base/events.js';
-import type { BatchOrder, CommittedBlock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
+import type {
+  BatchOrder,
+  CommittedBlock,
+  Item,
+  SequencerApi,
+  SequencerStatus,
+  StoredTerm,
+  SubmitOutcome,
+} from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
 import type { DiskWatch } from './disk-watch.js';
@@ -10,6 +18,7 @@ import { handOver } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
 import { joinParts, type Parts } from './parts.js';
 import { stop } from './stop.js';
+import { storedTerms } from './stored-terms.js';
 
 export type { SequencerOptions } from './options.js';
 
@@ -100,6 +109,10 @@ export class Sequencer implements SequencerApi {
 
   receipt(key: string): ReturnType<SequencerApi['receipt']> {
     return this.options.store.receipt(key);
+  }
+
+  terms(below: Height, limit: number): StoredTerm[] {
+    return storedTerms(this.options.store, Math.min(below, this.parts.commits.pipeline.height + 1), limit);
   }
 
   blockTimes(height: Height): ReturnType<SequencerApi['blockTimes']> {

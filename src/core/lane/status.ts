@@ -120,5 +120,6 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.backupBehind,
+    options.hostFacts?.overBound,
   ];
 }

@@ -207,6 +207,9 @@ export function continueAdmission(context: StepContext, node: NodeIndex): void {
   const progress = state.nodes[node]!;
   const { admission } = progress;
   if (!admission?.begun) return;
+  // The store was trimmed while the node was away. A new admission starts at the present floor.
+  if (admission.head + 1 < (context.chain.first?.() ?? 1))
+    return giveUp(context, node, `the store no longer has block ${admission.head + 1}`);
   if (admission.head < state.committed.height) {
     callSent(progress, { id: state.nextId, kind: 'learn', height: state.committed.height, startedAt: now });
     // Only committed blocks are sent: with the block in flight the node would vote before it is a voter.
@@ -335,19 +338,21 @@ function proven(state: TermState, admission: Pick<AdmissionBegun, 'proof'>): boo
   return bitsOf(admission.proof) >= state.settings.quorum;
 }
 
-function giveUp(context: StepContext, node: NodeIndex, reply: NodeReply<unknown>): void {
+function giveUp(context: StepContext, node: NodeIndex, reply: NodeReply<unknown> | string): void {
   const { state, now, out } = context;
   const progress = state.nodes[node]!;
   admissionGivenUp(progress);
   const why =
-    reply.outcome === 'refused'
-      ? refusalText(reply)
-      : reply.outcome === 'unknown'
-        ? `no answer at ${reply.step}: ${reply.cause}`
-        : '';
+    typeof reply === 'string'
+      ? reply
+      : reply.outcome === 'refused'
+        ? refusalText(reply)
+        : reply.outcome === 'unknown'
+          ? `no answer at ${reply.step}: ${reply.cause}`
+          : '';
   setStanding(context, node, 'unclaimed', `re-admission not finished: ${why}`);
   // Nothing ran on the node. The alarm tells the part that computes the retained range (section 6.6).
-  if (reply.outcome === 'refused' && reply.reason === 'OOM')
+  if (typeof reply !== 'string' && reply.outcome === 'refused' && reply.reason === 'OOM')
     out.push({ type: 'alarm', code: 'OOM', node, reason: why });
   backOff(progress, state.settings, now);
   // A node that answers but refuses admission is asked at the pace of any unclaimed node, not as fast as it answers.

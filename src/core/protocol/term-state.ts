@@ -69,6 +69,8 @@ export function nodeName({ ids }: Pick<TermSettings, 'ids'>, node: number): stri
 /** The local chain, as the protocol needs it. It has committed blocks only. */
 export interface LocalChain {
   head(): { height: Height; hash: Hash; timestamp: number };
+  /** The lowest block. Absent: 1. */
+  first?(): Height;
   /** undefined below the store's first block or above its head. The genesis hash at 0. */
   hashAt(height: Height): Hash | undefined;
   /**

@@ -5,7 +5,7 @@ import type { Result } from '../result.js';
 import { isoTime } from '../text.js';
 import { rangeData } from '../range.js';
 
-export function historyResult({ view, range, terms, changes }: History, { byLane = false } = {}): Result {
+export function historyResult({ view, range, terms, changes, lacksOlder }: History, { byLane = false } = {}): Result {
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
   const rows = terms.map(({ openMs: _, ...term }) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
   const shown = changes.map((record) => ({
@@ -31,6 +31,7 @@ export function historyResult({ view, range, terms, changes }: History, { byLane
     // What the judge of `seq status` says, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
     next: view.next,
+    warnings: lacksOlder ? ['older terms are in the stores, and no sequencer with --http gave them'] : [],
     items: rows,
     tables: [
       {

@@ -92,6 +92,8 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
         same: sameness(type, event.code, event.node ?? '', event.reason),
       };
+    case 'store-begun':
+      return { level: 'info', message: `the store begins at block ${event.height}: ${event.why}`, fields };
     case 'window':
       return {
         level: event.to < event.from ? 'warn' : 'info',

@@ -18,7 +18,12 @@ export interface MachineOptions {
   identity: ClusterIdentity;
   clock: Clock;
   /** The local store. A child that starts gets its missing blocks from here. */
-  chain: { head(): { height: Height }; get(height: Height): CommittedBlock | undefined };
+  chain: {
+    head(): { height: Height };
+    get(height: Height): CommittedBlock | undefined;
+    /** For a block below the store: resolves when `get` may have it. */
+    fetch?(height: Height): Promise<void> | undefined;
+  };
   /** Time until the child has said which block of this lane its state holds. */
   helloMs?: number;
   /** Time to acknowledge the oldest block that the child was told. */
@@ -389,6 +394,7 @@ export class ChildMachine implements StateMachine {
       this.unackedBytes < TOLD_AHEAD_BYTES;
     ) {
       const block = chain.get(this.told + 1);
+      if (block === undefined && this.fetches(this.told + 1)) break;
       if (block === undefined)
         return this.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
       this.told++;
@@ -400,6 +406,16 @@ export class ChildMachine implements StateMachine {
       }
     }
     this.advance();
+  }
+
+  /** True when the block is below the store, and is being fetched from the backup. */
+  private fetches(height: Height): boolean {
+    const fetching = this.options.chain.fetch?.(height);
+    const failed = (error: Error): void => {
+      if (this.isOpen && this.told + 1 === height) this.fail(`it needs block ${height}: ${error.message}`);
+    };
+    void fetching?.then(() => this.tell(), failed);
+    return fetching !== undefined;
   }
 
   private tellBlock(block: CommittedBlock): void {

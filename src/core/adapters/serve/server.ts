@@ -29,6 +29,7 @@ import type { HttpToken, Scope } from './tokens.js';
 import { Shares } from './shares.js';
 import { snapshotRoutes } from './snapshot-routes.js';
 import { submitRoute } from './submit-route.js';
+import { termsRoute } from './terms-route.js';
 import { traceRoute } from './trace-route.js';
 import { isLoopback } from '../../base/loopback.js';
 
@@ -160,6 +161,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       draining: () => directory.draining,
     });
     queryRoutes(app, { ...one, ...outgoing, agents, reads, readMs: Math.max(bounds.headMs, bounds.holdMs) });
+    termsRoute(app, one);
     traceRoute(app, { ...one, recent });
     snapshotRoutes(app, { ...one, stallMs: bounds.stallMs });
     submitRoute(app, {
@@ -334,6 +336,7 @@ function createApp(
           'GET /v1/sync',
           'GET /v1/head',
           'GET /v1/status',
+          'GET /v1/terms',
           'GET /v1/trace?key=KEY',
           'GET /v1/snapshots',
           'POST /v1/snapshots',

@@ -56,9 +56,28 @@ export function openEnvironment(dir: string, path: string, { readOnly = false, a
   }
 }
 
-/** The lanes that have records in `lanes.mdb`. */
+/** The lanes that have records in `lanes.mdb`. It reads one key of each. */
 export function lanesIn({ meta }: Environment): string[] {
-  return [...new Set(meta.getKeys().map((key) => key.toString('utf8', 0, key.indexOf(END))))];
+  const lanes: string[] = [];
+  for (let start = Buffer.of(END); ;) {
+    const [key] = meta.getKeys({ start, limit: 1 });
+    if (key === undefined) return lanes;
+    const name = key.subarray(0, key.indexOf(END));
+    lanes.push(name.toString());
+    start = Buffer.concat([name, Buffer.of(END + 1)]);
+    if (start.compare(key) <= 0) return lanes; // Only a damaged key has no end of its name.
+  }
+}
+
+type Stats = Record<'pageSize' | 'treeBranchPageCount' | 'treeLeafPageCount' | 'overflowPages', number>;
+
+export function usedBytes({ meta, headers, blocks, keys }: Environment): number {
+  return [meta, headers, blocks, keys]
+    .map((table) => table.getStats() as Stats)
+    .reduce(
+      (sum, one) => sum + one.pageSize * (one.treeBranchPageCount + one.treeLeafPageCount + one.overflowPages),
+      0,
+    );
 }
 
 /** One lane of `lanes.mdb`: every key begins with the lane's name. */

@@ -5,7 +5,7 @@ import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { META, claimFor, readRetained, verifiedHead, written } from './chain-file.js';
-import { laneFile, lanesPath, openEnvironment, type Environment } from './environment.js';
+import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
@@ -99,6 +99,17 @@ export class LaneStores {
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */
   keepRegistry(copy: RegistryCopy): Promise<void> {
     return written(this.dir, laneFile(this.environment, '').meta.put(META.registry, Buffer.from(JSON.stringify(copy))));
+  }
+
+  /** The bytes of the pages in use. The file is larger by the pages that wait to be used again. */
+  usedBytes(): number {
+    return usedBytes(this.environment);
+  }
+
+  dormantLanes(): number {
+    const holdsBlocks = (lane: string): boolean => laneFile(this.environment, lane).headers.lastKey() !== undefined;
+    const open = new Set([...this.open].map(({ lane }) => lane));
+    return lanesIn(this.environment).filter((lane) => !open.has(lane) && holdsBlocks(lane)).length;
   }
 
   /** How many write transactions the environment has had. */

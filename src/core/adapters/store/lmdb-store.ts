@@ -13,7 +13,7 @@ import {
   settingsText,
   type Configuration,
 } from '../../protocol/configuration.js';
-import type { Height } from '../../protocol/types.js';
+import type { Epoch, Height } from '../../protocol/types.js';
 import { META, commitReason, readBlock, readHeader, written, type ChainFile } from './chain-file.js';
 import { FirstBlock } from './first-block.js';
 import {
@@ -134,6 +134,10 @@ export class LmdbStore implements ChainStore {
     const top = this.top;
     if (top === undefined) return { height: 0, hash: this.genesis, timestamp: 0, epoch: 0 };
     return { height: top.height, hash: top.hash, timestamp: top.timestamp, epoch: top.epoch };
+  }
+
+  get lane(): string {
+    return this.options.lane;
   }
 
   first(): Height {
@@ -321,6 +325,17 @@ export class LmdbStore implements ChainStore {
     if (kept !== null && settingsText(kept.settings) === settingsText(configuration.settings)) return;
     // A disk that fails is reported by the next append.
     this.file.meta.put(META.config, Buffer.from(configurationText(configuration))).catch(commitReason);
+  }
+
+  noteLeader(epoch: Epoch, { id, height }: { id: string; height: Height }): void {
+    // A disk that fails is reported by the next append.
+    if (!this.isClosed) this.file.meta.put(leaderKey(epoch), Buffer.from(`${height} ${id}`)).catch(commitReason);
+  }
+
+  leaderOf(epoch: Epoch): { id: string; height: Height } | undefined {
+    this.mustBeOpen();
+    const [, height, id] = /^(\d+) ([\w.-]+)$/.exec(this.file.meta.get(leaderKey(epoch))?.toString() ?? '') ?? [];
+    return id === undefined ? undefined : { id, height: Number(height) };
   }
 
   keepKeys({ dedupMs, dedupItems }: { dedupMs: number; dedupItems: number }): void {
@@ -521,6 +536,8 @@ export class LmdbStore implements ChainStore {
     return { keys: gone, to };
   }
 }
+
+const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 
 function asBuffer(data: Uint8Array): Buffer {
   return Buffer.from(data.buffer, data.byteOffset, data.byteLength);

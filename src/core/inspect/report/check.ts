@@ -79,6 +79,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   STORE_DAMAGED: 'stream',
   STATE_DIVERGED: 'stream',
   BACKUP_BEHIND: 'lag',
+  STORE_OVER_BOUND: 'lag',
 };
 
 export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): CheckAnswer {

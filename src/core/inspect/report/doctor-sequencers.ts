@@ -7,14 +7,11 @@ import { releasesOf, releasesText } from '../../format/skew.js';
 import { producerText } from '../../protocol/producers.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
-import { duration } from '../../base/duration.js';
 import { wrongClockText } from '../../nodes/node-clocks.js';
-import { mib } from './doctor-memory.js';
+import { ofDisk } from './doctor-disk.js';
 import type { DoctorFinding, CheckedNode, Severity } from './doctor-finding.js';
 
 const AHEAD_MS = 1000;
-const DAY_MS = 86_400_000;
-const MIB = 1024 * 1024;
 
 interface Seen {
   one: Presence;
@@ -97,7 +94,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ...ofReleases(nodes),
     ...ofProducer(nodes),
     ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
-    ...all.flatMap(({ one }) => ofStore(one, all)),
+    ...all.flatMap(({ one }) => ofDisk(one, all.find((other) => other.one.role === 'leader')?.one)),
   ];
 }
 
@@ -153,32 +150,6 @@ function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
       node: '',
       what: `${what}; its log and its records bear that time, its blocks do not`,
       fix: advice('chronyc tracking (on that host)'),
-    },
-  ];
-}
-
-/** The store grows with the chain and is never trimmed. */
-function ofStore(one: Presence, all: readonly Seen[]): DoctorFinding[] {
-  const free = factOf(one, 'storeFreeBytes');
-  if (free === undefined) return [];
-  const leader = all.find((other) => other.one.role === 'leader')?.one;
-  const [size, everyMs] = [factOf(leader, 'blockBytes') ?? NaN, factOf(leader, 'blockEveryMs') ?? NaN];
-  // Each block needs at least a page and an index entry.
-  const lastsMs = everyMs > 0 && size >= 0 ? (free / (size + 512)) * everyMs : Infinity;
-  const severity =
-    free < 256 * MIB || lastsMs < 2 * 3_600_000 ? 'CRIT' : free < 1024 * MIB || lastsMs < 2 * DAY_MS ? 'WARN' : null;
-  if (severity === null) return [];
-  const lasts =
-    lastsMs === Infinity || lastsMs > 365 * DAY_MS
-      ? ''
-      : `, enough for about ${duration(lastsMs)} at the pace of the newest blocks`;
-  return [
-    {
-      severity,
-      check: 'disk',
-      node: '',
-      what: `the disk of the store of ${one.id} has ${mib(free)} left${lasts}`,
-      fix: advice('give that disk room, or move the store (--store) while the sequencer is stopped'),
     },
   ];
 }

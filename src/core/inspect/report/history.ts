@@ -9,6 +9,8 @@ import { askAll } from '../../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { heldRange, readChunks } from '../../read/chunks.js';
+import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
 import { rowsOf, type MatrixRow } from '../../read/matrix.js';
 
@@ -50,12 +52,16 @@ export interface History {
   /** Newest first. */
   terms: Term[];
   changes: AuditRecord[];
+  /** Older terms are wanted, and no sequencer gave those of its store. */
+  lacksOlder?: boolean;
 }
 
 export interface HistoryOptions extends LaneOptions {
   /** The lanes whose terms are wanted, besides the changes of the default lane. Absent: the lane of `nodes`. */
   lanes?: LaneSet | undefined;
   limit: number;
+  /** For the sequencers, whose stores show the terms below the nodes' range. Absent: they are not asked. */
+  access?: (() => Promise<SequencerAccess>) | undefined;
   /** Removes secrets from the text of operators' records. */
   clean: <T>(value: T) => T;
   progress: (done: number, total: number) => void;
@@ -72,17 +78,18 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   if (set === undefined) return historyOf(home, options);
   let changes = await readChanges(home, options);
   let terms: Term[] = [];
-  let done = 0;
+  let [done, lacksOlder] = [0, false];
   const { lanes, doubt } = await set.survey(async (lane, total) => {
     const own = await historyOf(lane, { ...options, progress: () => undefined });
     const named = <T>(one: T) => ({ lane: lane.name, ...one });
     terms = [...terms, ...own.terms.map(named)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
     changes = [...changes, ...own.changes.map(named)].sort(newestFirst).slice(0, limit);
+    lacksOlder ||= own.lacksOlder === true;
     progress((done += 1), total);
     return laneVerdict(lane.name, lane.view);
   }, LANES_AT_ONCE);
   const { verdict, reason, reasonCode, next } = judgeWhole(lanes, doubt);
-  return { view: { ...home.view, verdict, reason, reasonCode, next }, range: null, terms, changes };
+  return { view: { ...home.view, verdict, reason, reasonCode, next }, range: null, terms, changes, lacksOlder };
 }
 
 async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<History> {
@@ -105,12 +112,48 @@ async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<Histo
   for (const term of terms) if (!term.copied) term.leader = owners.leader(term.epoch);
   const [oldest] = terms;
   if (oldest !== undefined) oldest.trimmed = oldest.heightFrom > 1;
+  const lacksOlder = !(await addOlder(terms, view, options));
   for (const [at, term] of terms.entries()) {
     if (term.copied) continue;
-    term.current = term.epoch === current;
+    term.current = term.epoch === current && term.heightTo >= (range?.from ?? 0);
     term.ended = term.current ? '' : whyEnded(term, terms[at + 1], changes);
   }
-  return { view, range, terms: terms.reverse().slice(0, options.limit), changes: changes.slice(0, options.limit) };
+  const { limit } = options;
+  return { view, range, terms: terms.reverse().slice(0, limit), changes: changes.slice(0, limit), lacksOlder };
+}
+
+/** Puts the stores' terms before those of the nodes, which are in ascending order. False when no store has answered. */
+async function addOlder(terms: Term[], view: ClusterView, { access, limit, signal }: HistoryOptions): Promise<boolean> {
+  const [oldest] = terms;
+  if (access === undefined || !oldest?.trimmed || terms.length > limit) return true;
+  const urls = view.sequencers.flatMap(({ url }) => url || []);
+  // The newest of them is the oldest term of the nodes, from its start.
+  const wanted = { below: oldest.heightFrom + 1, limit: limit - terms.length + 1, access: await access(), signal };
+  const stored = await olderTerms(urls, wanted);
+  for (const { epoch, leader, heightFrom, heightTo, firstAt, lastAt, trimmed, gapBeforeMs } of stored ?? []) {
+    const start = {
+      heightFrom,
+      firstAt,
+      trimmed: trimmed === true,
+      gapBeforeMs: Number.isFinite(gapBeforeMs) ? gapBeforeMs : null,
+    };
+    const to = Math.min(heightTo, terms[0]!.heightFrom - 1);
+    if (terms[0] === oldest && epoch === oldest.epoch && !oldest.copied)
+      Object.assign(oldest, start, { blocks: oldest.heightTo - heightFrom + 1 });
+    else if (heightFrom <= to) {
+      const rest = {
+        epoch,
+        heightTo: to,
+        lastAt,
+        blocks: to - heightFrom + 1,
+        copied: false,
+        current: false,
+        ended: '',
+      };
+      terms.unshift({ ...start, ...rest, leader: leader || UNKNOWN_LEADER });
+    }
+  }
+  return stored !== null;
 }
 
 function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry[]> {

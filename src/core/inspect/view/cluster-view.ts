@@ -60,6 +60,7 @@ export type ReasonCode =
   | 'RETENTION_LOST'
   | 'STATE_DIVERGED'
   | 'BACKUP_BEHIND'
+  | 'STORE_OVER_BOUND'
   | 'STORE_DAMAGED';
 
 export type Finding = AnyFinding<ReasonCode>;

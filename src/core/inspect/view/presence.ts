@@ -28,6 +28,8 @@ export interface SequencerRow {
   storeDamaged: string;
   /** Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none. */
   backupBehind?: string;
+  /** Why its store holds more than `--keep` allows. Absent while it does not. */
+  overBound?: string;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
   /** The leaders to which it cannot forward. Absent when there are none. */
@@ -76,6 +78,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
       const restMs = factOf(presence, 'restMs');
       const backupBehind = factOf(presence, 'backupBehind');
+      const overBound = factOf(presence, 'overBound');
       const dispute = factOf(presence, 'states')?.dispute;
       const unreached = factOf(presence, 'unreached');
       const unable = unsaidObstacle(presence, level);
@@ -95,6 +98,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...(backupBehind ? { backupBehind } : {}),
+        ...(overBound ? { overBound } : {}),
         ...(dispute ? { dispute } : {}),
         ...(unreached ? { unreached } : {}),
         producer: factOf(presence, 'producer') ?? '',

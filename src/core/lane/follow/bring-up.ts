@@ -1,15 +1,21 @@
 // Fills a follower's store that ends below the nodes' retained range (docs/PROTOCOL.md section 7). The blocks come from
-// peers' feeds, one attempt at a time, up to a floor that a node shows.
+// peers' feeds and the backup, one attempt at a time, up to a floor that a node shows. It decides whether the store may
+// begin anew above its head (docs/DISK.md).
 import type { ClientTls } from '../../base/http-call.js';
 import { SeqError } from '../../base/errors.js';
 import type { EmitEvent } from '../../base/events.js';
-import type { ChainStore } from '../../base/ports.js';
-import type { Block, Epoch } from '../../protocol/types.js';
-import { catchUpFromPeers, type CatchUpOptions } from './catch-up.js';
+import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
+import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
+import type { Block, Epoch, Height } from '../../protocol/types.js';
+import { catchUpFromPeers, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
 export interface BringUpOptions {
   store: ChainStore;
+  producer: Producer;
+  backup?: BackedBlocks | undefined;
+  /** It runs with `--keep`, so its old blocks may go. */
+  bounded?: boolean;
   emit: EmitEvent;
   /** This sequencer's own address. It is never asked. */
   url: string;
@@ -20,18 +26,32 @@ export interface BringUpOptions {
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }
 
+/** Where blocks go that are checked against the chain. Both resolve when more may come. */
+export interface Taker {
+  follow(block: Block, epoch: Epoch): Promise<void> | undefined;
+  begin(block: CommittedBlock): Promise<void>;
+}
+
+/** The lowest block that a producer needs. */
+export function neededBy(producer: Producer): Height {
+  return producer.neededFrom?.() ?? (producer.needsChain ? 1 : Infinity);
+}
+
 export class BringUp {
   private catchingUp = false;
+  /** The store holds nothing but what this catch-up has fetched. */
+  private isNew = false;
+  /** The last attempt found that the chain now begins above this store's head. */
+  private isOvertaken = false;
 
-  /** `take` gets a block from a peer, checked against the chain. It resolves when more may come. */
   constructor(
     private readonly options: BringUpOptions,
     private readonly signal: AbortSignal,
-    private readonly take: (block: Block & { epoch: Epoch }) => Promise<void> | undefined,
+    private readonly taker: Taker,
   ) {}
 
   async from(seen: ProbeResult): Promise<void> {
-    const { store, emit, url, peers, peerToken, peerTls } = this.options;
+    const { store, emit, url, peers, backup, peerToken, peerTls } = this.options;
     if (this.catchingUp) return;
     this.catchingUp = true;
     try {
@@ -42,19 +62,29 @@ export class BringUp {
       const shown = views.flatMap((view) =>
         view.sequencers.filter((one) => one.height >= target.floor).map((one) => one.url),
       );
+      const others = [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url);
+      const mayBeginAnew = this.mayBeginAnew();
+      if (mayBeginAnew && this.options.producer.prepareStart)
+        await this.options.producer.prepareStart(others, this.signal);
       await (this.options.catchUp ?? catchUpFromPeers)({
         head: () => store.head(),
         to: { height: target.floor, hash: target.floorHash },
-        peers: [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url),
+        peers: others,
+        backup,
+        anew: mayBeginAnew ? this.anew() : undefined,
         ...(peerToken === undefined ? {} : { token: peerToken() }),
         ...(tls === undefined ? {} : { tls }),
         signal: this.signal,
         apply: (block) => {
           if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
-          return this.take(block);
+          return block.height === store.head().height + 1 ? this.taker.follow(block, block.epoch) : this.begin(block);
         },
       });
+      this.isNew = this.isOvertaken = false;
     } catch (error) {
+      const couldBegin = this.mayBeginAnew();
+      this.isOvertaken = error instanceof SeqError && error.cause instanceof BlockTrimmed;
+      if (!couldBegin && this.mayBeginAnew()) return; // The next attempt begins anew.
       emit({
         type: 'alarm',
         code: error instanceof SeqError ? error.code : 'CATCH_UP_FAILED',
@@ -63,5 +93,31 @@ export class BringUp {
     } finally {
       this.catchingUp = false;
     }
+  }
+
+  /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */
+  private mayBeginAnew(): boolean {
+    const { store, bounded = false, backup } = this.options;
+    const { height } = store.head();
+    this.isNew ||= height === 0;
+    return this.isNew || (this.isOvertaken && bounded && (backup?.savedTo() ?? height) >= height);
+  }
+
+  private anew(): BeginAnew {
+    const { store, producer, bounded } = this.options;
+    const needed = neededBy(producer);
+    // A store that has begun goes on behind its head while it can.
+    if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
+    const hasSnapshot = needed > 1 && needed < Infinity;
+    return { needed, takes: hasSnapshot ? 'needed' : bounded ? 'stored' : 'all' };
+  }
+
+  private async begin(block: CommittedBlock): Promise<void> {
+    const { store, emit } = this.options;
+    const { height } = store.head();
+    await this.taker.begin(block);
+    const why =
+      height === 0 ? 'it was empty' : `its blocks up to ${height} were given up, because nobody continues them`;
+    emit({ type: 'store-begun', height: block.height, why });
   }
 }

@@ -1,12 +1,18 @@
-// Fetches blocks that the nodes have trimmed from the feeds of other sequencers (docs/PROTOCOL.md section 7). It
-// fetches only up to a hash that the nodes prove, and skips no block. It asks one peer after the other. When a peer
-// fails, the blocks that it has delivered stay.
+// Fetches blocks that the nodes have trimmed from other sequencers and from the backup (docs/PROTOCOL.md section 7). It
+// fetches only up to a hash that the nodes prove. It asks one source after the other. When a source fails, the blocks
+// that it has delivered stay. A store that may begin anew begins no higher than a source's de-duplication window, so
+// that it remembers the same keys.
 import { advice } from '../../base/steps.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
+import type { BackedBlocks, BlockTrimmed } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
+import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
+import { askStatus } from '../../nodes/sequencer-client.js';
+
+const STATUS_LIMIT_MS = 5000;
 
 export interface CatchUpOptions {
   head(): { height: Height; hash: Hash };
@@ -14,43 +20,118 @@ export interface CatchUpOptions {
   to: { height: Height; hash: Hash };
   /** Base URLs, best first. */
   peers: readonly string[];
+  backup?: BackedBlocks | undefined;
+  /** Absent: the store must go on behind its head. */
+  anew?: BeginAnew | undefined;
   token?: string;
   tls?: ClientTls;
   signal: AbortSignal;
+  /** A block above head+1 is the one with which the store begins anew. */
   apply(block: CommittedBlock): Promise<void> | undefined;
 }
 
-/** Resolves when the store has reached `to`. Throws SeqError NO_PEER when no peer has the blocks. */
+export interface BeginAnew {
+  /** The store must begin here or lower, because its child needs these blocks. */
+  needed: Height;
+  /** What it takes where it has the choice: the whole chain, what the source's store holds, or only what is needed. */
+  takes: 'all' | 'stored' | 'needed';
+}
+
+interface Source {
+  name: string;
+  read: ReadBlocks;
+  /** Its lowest block, and the lowest one of its de-duplication window. */
+  begins(): Promise<{ stored: Height; needed: Height }>;
+}
+
+/** Resolves when the store has reached `to`. Throws SeqError NO_PEER when nobody has the blocks. */
 export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
-  const { head, to, peers, token, tls, signal, apply } = options;
-  const failures: string[] = [];
-  for (const url of peers) {
+  const { head, to, anew } = options;
+  const sources = sourcesOf(options);
+  const failures = new Map<Source, unknown>();
+  const attempt = async (source: Source, start: () => Height | Promise<Height>): Promise<boolean> => {
     try {
-      for await (const block of fetchFromPeer({
-        url,
-        after: head(),
-        to: to.height,
-        anchor: to.hash,
-        signal,
-        ...(token === undefined ? {} : { token }),
-        ...(tls === undefined ? {} : { tls }),
-      })) {
-        const waiting = apply(block);
-        if (waiting) await waiting;
-      }
-      if (head().height >= to.height) return;
+      await fetchFrom(source, await start(), options);
     } catch (error) {
-      failures.push(`${url}: ${error instanceof Error ? error.message : String(error)}`);
+      failures.set(source, error);
     }
+    return head().height >= to.height || options.signal.aborted;
+  };
+  const chosen = async ({ begins }: Source): Promise<Height> =>
+    anew === undefined || anew.takes === 'all' ? 1 : Math.min((await begins())[anew.takes], anew.needed, to.height);
+  for (const source of sources) if (await attempt(source, () => chosen(source))) return;
+  // Nobody has all that is wanted. The source that reaches furthest back comes first.
+  const firstOf = (source: Source): Height => lowestTrimmed([failures.get(source)])?.firstHeight ?? Infinity;
+  for (const source of sources.sort((a, b) => firstOf(a) - firstOf(b))) {
+    const first = firstOf(source);
+    if (mayBeginAt(first, options) && (await attempt(source, () => first))) return;
   }
-  throw new SeqError({
+  throw nobodyHasThem(options, failures);
+}
+
+function mayBeginAt(first: Height, { anew, to }: CatchUpOptions): boolean {
+  return anew !== undefined && first <= Math.min(anew.needed, to.height);
+}
+
+async function fetchFrom({ read }: Source, start: Height, options: CatchUpOptions): Promise<void> {
+  const { to, apply, signal } = options;
+  const head = options.head();
+  for await (const block of provenRange(read, {
+    after: start <= head.height + 1 ? head : { height: start - 1, hash: null },
+    to: to.height,
+    anchor: to.hash,
+    maySkipTo: (first) => mayBeginAt(first, options),
+    mismatch: (what, why) => new Error(`${what}: ${why}`),
+  })) {
+    if (signal.aborted) return;
+    const waiting = apply(block);
+    if (waiting) await waiting;
+  }
+}
+
+/** The backup fills in below each peer's first block. It is asked alone, too, for when no peer runs. */
+function sourcesOf({ peers, backup, token, tls, signal }: CatchUpOptions): Source[] {
+  const access = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+  const backed: ReadBlocks[] = backup ? [(from, to) => backup.read(from, to)] : [];
+  const sources = peers.map((url): Source => {
+    const feed: ReadBlocks = (from, to) =>
+      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, ...access });
+    const begins: Source['begins'] = async () => {
+      const answer = await askStatus(url, access, STATUS_LIMIT_MS, signal);
+      if (!answer.answered) throw new Error(answer.why);
+      const { firstHeight = 1, keysFrom = 1 } = answer.status;
+      return { stored: firstHeight, needed: keysFrom };
+    };
+    return { name: url, read: joined([feed, ...backed]), begins };
+  });
+  if (!backup) return sources;
+  const begins: Source['begins'] = async () => {
+    const keysFrom = (await backup.keysFrom()) ?? 1;
+    return { stored: keysFrom, needed: keysFrom };
+  };
+  return [...sources, { name: 'the backup', read: backed[0]!, begins }];
+}
+
+function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, unknown>): SeqError {
+  const said = [...failures].map(([{ name }, error]) => `${name}: ${error instanceof Error ? error.message : error}`);
+  const trimmed = lowestTrimmed([...failures.values()]);
+  const stuck = trimmed ? whyStuck(trimmed, options) : 'no peer has them';
+  const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
+  return new SeqError({
     code: 'NO_PEER',
     exit: EXIT.notFound,
-    message: `blocks ${head().height + 1} to ${to.height} are below the nodes' retained range, and no peer has them`,
-    why:
-      peers.length === 0 ? 'no peer is known: none was named and no other sequencer shows a url' : failures.join('; '),
+    message: `${missing} are below the nodes' retained range, and ${stuck}`,
+    why: said.join('; ') || 'no peer is known: none was named and no other sequencer shows a url',
     changed: 'nothing',
     next: [advice('start another sequencer that holds them, with --http'), advice('or name one: --peer URL')],
     retryable: true,
+    cause: trimmed,
   });
+}
+
+function whyStuck({ firstHeight }: BlockTrimmed, { anew }: CatchUpOptions): string {
+  const begins = `the chain now begins at ${firstHeight}`;
+  if (anew === undefined) return `${begins}: give this sequencer the --backup that holds them, or an empty --store`;
+  if (anew.needed >= firstHeight) return begins;
+  return `${begins}: its child needs block ${anew.needed}, so it waits for a snapshot or the --backup that holds it`;
 }

@@ -34,6 +34,9 @@ export interface ClusterReading {
   /** How far the clock of this sequencer is ahead of that median. */
   clockAheadMs: number | null;
   storeFreeBytes: number | null;
+  storeBytes?: number | undefined;
+  /** Absent without --keep. */
+  isOverBound?: boolean | undefined;
   /** Absent without --backup. */
   backupLagMs?: number | null;
 }
@@ -84,6 +87,8 @@ export class ClusterMetrics {
         "How far this sequencer's clock is ahead of the median of the nodes' clocks",
       ),
       backupLag: gauge('backup_lag_seconds', 'Age of the state of the store that the backup holds whole'),
+      stored: gauge('store_bytes', "What this sequencer's store holds"),
+      overBound: gauge('store_over_bound', '1 while the store holds more than --keep allows'),
       free: gauge('store_free_bytes', "Free space on the disk of this sequencer's store"),
       failed: gauge('reading_failed', '1 when the nodes could not be read for this scrape'),
     };
@@ -115,6 +120,8 @@ export class ClusterMetrics {
     setOwn(show.margin, reading?.margin);
     setOwn(show.ownClock, seconds(reading?.clockAheadMs ?? null));
     setOwn(show.backupLag, seconds(reading?.backupLagMs ?? null));
+    setOwn(show.stored, reading?.storeBytes);
+    setOwn(show.overBound, reading?.isOverBound === undefined ? null : Number(reading.isOverBound));
     setOwn(show.free, reading?.storeFreeBytes);
     if (reading === null) return;
     for (const verdict of VERDICTS) show.verdict.set({ verdict }, verdict === reading.verdict ? 1 : 0);

@@ -1,0 +1,166 @@
+// `seq run --keep`: trims the lanes of the host's store to its bound, and says why when it cannot (docs/DISK.md). Where
+// to cut is decided by keep-plan.ts, and what must stay by needed-blocks.ts.
+import { SeqError } from '../base/errors.js';
+import type { ChainStore, Clock } from '../base/ports.js';
+import { HOST_TIMES } from '../base/times.js';
+import type { HostFacts } from '../format/presence.js';
+import type { Height } from '../protocol/types.js';
+import { planCuts, type Bound, type Cut } from './keep-plan.js';
+import { NEEDS, type NeededBlocks } from './needed-blocks.js';
+import type { HostLog } from './ports.js';
+
+export interface KeptLane {
+  name: string;
+  store: ChainStore;
+  needed: Pick<NeededBlocks, 'lowest' | 'isStale' | 'askNodes'>;
+}
+
+export interface KeeperOptions {
+  bound: Bound;
+  clock: Clock;
+  log: Pick<HostLog, 'line'>;
+  /** It sets `overBound`. */
+  facts: HostFacts;
+  lanes(): KeptLane[];
+  /** Every lane that will run here has been opened. Until then, the first ones would pay for the size of all. */
+  hasAllLanes(): boolean;
+  /** Lanes of the store that do not run here. They count for its size, and are never trimmed. */
+  dormantLanes(): number;
+  usedBytes(): number;
+  fail(error: SeqError): void;
+}
+
+/** The nodes are asked about this many lanes at a time. */
+const ASKED_AT_ONCE = 16;
+/** A round comes early when this share of a size has been committed since the last one. */
+const EARLY_SHARE = 0.02;
+
+interface Seen {
+  /** The head, and since when it is the head, by the monotonic clock. */
+  height: Height;
+  since: number;
+  /** When the nodes were last asked, and the head at that time. */
+  askedAt: number;
+  askedHeight: Height;
+  isAsking: boolean;
+}
+
+export class Keeper {
+  private readonly seen = new WeakMap<ChainStore, Seen>();
+  private cancel = (): void => undefined;
+  private state: 'waiting' | 'trimming' | 'stopped' = 'stopped';
+  private newBytes = 0;
+  private asking = 0;
+  private overSince: number | null = null;
+
+  constructor(private readonly options: KeeperOptions) {}
+
+  start(): void {
+    this.wait(HOST_TIMES.keepMs);
+  }
+
+  stop(): void {
+    this.state = 'stopped';
+    this.cancel();
+  }
+
+  committed(bytes: number): void {
+    const wasDue = this.isDue;
+    this.newBytes += bytes;
+    if (!wasDue && this.isDue && this.state === 'waiting') this.wait(0);
+  }
+
+  private get isDue(): boolean {
+    const { unit, amount } = this.options.bound;
+    return unit === 'bytes' && this.newBytes >= amount * EARLY_SHARE;
+  }
+
+  private wait(ms: number): void {
+    this.cancel();
+    this.state = 'waiting';
+    this.cancel = this.options.clock.after(ms, () => {
+      [this.state, this.newBytes] = ['trimming', 0];
+      void this.round()
+        .catch((error: unknown) => {
+          if (!(error instanceof SeqError)) throw error;
+          // A lane may be closed at any moment.
+          if (error.code !== 'STORE_CLOSED') this.options.fail(error);
+        })
+        .then(() => this.state === 'trimming' && this.wait(this.isDue ? 0 : HOST_TIMES.keepMs));
+    });
+  }
+
+  private async round(): Promise<void> {
+    const { bound, usedBytes } = this.options;
+    if (bound.unit === 'bytes' && !this.options.hasAllLanes()) return;
+    const lanes = this.options.lanes();
+    const chains = lanes.map(({ store, needed }) => ({
+      store,
+      neededFrom: () => needed.lowest().from,
+      nowMs: this.nowOf(store),
+    }));
+    const cuts = planCuts(bound, chains, usedBytes);
+    this.askNodes(lanes.filter((_, at) => cuts[at]!.isHeld));
+    this.judge(lanes, cuts);
+    // All lanes of one round share a transaction.
+    await Promise.all(lanes.map(({ store }, at) => cuts[at]!.first > store.first() && store.trim(cuts[at]!.first)));
+  }
+
+  /** Not the clock of this machine: one that leaps ahead must not remove a month of blocks. */
+  private nowOf(store: ChainStore): number {
+    const now = this.options.clock.now();
+    const { height, timestamp } = store.head();
+    const seen = this.seen.get(store) ?? { height, since: now, askedAt: -Infinity, askedHeight: 0, isAsking: false };
+    if (seen.height !== height) [seen.height, seen.since] = [height, now];
+    this.seen.set(store, seen);
+    return timestamp + now - seen.since;
+  }
+
+  /** Only where the nodes' floor is what holds a cut back. A lane without new blocks is asked rarely. */
+  private askNodes(held: readonly KeptLane[]): void {
+    const now = this.options.clock.now();
+    const due = held
+      .map(({ store, needed }) => ({ needed, seen: this.seen.get(store)! }))
+      .filter(
+        ({ seen }) => !seen.isAsking && (seen.askedHeight < seen.height || now - seen.askedAt > HOST_TIMES.overBoundMs),
+      )
+      .filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes')
+      .sort((a, b) => a.seen.askedAt - b.seen.askedAt);
+    for (const { needed, seen } of due.slice(0, ASKED_AT_ONCE - this.asking)) {
+      Object.assign(seen, { askedAt: now, askedHeight: seen.height, isAsking: true });
+      this.asking++;
+      void needed.askNodes().finally(() => {
+        seen.isAsking = false;
+        this.asking--;
+      });
+    }
+  }
+
+  /** Says once that the bound is exceeded, when that lasts, and again when the reason changes or it is kept. */
+  private judge(lanes: readonly KeptLane[], cuts: readonly Cut[]): void {
+    const { bound, clock, facts, log } = this.options;
+    const over = lanes
+      .map((lane, at) => ({ ...lane, ...cuts[at]!, blocks: lane.store.head().height - cuts[at]!.first }))
+      .filter(({ isOver }) => isOver)
+      .sort((a, b) => b.blocks - a.blocks)[0];
+    if (over === undefined) {
+      if (facts.overBound !== undefined)
+        log.line('info', `the store is within --keep ${bound.text} again`, { event: 'keep' });
+      [facts.overBound, this.overSince] = [undefined, null];
+      return;
+    }
+    this.overSince ??= clock.now();
+    if (clock.now() - this.overSince < HOST_TIMES.overBoundMs) return;
+    this.overSince = clock.now();
+    const { by } = over.needed.lowest();
+    const hasDormant = bound.unit === 'bytes' && this.options.dormantLanes() > 0;
+    const dormant = hasDormant ? '; it also holds lanes that do not run here, which are never trimmed' : '';
+    // It has no numbers that change: every lane announces a new text.
+    const text = `more than --keep ${bound.text}: old blocks stay, because ${NEEDS[by]}${dormant}`;
+    if (text === facts.overBound) return;
+    facts.overBound = text;
+    const where = over.name === '' ? '' : ` (most of all in lane ${over.name})`;
+    const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
+    log.line('warn', `the store holds ${text}${where}`, fields);
+  }
+}

@@ -1,0 +1,58 @@
+// How large is the host's store, how fast does it grow, and where will `--keep` stop that? The answers go into the
+// presence records, for `seq doctor` and the metrics (docs/DISK.md).
+import type { ChainStore, Clock, SequencerStatus } from '../base/ports.js';
+import { HOST_TIMES } from '../base/times.js';
+import type { HostFacts } from '../format/presence.js';
+import type { Bound } from './keep-plan.js';
+
+export interface GrowthOptions {
+  bound: Bound | undefined;
+  clock: Clock;
+  facts: HostFacts;
+  usedBytes(): number;
+  lanes(): { store: ChainStore; sequencer: { status(): Pick<SequencerStatus, 'height' | 'seenHeight'> } }[];
+}
+
+const DAY_MS = 86_400_000;
+/** A store that is this far behind is catching up. Its growth says nothing about the chain's. */
+const BEHIND_BLOCKS = 100;
+
+/** Returns the function that stops it. */
+export function watchGrowth(options: GrowthOptions): () => void {
+  const { clock, facts, usedBytes } = options;
+  let samples: { at: number; bytes: number }[] = [];
+  let cancel = (): void => undefined;
+  const measure = (): void => {
+    const [at, bytes, lanes] = [clock.now(), usedBytes(), options.lanes()];
+    const isBehind = lanes
+      .map((lane) => lane.sequencer.status())
+      .some((one) => one.seenHeight - one.height > BEHIND_BLOCKS);
+    samples = isBehind ? [] : [...samples.filter((one) => at - one.at <= HOST_TIMES.growth.overMs), { at, bytes }];
+    const oldest = samples[0] ?? { at, bytes };
+    const isKnown = at - oldest.at >= HOST_TIMES.growth.leastMs;
+    const perMs = isKnown ? Math.max(0, bytes - oldest.bytes) / (at - oldest.at) : undefined;
+    facts.storeBytes = bytes;
+    facts.storeBytesPerDay = perMs === undefined ? undefined : Math.round(perMs * DAY_MS);
+    facts.keep = options.bound?.text;
+    facts.storeLimitBytes = limitOf(
+      options.bound,
+      lanes.map(({ store }) => store),
+      bytes,
+    );
+    cancel = clock.after(HOST_TIMES.growth.everyMs, measure);
+  };
+  measure();
+  return () => cancel();
+}
+
+/** The size at which the store stops growing. For blocks and for an age, it assumes that lanes go on as they have. */
+function limitOf(bound: Bound | undefined, stores: readonly ChainStore[], bytes: number): number | undefined {
+  if (bound === undefined || bound.unit === 'bytes') return bound?.amount;
+  const spans = stores.map((store) => {
+    const [head, first] = [store.head(), store.first()];
+    if (bound.unit === 'blocks') return head.height - first + 1;
+    return head.timestamp - (store.header(first)?.timestamp ?? head.timestamp);
+  });
+  const held = Math.max(0, ...spans);
+  return held === 0 ? undefined : Math.round(bytes * Math.max(1, bound.amount / held));
+}

@@ -1,0 +1,55 @@
+// How large is each sequencer's store, how fast does it grow, and when is its disk full (docs/DISK.md)? Pure.
+import { duration } from '../../base/duration.js';
+import { advice } from '../../base/steps.js';
+import { factOf } from '../../format/presence.js';
+import type { Presence } from '../../protocol/types.js';
+import type { DoctorFinding } from './doctor-finding.js';
+import { mib } from './doctor-memory.js';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const MIB = 1024 * 1024;
+/** Beyond this, a date would mean nothing. */
+const FAR_MS = 100 * 365 * DAY_MS;
+
+/** `leader`: its newest blocks give the growth until the sequencer has measured its own. */
+export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFinding[] {
+  const free = factOf(one, 'storeFreeBytes');
+  if (free === undefined) return [];
+  const [size, keep, limit] = [factOf(one, 'storeBytes'), factOf(one, 'keep'), factOf(one, 'storeLimitBytes')];
+  const measured = factOf(one, 'storeBytesPerDay');
+  const perDay = measured ?? paceOf(leader);
+  const stops = limit !== undefined && factOf(one, 'overBound') === undefined && limit - (size ?? 0) < free;
+  const lastsMs = stops || !perDay ? Infinity : (free / perDay) * DAY_MS;
+  const isShort = (bytes: number, ms: number): boolean => free < bytes || lastsMs < ms;
+  const severity = isShort(256 * MIB, 2 * HOUR_MS) ? 'CRIT' : isShort(1024 * MIB, 2 * DAY_MS) ? 'WARN' : 'INFO';
+  // An earlier release does not tell its size.
+  if (severity === 'INFO' && size === undefined) return [];
+  const pace = measured === undefined ? 'at the pace of the newest blocks' : 'at the pace of the last hour';
+  const full = new Date((factOf(one, 'seenAtMs') ?? 0) + Math.min(lastsMs, FAR_MS)).toISOString().slice(0, 10);
+  const parts = [
+    `the disk of the store of ${one.id} has ${mib(free)} left` +
+      (lastsMs < FAR_MS ? `, enough for about ${duration(lastsMs)} ${pace} (full on ${full})` : ''),
+    ...(size === undefined ? [] : [`the store holds ${mib(size)}${growthText(perDay)}`]),
+    ...(stops ? [`--keep ${keep} stops it at about ${mib(Math.max(limit, size ?? 0))}`] : []),
+  ];
+  const fix = advice(
+    severity !== 'INFO'
+      ? 'give that disk room, or move the store (--store) while the sequencer is stopped; seq run --keep bounds it'
+      : stops
+        ? 'nothing: the disk has room for that'
+        : 'to bound the store: seq run --keep (docs/DISK.md)',
+  );
+  return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];
+}
+
+/** Bytes a day. Each block needs at least a page and an index entry. */
+function paceOf(leader: Presence | undefined): number | undefined {
+  const [size, everyMs] = [factOf(leader, 'blockBytes'), factOf(leader, 'blockEveryMs')];
+  return size === undefined || !everyMs ? undefined : ((size + 512) / everyMs) * DAY_MS;
+}
+
+function growthText(perDay: number | undefined): string {
+  if (perDay === undefined) return '';
+  return perDay === 0 ? ' and does not grow' : ` and grows by ${mib(perDay)} a day`;
+}

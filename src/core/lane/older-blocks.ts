@@ -1,0 +1,60 @@
+// Blocks below the store's first one come from the backup, for feeds and for a child (docs/DISK.md). They are given out
+// only when the backup holds every block up to the store's first one, and the two link. So a reader never gets a gap.
+import type { ChainStore, CommittedBlock } from '../base/ports.js';
+import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
+import type { Height } from '../protocol/types.js';
+
+/** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
+export async function* olderBlocks(
+  { store, backup }: { store: Pick<ChainStore, 'first' | 'header'>; backup?: BackedBlocks | undefined },
+  from: Height,
+): AsyncGenerator<CommittedBlock> {
+  const first = store.first();
+  const parent = store.header(first)?.parent;
+  let lowest = first;
+  const backedFrom = await backup?.firstBelow(first - 1);
+  if (backup && backedFrom !== undefined)
+    for await (const { hash } of backup.read(first - 1, first - 1)) if (hash === parent) lowest = backedFrom;
+  if (from < lowest) throw new BlockTrimmed(from, lowest, `this sequencer's store${backup ? ' or backup' : ''}`);
+  yield* backup!.read(from, first - 1);
+}
+
+/** A child gets at most this much of the backup in one turn. */
+const FETCHED_BYTES = 4 * 1024 * 1024;
+const BLOCK_BYTES = 512;
+
+/** The chain as a child reads it: from the store, and below its first block from the backup. */
+export class ChildChain {
+  private readonly fetched = new Map<Height, CommittedBlock>();
+  private fetching: Promise<void> | undefined;
+
+  constructor(private readonly sources: { store: ChainStore; backup?: BackedBlocks | undefined }) {}
+
+  head(): ReturnType<ChainStore['head']> {
+    return this.sources.store.head();
+  }
+
+  /** A fetched block is given out once. */
+  get(height: Height): CommittedBlock | undefined {
+    const block = this.sources.store.get(height) ?? this.fetched.get(height);
+    this.fetched.delete(height);
+    return block;
+  }
+
+  /** Undefined: the block is not below the store. Otherwise it resolves when `get` may be tried again. */
+  fetch(from: Height): Promise<void> | undefined {
+    if (from >= this.sources.store.first()) return undefined;
+    return (this.fetching ??= this.read(from).finally(() => (this.fetching = undefined)));
+  }
+
+  private async read(from: Height): Promise<void> {
+    const blocks: CommittedBlock[] = [];
+    let bytes = 0;
+    for await (const block of olderBlocks(this.sources, from)) {
+      blocks.push(block);
+      if ((bytes += block.data.length + BLOCK_BYTES) >= FETCHED_BYTES) break;
+    }
+    this.fetched.clear();
+    for (const block of blocks) this.fetched.set(block.height, block);
+  }
+}

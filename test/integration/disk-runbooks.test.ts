@@ -1,0 +1,79 @@
+// The runbooks about backups and disks, line by line. They start sequencers of their own, so they have no lab.
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { freePort } from '../../src/lab/free-port.js';
+import { shellWords } from '../support/command-lines.js';
+import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
+import type { Nodes } from '../support/live-sequencers.js';
+import { diskPages } from '../support/runbooks.js';
+import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
+
+endAllAfterEach();
+
+const threeServers = async (): Promise<Nodes> => ({ r1: await redis(), r2: await redis(), r3: await redis() });
+
+/** A cluster whose sequencer seq-a has committed the item `order-1`. */
+async function running() {
+  const [home, nodes] = [newHome(), await threeServers()];
+  await initialise(nodes);
+  const a = await start('seq-a', nodes, [], join(home, 'stores/a'));
+  const receipt = await until('a receipt', () => a.submit('order-1'));
+  const stop = () => new Promise((ended) => a.child.once('exit', ended).kill('SIGTERM'));
+  return { home, nodes, receipt, stop };
+}
+
+/** Runs the lines of a page. `seq run` stays in the background, and `beforeRun` comes before it. Returns its address. */
+async function follow(title: string, home: string, nodes: Nodes, beforeRun = async (): Promise<unknown> => 0) {
+  const address = `127.0.0.1:${await freePort()}`;
+  const places = {
+    '/mnt/backup/seq': join(home, 'backup'),
+    '/var/lib/seq': join(home, 'stores'),
+    'HOST:PORT': address,
+  };
+  for (const line of [
+    ['set', 'prod', ...flagsOf(nodes)],
+    ['use', 'prod'],
+  ])
+    expect(await runSeq(home, ['context', ...line])).toMatchObject({ code: 0 });
+  let digest = '';
+  for (const { line, exits, shows } of diskPages.find((page) => page.title === title)!.blocks.flat()) {
+    const located = Object.entries({ ...places, DIGEST: digest }).reduce((text, [a, b]) => text.replaceAll(a, b), line);
+    const words = shellWords(located).slice(1);
+    if (words[0] === 'run') {
+      await beforeRun();
+      const child = spawn(process.execPath, [bin, ...words], { env: environment(home), stdio: 'ignore' });
+      afterTest(() => child.kill('SIGKILL'));
+      continue;
+    }
+    const slow = ['backup', 'explain'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
+    const { code, stdout, stderr } = await runSeq(home, [...words, ...slow]);
+    expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(shows ?? '')]);
+    digest = /--confirm (\w+)/.exec(stdout + stderr)?.[1] ?? digest;
+  }
+  return `http://${address}`;
+}
+
+const placeOf = (url: string) =>
+  until('the item', async () => {
+    const answer = await fetch(`${url}/v1/trace?key=order-1`).catch(() => undefined);
+    return ((await answer?.json()) as { item?: { height: number } } | undefined)?.item ?? undefined;
+  });
+
+test('runbook: back up and restore', async () => {
+  const { home, nodes, receipt } = await running();
+  expect(await placeOf(await follow('Back up and restore', home, nodes))).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: the loss of everything', async () => {
+  const { home, receipt, stop } = await running();
+  await runSeq(home, ['backup', 'create', join(home, 'backup'), '--store', join(home, 'stores/a')]);
+  await stop();
+  const url = await follow('The loss of everything', home, await threeServers());
+  expect(await placeOf(url)).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: the disk fills up', async () => {
+  const { home, nodes, receipt, stop } = await running();
+  expect(await placeOf(await follow('The disk fills up', home, nodes, stop))).toMatchObject({ height: receipt.height });
+});

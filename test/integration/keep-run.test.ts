@@ -1,0 +1,167 @@
+// `seq run --keep` on real servers: sequencers that join trimmed peers, and readers below the first block.
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { SequencerClient } from '../../src/index.js';
+import {
+  afterTest,
+  endAllAfterEach,
+  flagsOf,
+  initialise,
+  redis,
+  start,
+  until,
+  type LiveSequencer,
+  type Nodes,
+} from '../support/live-sequencers.js';
+import { runSeq } from '../support/run-seq.js';
+import { newHome, root } from '../support/spawn-seq.js';
+
+endAllAfterEach();
+
+const RETAIN = ['--retain-blocks', '4', '--rest'];
+const KEEP = [...RETAIN, '--keep', '10'];
+const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o', 'json'])).stdout);
+
+async function cluster(): Promise<Nodes> {
+  const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
+  await initialise(nodes, ['--dedup-items', '8']);
+  return nodes;
+}
+
+type Status = { firstHeight: number; height: number; ready: boolean };
+const statusWhen = (one: LiveSequencer, holds: (status: Status) => boolean, path = '/v1'): Promise<Status> =>
+  until(`${holds} at ${one.id}`, async () => {
+    const status = await one.get<Status>(`${path}/status`);
+    return status && holds(status) ? status : undefined;
+  });
+const trimmed = (one: LiveSequencer) => statusWhen(one, ({ firstHeight, height }) => height - firstHeight === 9);
+const logged = (one: LiveSequencer, words: RegExp) =>
+  until(`${words}`, async () => one.log.find((line) => words.test(line)));
+
+/** One block for each key. Returns the last receipt. */
+async function submit(to: LiveSequencer, prefix: string, count: number) {
+  for (let at = 1; ; at++) {
+    const receipt = await until('a receipt', () => to.submit(`${prefix}${at}`));
+    if (at === count) return receipt;
+  }
+}
+
+async function kill({ child }: LiveSequencer): Promise<void> {
+  await new Promise((ended) => child.once('exit', ended).kill('SIGKILL'));
+}
+
+test('keep: an empty store joins a trimmed peer → it leads with the same keys; readers are told', async () => {
+  const nodes = await cluster();
+  const a = await start('a', nodes, KEEP);
+  const last = await submit(a, 'k', 30);
+  const { firstHeight } = await trimmed(a);
+
+  for (const path of ['/v1/blocks/1', '/v1/blocks?from=1']) {
+    const answer = await fetch(a.url + path);
+    expect([answer.status, await answer.json()]).toMatchObject([
+      404,
+      { error: { code: 'BLOCK_TRIMMED', firstHeight } },
+    ]);
+  }
+  const told = { code: 'BLOCK_TRIMMED', message: expect.stringContaining(`begins at ${firstHeight}`) };
+  expect((await ask('stream', 'tail', ...flagsOf(nodes), '--from', '1')).error).toMatchObject(told);
+  const client = new SequencerClient({ urls: [a.url] });
+  afterTest(() => client.close());
+  await expect(client.follow({ from: 1 })[Symbol.asyncIterator]().next()).rejects.toMatchObject(told);
+
+  const b = await start('b', nodes, RETAIN);
+  expect(await statusWhen(b, ({ ready }) => ready)).toMatchObject({ firstHeight });
+  await kill(a);
+  expect(await until('a receipt', () => b.submit('k30'))).toMatchObject({ height: last.height, index: last.index });
+});
+
+test('history: terms that the nodes have trimmed → they come from the stores, with their leaders', async () => {
+  const nodes = await cluster();
+  const a = await start('a', nodes, RETAIN);
+  await submit(a, 'k', 3);
+  const b = await start('b', nodes, RETAIN);
+  await statusWhen(b, ({ ready }) => ready);
+  const ofA = await submit(a, 'l', 3);
+  await kill(a);
+  const ofB = await submit(b, 'm', 10);
+  expect((await ask('history', ...flagsOf(nodes))).data.terms).toMatchObject([
+    { leader: 'b', epoch: String(ofB.epoch), heightTo: String(ofB.height), trimmed: false, current: true },
+    { leader: 'a', epoch: String(ofA.epoch), heightFrom: '1', trimmed: false, current: false },
+  ]);
+});
+
+test('keep: the peers were trimmed beyond a stopped store → it says so, and begins anew only with --keep', async () => {
+  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const a = await start('a', nodes, KEEP);
+  await submit(a, 'k', 2);
+  const before = await start('b', nodes, RETAIN, store);
+  await statusWhen(before, ({ ready, height }) => ready && height > 0);
+  await kill(before);
+  await submit(a, 'l', 30);
+  const { firstHeight } = await trimmed(a);
+  const unbounded = await start('b', nodes, RETAIN, store);
+  await logged(unbounded, new RegExp(`the chain now begins at ${firstHeight}: .*an empty --store`));
+  expect(await unbounded.get('/v1/status')).toMatchObject({ firstHeight: 1, ready: false });
+  await kill(unbounded);
+  const bounded = await start('b', nodes, KEEP, store);
+  expect(await statusWhen(bounded, ({ ready }) => ready)).toMatchObject({ firstHeight });
+});
+
+test('keep: with a backup → feeds, a new child and a new store get the old blocks from it', async () => {
+  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const backup = ['--backup', join(newHome(), 'backup'), '--backup-every', '1s'];
+  const a = await start('a', nodes, [...KEEP, ...backup], store);
+  const { height } = await submit(a, 'k', 30);
+  await trimmed(a);
+  const feed = await (await fetch(`${a.url}/v1/blocks?from=1&to=${height}`)).text();
+  const heights = feed
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line).height);
+  expect(heights).toEqual(Array.from({ length: height }, (_, at) => at + 1));
+  expect(await a.block(2)).toMatchObject({ height: 2 });
+  const tail = await runSeq(['stream', 'tail', ...flagsOf(nodes), '--from', '1', '--raw']);
+  expect(tail.stdout.trim().split('\n')).toEqual(Array.from({ length: 30 }, (_, at) => `k${at + 1}`));
+  await until('the head in the backup', async () =>
+    Number((await ask('backup', 'ls', backup[1]!)).data.lanes[0].height) >= height ? true : undefined,
+  );
+  await kill(a);
+
+  const child = ['--apply', '--', process.execPath, join(root, 'examples/tally.mjs')];
+  const starved = await start('a', nodes, [...KEEP, ...child], store);
+  await logged(starved, /it needs block 1: .*the chain now begins at/);
+  await kill(starved);
+  const fed = await start('a', nodes, [...KEEP, ...backup, ...child], store);
+  await until('a leader whose child has every block', fed.leads);
+  await kill(fed);
+
+  const alone = await start('b', nodes, [...RETAIN, ...backup]);
+  expect(await until('a receipt', () => alone.submit('k30'))).toMatchObject({ height });
+  expect(await alone.get('/v1/status')).toMatchObject({ firstHeight: 1 });
+});
+
+test('keep: a fleet → one size for all lanes; what cannot go is named in the log, status and metrics', async () => {
+  const nodes = await cluster();
+  expect(await ask('lane', 'add', 'old', 'new', ...flagsOf(nodes), '--node-timeout', '2s')).toMatchObject({ ok: true });
+  const a = await start('a', nodes, ['--lanes', '*', '--retain-blocks', '20', '--keep', '2MiB']);
+  const write = async (lane: string, count: number, bytes: number): Promise<void> => {
+    const post = () => fetch(`${a.url}/v1/lanes/${lane}/submit`, { method: 'POST', body: Buffer.alloc(bytes, 'x') });
+    for (let at = 0; at < count; at++)
+      await until('a receipt', async () => (await post().catch(() => undefined))?.ok || undefined);
+  };
+  await write('old', 60, 20_000);
+  await write('new', 60, 20_000);
+  await statusWhen(a, ({ firstHeight }) => firstHeight > 1, '/v1/lanes/old');
+  expect(await a.get('/v1/lanes/new/status')).toMatchObject({ firstHeight: 1 });
+
+  await write('new', 20, 200_000);
+  await logged(a, /STORE_OVER_BOUND.*the nodes retain them|the nodes retain them.*STORE_OVER_BOUND/);
+  await until(
+    'the finding',
+    async () =>
+      JSON.stringify(await ask('status', '--lanes', '*', ...flagsOf(nodes))).includes('STORE_OVER_BOUND') || undefined,
+  );
+  expect(await (await fetch(`${a.url}/metrics`)).text()).toMatch(/^seq_store_over_bound\S* 1$/m);
+  await write('new', 25, 10);
+  await logged(a, /within --keep 2MiB again/);
+});

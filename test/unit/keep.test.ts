@@ -1,0 +1,144 @@
+// `--keep`: where chains are cut, what is never removed, and what is said when the bound cannot be kept.
+import { describe, expect, test } from 'vitest';
+import { parseBound } from '../../src/cli/support/units.js';
+import type { NodePort, Producer } from '../../src/core/base/ports.js';
+import type { BackedBlocks } from '../../src/core/base/trimmed.js';
+import type { HostFacts } from '../../src/core/format/presence.js';
+import { planCuts } from '../../src/core/host/keep-plan.js';
+import { Keeper } from '../../src/core/host/keeper.js';
+import { NeededBlocks } from '../../src/core/host/needed-blocks.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';
+import { configurationText, DEFAULT_AGREED } from '../../src/core/protocol/configuration.js';
+import { ChainMaker, keyed } from '../support/blocks.js';
+import { ManualClock } from '../support/manual-clock.js';
+import { MemoryStore } from '../support/memory-store.js';
+
+/** Block h is made at `fromMs` + h seconds. */
+async function storeOf(count: number, { keepItems = 1, fromMs = 0, bytes = 0 } = {}): Promise<MemoryStore> {
+  const [store, maker] = [
+    new MemoryStore({ cluster: 'c1', lane: '', clock: new ManualClock(), keepItems }),
+    new ChainMaker(),
+  ];
+  for (let height = 1; height <= count; height++) {
+    const content = bytes > 0 ? new Uint8Array(bytes) : keyed(`k${height}`);
+    await store.append(maker.block(content, { timestamp: fromMs + 1000 * height }));
+  }
+  return store;
+}
+
+test.each([
+  ['30d', 'ms', 30 * 86_400_000],
+  ['1h30m', 'ms', 5_400_000],
+  ['10GiB', 'bytes', 10 * 1024 ** 3],
+  ['100000', 'blocks', 100_000],
+])('keep: %s → %s', (text, unit, amount) => expect(parseBound(text)).toEqual({ unit, amount, text }));
+
+test.each(['0', '', '-5', '1.5', '10G', '10M', '10gib', '5ms', '100B', '1e6', '30 d'])('keep: %j → refused', (text) =>
+  expect(() => parseBound(text, '--keep')).toThrow(/--keep: .* is not an age like 30d .*a number of blocks/),
+);
+
+describe('the plan', () => {
+  test.each([
+    // bound  needed from  now (s)  first  held   over
+    ['20', 100, 100, 81, false, false],
+    ['99', 100, 100, 1, false, false],
+    ['20', 80, 100, 80, true, false],
+    ['20', 50, 100, 50, true, true],
+    ['20s', 100, 100, 80, false, false],
+    ['20s', 50, 100, 50, true, true],
+    ['200s', 100, 100, 1, false, false],
+    ['20s', 95, 9000, 95, true, false],
+  ])('keep %s of 100 blocks, needed from %i, at %i s → first %i', async (bound, from, now, first, isHeld, isOver) => {
+    const chain = { store: await storeOf(100), neededFrom: () => from, nowMs: 1000 * now };
+    expect(planCuts(parseBound(bound), [chain], () => 0)).toEqual([{ first, isHeld, isOver }]);
+  });
+
+  const BLOCK = 2 ** 15;
+  test.each([
+    // the old lane needs  firsts     over
+    [100, [77, 1], false],
+    [41, [41, 37], false],
+  ])('keep a size: the oldest blocks of all lanes go first (needed from %i)', async (from, firsts, isOver) => {
+    const [old, young] = [await storeOf(100, { bytes: BLOCK }), await storeOf(100, { bytes: BLOCK, fromMs: 1e6 })];
+    const chains = [
+      { store: old, neededFrom: () => from, nowMs: 0 },
+      { store: young, neededFrom: () => 100, nowMs: 0 },
+    ];
+    const cuts = planCuts(parseBound('4MiB'), chains, () => 200 * (BLOCK + 150));
+    expect([cuts.map(({ first }) => first), cuts[0]!.isOver]).toEqual([firsts, isOver]);
+  });
+});
+
+describe('the keeper', () => {
+  const members = ['r1', 'r2', 'r3'].map((id) => ({ id, memory: 'n', url: `redis://${id}` }));
+  const config = configurationText({ version: { epoch: 1, turn: 0 }, members, settings: DEFAULT_AGREED });
+
+  interface World {
+    /** Null: the node does not answer. */
+    floors: (number | null)[];
+    keepItems: number;
+    retainBlocks: number;
+    producer: Partial<Producer>;
+    savedTo: number | undefined;
+  }
+  const FREE: World = { floors: [95, 95, 95], keepItems: 1, retainBlocks: 5, producer: {}, savedTo: undefined };
+
+  /** Keeps 10 of 100 blocks. */
+  async function keeping(world: World) {
+    const [clock, store] = [new ManualClock(), await storeOf(100, world)];
+    const nodes = members.map(({ id }, at) => ({
+      id,
+      call: async () =>
+        world.floors[at] === null
+          ? { outcome: 'unknown' }
+          : { outcome: 'accepted', value: { admission: 'admitted', floor: world.floors[at] } },
+    })) as unknown as NodePort[];
+    const backup = world.savedTo === undefined ? undefined : ({ savedTo: () => world.savedTo } as BackedBlocks);
+    const limits = { ...DEFAULT_LIMITS, retainBlocks: world.retainBlocks };
+    const lane = { store, clock, nodes, backup, limits, timing: DEFAULT_TIMING, producer: world.producer as Producer };
+    const lanes = [{ name: '', store, needed: new NeededBlocks(lane, () => ({ config })) }];
+    const [facts, lines]: [HostFacts, string[]] = [{}, []];
+    new Keeper({
+      ...{ clock, facts, bound: parseBound('10'), lanes: () => lanes },
+      ...{ usedBytes: () => 0, hasAllLanes: () => true, dormantLanes: () => 0 },
+      log: { line: (level) => void lines.push(level) },
+      fail: (error) => expect.fail(error.message),
+    }).start();
+    const wait = async (): Promise<void> => {
+      for (let ms = 0; ms < 12_000; ms += 250) {
+        await clock.advance(250);
+        await new Promise(setImmediate);
+      }
+    };
+    await wait();
+    return { store, facts, lines, wait };
+  }
+
+  test.each<[string, Partial<World>, number, RegExp | undefined]>([
+    ['nothing is needed', {}, 91, undefined],
+    ['one node retains more', { floors: [95, 40, 95] }, 40, /the nodes retain/],
+    ['one node is away', { floors: [95, null, 95] }, 91, undefined],
+    ['no quorum answers', { floors: [95, null, null] }, 1, /do not answer/],
+    ['it would retain more if it led', { retainBlocks: 50 }, 50, /the nodes retain/],
+    ['keys are remembered', { keepItems: 30 }, 71, /keys are remembered/],
+    ['a child without snapshots', { producer: { needsChain: true } }, 1, /the child needs/],
+    ['a child with a snapshot at 60', { producer: { neededFrom: () => 61 } }, 61, /the child needs/],
+    ['the backup ends at 20', { savedTo: 20 }, 21, /the backup/],
+    ['the backup has had no round', { savedTo: 0 }, 1, /the backup/],
+  ])('keep: %s', async (_name, world, first, why) => {
+    const { store, facts, lines } = await keeping({ ...FREE, ...world });
+    expect([store.first(), facts.overBound, lines]).toEqual([
+      first,
+      why && expect.stringMatching(why),
+      why ? ['warn'] : [],
+    ]);
+  });
+
+  test('keep: the cause goes away → it trims, and says that the bound is kept again', async () => {
+    const world = { ...FREE, savedTo: 20 };
+    const { store, facts, lines, wait } = await keeping(world);
+    world.savedTo = 100;
+    await wait();
+    expect([store.first(), facts.overBound, lines]).toEqual([91, undefined, ['warn', 'info']]);
+  });
+});
