@@ -28,14 +28,14 @@ export class SlowLink {
   private freeAt = 0;
   constructor(readonly bytesPerS: number) {}
 
-  /** When the link has carried so many bytes more. */
+  /** When the link has carried this many more bytes. */
   carried(bytes: number): number {
     this.freeAt = Math.max(this.freeAt, performance.now() - BURST_MS) + (1000 * bytes) / this.bytesPerS;
     return this.freeAt;
   }
 }
 
-/** On a slow link, so many bytes of one connection are under way at most. */
+/** On a slow link, at most this many bytes of one connection are under way. */
 const PACKET_BYTES = 8 * 1024;
 
 interface Link {

@@ -6,6 +6,9 @@ import { expect, test } from 'vitest';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
+import { diffResult } from '../../src/cli/present/stream/stream-diff.js';
+import { matrixResult } from '../../src/cli/present/stream/stream-matrix.js';
+import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import type { Verdict } from '../../src/core/base/verdicts.js';
 import { oneLane } from '../../src/core/inspect/survey/survey.js';
@@ -38,7 +41,6 @@ import {
 } from '../support/made-states.js';
 import { checkResult } from '../../src/cli/present/cluster/check.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import { diffResult, matrixResult, verifyResult } from '../../src/cli/present/stream/stream-matrix.js';
 import { runChecks } from '../../src/core/inspect/report/check-read.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
 import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';

@@ -1,12 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import {
-  describeAnomaly,
-  describeCopies,
-  describeReplies,
-  describeVerdict,
-  describeVotes,
-  listed,
-} from '../../src/core/protocol/describe.js';
+import { describeReplies, describeVerdict, listed } from '../../src/core/protocol/describe.js';
 import { readLedger, type NodeLedger } from '../../src/core/protocol/ledger.js';
 
 const A = 'a'.repeat(64);
@@ -99,15 +92,6 @@ describe('describe: one height', () => {
 });
 
 describe('describe: tallies and replies', () => {
-  test('describe: votes → counts, need, and whether silence could still decide', () => {
-    expect(describeVotes({ yes: 2, no: 0, unknown: 1, n: 3 }, 'hold it')).toBe(
-      '2 of 3 hold it, 2 are needed; 1 did not answer',
-    );
-    expect(describeVotes({ yes: 1, no: 1, unknown: 1, n: 3 })).toBe(
-      '1 of 3 accepted, 2 are needed; 1 refused, 1 did not answer, which could still make it 2',
-    );
-    expect(describeVotes({ yes: 1, no: 0, unknown: 0, n: 1 })).toBe('1 of 1 accepted, 1 is needed');
-  });
   test('describe: replies → every node that did not accept in its own words, with step and limit', () => {
     const sentence = describeReplies(
       [
@@ -122,17 +106,12 @@ describe('describe: tallies and replies', () => {
         'within 100 ms: ECONNREFUSED; 1 was not asked',
     );
   });
-  test('describe: copies, lists, anomalies', () => {
-    expect(describeCopies(2, ['r2'], 3)).toBe('2 of 3 hold it; r2 did not answer');
-    expect(describeCopies(1, ['r2'], 3)).toBe('1 of 3 hold it; r2 did not answer and could make it committed');
+  test('describe: lists', () => {
     expect([listed([]), listed(['a']), listed(['a', 'b']), listed(['a', 'b', 'c'])]).toEqual([
       '',
       'a',
       'a and b',
       'a, b and c',
     ]);
-    expect(describeAnomaly({ kind: 'chain-mismatch', height: 3, why: 'x', nodes: ['r1'] })).toBe(
-      'CHAIN_MISMATCH at height 3: x (r1)',
-    );
   });
 });

@@ -1,11 +1,11 @@
 // What every verb that judges says, whatever its own question is (docs/PROTOCOL.md section 9): nothing can be committed,
 // two lead, or the nodes were set back. A part that is in order is no good news then.
 import { describe, expect, test } from 'vitest';
+import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
 import { seq } from '../../src/core/base/steps.js';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
-import { verifyResult } from '../../src/cli/present/stream/stream-matrix.js';
 import type { RepairPlan } from '../../src/core/change/repair/plan.js';
 import { judgeCheck } from '../../src/core/inspect/report/check.js';
 import { CHECKS, type Thresholds } from '../../src/core/inspect/view/check-answer.js';

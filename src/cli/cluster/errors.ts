@@ -2,7 +2,6 @@
 // ends a command before anything is changed.
 import { advice, seq } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
-import { serverOf } from '../../core/protocol/types.js';
 import { withoutSecrets } from '../support/node-url.js';
 
 /** `contexts`: the names that the config file knows. */
@@ -53,30 +52,6 @@ export function refuseDuplicates(nodes: { id: string | null; url: string }[]): v
       seen.set(key, at);
     }
   });
-}
-
-/**
- * Throws 78 when two addresses lead to one server (same run id): it would vote twice. Call this wherever the views of
- * all nodes are at hand.
- */
-export function refuseSameServer(views: Iterable<{ url: string; runId: string }>): void {
-  const seen = new Map<string, string>();
-  for (const { url, runId: memory } of views) {
-    const runId = serverOf(memory);
-    if (runId === '') continue;
-    const first = seen.get(runId);
-    if (first !== undefined) {
-      throw new SeqError({
-        code: 'SAME_SERVER',
-        exit: EXIT.config,
-        message: `${first} and ${url} are the same server (run id ${runId.slice(0, 8)}…)`,
-        why: 'one server counted twice would make a quorum out of a minority',
-        changed: 'nothing',
-        next: [advice('name every server once')],
-      });
-    }
-    seen.set(runId, url);
-  }
 }
 
 /** `seq` never writes to nodes that hold another program's keys. */

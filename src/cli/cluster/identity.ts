@@ -4,10 +4,10 @@ import { advice, seq } from '../../core/base/steps.js';
 import { quorumOf } from '../../core/base/config.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
+import { refuseSameServer } from '../../core/base/unfit-server.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import { clusterOf, configurationAmong, newestOf, type Answer } from '../../core/inspect/view/membership.js';
 import type { Configuration, Member } from '../../core/protocol/configuration.js';
-import { refuseSameServer } from './errors.js';
 import type { ClusterSettings, NodeSettings } from './settings.js';
 import type { NodeAddress } from './address.js';
 

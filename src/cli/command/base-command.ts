@@ -19,10 +19,13 @@
 // `this.changing('some', ids)` when a write is known to have reached a node. A stream (tail, run) calls
 // `this.write(text)` for each part and returns null. It sets `static deadline = false` to have no --timeout. Throw
 // SeqError for errors that an operator can act on. Never call process.exit. Write to stdout only through this class.
+import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Config, type Interfaces } from '@oclif/core';
 import { printable } from '../../core/base/printable.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
+import { sleep } from '../../core/nodes/pause.js';
+import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { Fleet, Listing } from '../compose/listed-lanes.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
@@ -43,7 +46,7 @@ import { askedFormat, type MachineFormat } from './asked-format.js';
 import { CommandNodes, type OpenRequest } from './command-nodes.js';
 import { Deadline, DEFAULT_TIMEOUT_MS, GRACE_MS } from './deadline.js';
 import { failureDocument, showFailure, showResult, type Showing, type Wraps } from './rendering.js';
-import { pause, watchLoop } from './watch-loop.js';
+import { watchLoop } from './watch-loop.js';
 
 type AnyFlags = Record<string, unknown>;
 
@@ -403,7 +406,7 @@ export abstract class SeqCommand extends Command {
       clear: async () => (screen ? writeOut('\u001b[H\u001b[2J') : undefined),
       show: (result) => this.answer(result),
       showFailure: (error: SeqError) => this.catch(error),
-      pause: (ms) => this.deadline.bound(pause(ms, this.signal)),
+      pause: (ms) => this.deadline.bound(sleep({ clock: systemClock, signal: this.signal }, ms)),
     });
   }
 
@@ -414,7 +417,7 @@ export abstract class SeqCommand extends Command {
         Promise.resolve()
           .then(closer)
           .catch(() => undefined),
-        pause(100),
+        delay(100, undefined, { ref: false }),
       ]);
     }
   }

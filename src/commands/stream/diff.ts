@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
+import { diffResult } from '../../cli/present/stream/stream-diff.js';
 import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
-import { diffResult } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { diffStreams } from '../../core/read/matrix-diff.js';

@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import { verifyResult } from '../../cli/present/stream/stream-verify.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
-import { verifyResult } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';

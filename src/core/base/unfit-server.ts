@@ -2,7 +2,7 @@
 // a lost memory is recognised (docs/PROTOCOL.md section 8). Waiting does not help, so this is never "unreachable".
 // Pure.
 import { EXIT, SeqError } from './errors.js';
-import type { NodeReply } from '../protocol/types.js';
+import { type NodeReply, serverOf } from '../protocol/types.js';
 import { advice, seq } from './steps.js';
 
 const OTHER_SERVER = 'use a standalone Redis 6.2 or newer, or Valkey, in its place';
@@ -39,4 +39,28 @@ export function cannotServe(server: { id: string; url: string }, reply: NodeRepl
 export function refuseUnsupported(server: { id: string; url: string }, reply: NodeReply<unknown>): void {
   const error = cannotServe(server, reply);
   if (error !== null) throw error;
+}
+
+/**
+ * Throws 78 when two addresses lead to one server (same run id): it would vote twice. Call this wherever the views of
+ * all nodes are at hand.
+ */
+export function refuseSameServer(views: Iterable<{ url: string; runId: string }>): void {
+  const seen = new Map<string, string>();
+  for (const { url, runId: memory } of views) {
+    const runId = serverOf(memory);
+    if (runId === '') continue;
+    const first = seen.get(runId);
+    if (first !== undefined) {
+      throw new SeqError({
+        code: 'SAME_SERVER',
+        exit: EXIT.config,
+        message: `${first} and ${url} are the same server (run id ${runId.slice(0, 8)}…)`,
+        why: 'one server counted twice would make a quorum out of a minority',
+        changed: 'nothing',
+        next: [advice('name every server once')],
+      });
+    }
+    seen.set(runId, url);
+  }
 }

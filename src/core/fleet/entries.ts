@@ -138,8 +138,8 @@ export interface Judged {
 }
 
 /**
- * What the nodes that remember the registry say together. One node's word is no quorum's word: a change that it alone
- * has does not count. It was broken off, or written by hand.
+ * What the nodes that remember the registry say together. A change that only one node has does not count.
+ * It was broken off, or written by hand.
  */
 export function judgeLanes(registries: readonly Lanes[], members: number): Judged {
   const quorum = quorumOf(members);

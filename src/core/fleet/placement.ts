@@ -44,7 +44,7 @@ export interface Misplaced {
   returns: number;
 }
 
-/** A lane stays with a new leader for at least so many leases. */
+/** A lane stays with a new leader for at least this many leases. */
 const REST_LEASES = 3;
 const MOST_DOUBLINGS = 6;
 

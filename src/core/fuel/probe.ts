@@ -2,6 +2,7 @@
 // the next block. `summarizeFuel` is pure. A node that did not answer is shown and counts as missing, never as a "no"
 // and never as "empty".
 import { advice, seq } from '../base/steps.js';
+import { refuseSameServer } from '../base/unfit-server.js';
 import { judgeFindings } from '../base/verdicts.js';
 import { bounded } from '../nodes/ask-all.js';
 import { EXIT, SeqError } from '../base/errors.js';
@@ -54,10 +55,12 @@ export async function probeAll(
   );
 }
 
-/** Probes all nodes for the first time. It refuses when no node answered, or when two nodes are one server. */
+/** Probes all nodes for the first time. Throws when two nodes are one server. */
 export async function firstProbe(options: FuelOptions): Promise<FuelProbe[]> {
   const probes = await probeAll(options);
-  refuseOneServer(probes);
+  refuseSameServer(
+    probes.map(({ url, reply }) => ({ url, runId: reply.outcome === 'accepted' ? reply.value.runId : '' })),
+  );
   return probes;
 }
 
@@ -102,25 +105,6 @@ export function refuseFuelSilence(probes: readonly FuelProbe[]): void {
       : [seq('status', { 'node-timeout': '2s' })],
     retryable: !denied,
   });
-}
-
-function refuseOneServer(probes: readonly FuelProbe[]): void {
-  const seen = new Map<string, string>();
-  for (const { url, reply } of probes) {
-    const runId = reply.outcome === 'accepted' ? reply.value.runId : '';
-    const first = seen.get(runId);
-    if (runId !== '' && first !== undefined) {
-      throw new SeqError({
-        code: 'SAME_SERVER',
-        exit: EXIT.config,
-        message: `${first} and ${url} are the same server (run id ${runId.slice(0, 8)}…)`,
-        why: 'one server counted twice would make a quorum out of a minority',
-        changed: 'nothing',
-        next: [advice('name every server once')],
-      });
-    }
-    seen.set(runId, url);
-  }
 }
 
 function nodeRow(one: FuelProbe, pictures: readonly HeightPicture[] | null): FuelNodeRow {

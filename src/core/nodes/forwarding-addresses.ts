@@ -28,7 +28,7 @@ export class ForwardingAddresses {
   }
 }
 
-/** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may be anybody's word. */
+/** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may come from a proxy. */
 export function movedTo(from: string, { code, facts: { url } }: ErrorWord): string | null {
   if (code !== 'LANE_MOVED' || typeof url !== 'string') return null;
   return typeof targetOf(url, '') === 'string' || isLessPrivate(from, url) ? null : url;

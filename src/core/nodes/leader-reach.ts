@@ -30,7 +30,7 @@ export class LeaderReach {
 
   private async check({ id, url }: Leader): Promise<Unreached[]> {
     if (this.reached.get(id) === url) return [];
-    // The address is another's word: none may end this process.
+    // The address comes from another process, so a bad one must not crash this one.
     const answer = await this.ask(url).catch((error: unknown) => ({ answered: false as const, why: String(error) }));
     if (!answer.answered) return [{ id, url, why: answer.why }];
     if (answer.status.id !== id) return [{ id, url, why: `${answer.status.id} answers there` }];

@@ -1,8 +1,8 @@
 // Tallies, replies and verdicts as sentences, for status, logs and errors: "2 of 3 hold it; r2 did not answer". It
 // never guesses: it names the nodes that did not answer, and says whether they could change the verdict. Pure
 // functions. docs/PROTOCOL.md section 9.
-import type { HeightVerdict, LedgerAnomaly } from './ledger.js';
-import { mayBeCommitted, quorumOf, tally, votesOf, type Votes } from './quorum.js';
+import type { HeightVerdict } from './ledger.js';
+import { quorumOf, votesOf } from './quorum.js';
 import { refusalText } from './refusals.js';
 import type { Hash, NodeReply, Unknown } from './types.js';
 
@@ -33,17 +33,6 @@ export function describeReply(reply: NodeReply<unknown>): string {
     case 'unknown':
       return describeUnknown(reply);
   }
-}
-
-/**
- * `2 of 3 accepted, 2 are needed`, and what is still open: `1 of 3 accepted, 2 are needed; 1 refused, 1 did not
- * answer`.
- */
-export function describeVotes(votes: Votes, accepted = 'accepted'): string {
-  const { yes, no, unknown, n } = votes;
-  const rest = [...(no > 0 ? [`${no} refused`] : []), ...(unknown > 0 ? [`${unknown} did not answer`] : [])];
-  const open = tally(votes) === 'pending' ? `, which could still make it ${quorumOf(n)}` : '';
-  return `${ofQuorum(yes, n, accepted)}${rest.length === 0 ? '' : `; ${rest.join(', ')}${open}`}`;
 }
 
 function ofQuorum(yes: number, n: number, accepted: string): string {
@@ -144,25 +133,4 @@ function besides(v: HeightVerdict): string[] {
     );
   if (v.unknown.length > 0) out.push(`${listed(v.unknown)} did not answer`);
   return out;
-}
-
-/** An anomaly that a follower found in the nodes' streams. */
-export function describeAnomaly(anomaly: LedgerAnomaly): string {
-  const where = anomaly.nodes.length === 0 ? '' : ` (${listed(anomaly.nodes)})`;
-  switch (anomaly.kind) {
-    case 'conflict':
-      return `CONFLICT at height ${anomaly.height}: ${anomaly.why}${where}`;
-    case 'chain-mismatch':
-      return `CHAIN_MISMATCH at height ${anomaly.height}: ${anomaly.why}${where}`;
-    case 'not-retained':
-      return `height ${anomaly.height} has to come from a peer: ${anomaly.why}${where}`;
-  }
-}
-
-/**
- * The known copies and the nodes that did not answer: `1 of 3 hold it; 1 did not answer and could make it committed`.
- */
-export function describeCopies(copies: number, unknown: readonly string[], n: number): string {
-  const could = mayBeCommitted(copies, unknown.length, n) && copies < quorumOf(n) ? ' and could make it committed' : '';
-  return `${copies} of ${n} hold it${unknown.length === 0 ? '' : `; ${listed(unknown)} did not answer${could}`}`;
 }

@@ -10,7 +10,8 @@ import type { FuelView } from '../../../core/fuel/view.js';
 import { marginText, seconds } from '../cluster/cluster-view.js';
 import type { Cell, Column, Result } from '../result.js';
 import { rangeData } from '../range.js';
-import { DIFFERENCE_COLUMNS } from './differences.js';
+import { DIFFERENCE_COLUMNS } from './stream-diff.js';
+import { stepTo, verifyTables } from './stream-verify.js';
 
 const DIALECT = 'fuel';
 const FUEL_LEGEND =
@@ -229,12 +230,7 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
               (unread.length === 0 ? '' : `; ${unread.join(', ')} could not be read`),
             reasonCode: 'OK',
           };
-  const next =
-    first === undefined
-      ? []
-      : first.height === null
-        ? [seq('status')]
-        : [seq('stream inspect', { height: first.height })];
+  const next = first === undefined ? [] : [stepTo(first)];
   return {
     data: {
       dialect: DIALECT,
@@ -260,21 +256,7 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
           'quorum under the head',
       ],
     ],
-    tables: [
-      {
-        columns: [
-          { key: 'node' },
-          { key: 'entries', align: 'right' },
-          { key: 'verified' },
-          { key: 'violations', align: 'right' },
-        ],
-        rows: nodes.map((node) => ({ ...node, node: node.id, verified: node.verified ? 'yes' : 'no' })),
-      },
-      {
-        columns: [{ key: 'node' }, { key: 'height', align: 'right' }, { key: 'code' }, { key: 'witness' }],
-        rows: violations.map((one) => ({ ...one, node: one.node === '' ? 'between' : one.node })),
-      },
-    ],
+    tables: verifyTables(nodes, violations),
     meta: metaOf(verified.probes, unread.length, options.quorum),
   };
 }

@@ -1,17 +1,13 @@
-// The matrix, its verification and its differences → Result. Pure. The names in `data` are a contract
-// (schemas/stream.inspect.json, stream.verify.json, stream.diff.json).
-import { distinct, seq, type NextStep } from '../../../core/base/steps.js';
-import { VERDICT_RANK } from '../../../core/base/verdicts.js';
+// The matrix of `seq stream inspect` → Result. Pure. The names in `data` are a contract (schemas/stream.inspect.json).
+import type { Judgement } from '../../../core/base/verdicts.js';
 import { decodeBlockData } from '../../../core/format/items.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import type { Matrix, MatrixRow, MatrixSummary } from '../../../core/read/matrix.js';
-import { straysText, type Stray } from '../../../core/read/strays.js';
-import type { Diff } from '../../../core/read/matrix-diff.js';
-import type { Verified } from '../../../core/read/verify.js';
+import type { Stray } from '../../../core/read/strays.js';
 import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
 import { wire } from '../envelope.js';
 import type { Column, Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
-import { DIFFERENCE_COLUMNS } from './differences.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
 
@@ -208,188 +204,14 @@ export function matrixResult(
   };
 }
 
-/** A node that answers and shows no stream of this chain is not silent. */
-function whyUnread({ view }: Verified, id: string): string {
-  const state = view.nodes.find((node) => node.id === id)?.state ?? 'DOWN';
-  if (state === 'REFUSED') return 'refuses us';
-  return ['DOWN', 'OK', 'WARN'].includes(state) ? 'did not answer' : `is ${state}`;
-}
-
-export function verifyResult(verified: Verified): Result {
-  const { view, range, violations, total, nodes } = verified;
-  const unread = nodes.filter((n) => !n.verified).map((n) => n.id);
-  const read = nodes.length - unread.length;
-  // When only some nodes were asked, every one of them counts. For the whole cluster a quorum is enough.
-  const needed = verified.narrowed ? nodes.length : view.quorum;
-  const conflict = violations.find((one) => one.code === 'CONFLICT');
-  const first = conflict ?? violations[0];
-  const where = first?.height == null ? '' : ` at height ${first.height}`;
-  const unreadText = unread.map((id) => `${id} ${whyUnread(verified, id)}`);
-  const proven =
-    first !== undefined
-      ? {
-          verdict: conflict ? ('CRIT' as const) : ('WARN' as const),
-          reason:
-            `${total} ${total === 1 ? 'violation' : 'violations'}: ` +
-            `${first.node === '' ? 'between nodes' : first.node}${where}: ${first.witness}`,
-          reasonCode: conflict ? 'CONFLICT' : 'VIOLATIONS',
-        }
-      : read < needed
-        ? {
-            verdict: 'UNKNOWN' as const,
-            reason: `only ${read} of ${nodes.length} nodes could be read, without a violation`,
-            reasonCode: verified.narrowed ? 'NODE_DOWN' : 'NO_QUORUM',
-          }
-        : {
-            verdict: 'OK' as const,
-            reason:
-              `no violation on ${read} of ${nodes.length} nodes` +
-              (range === null ? ', which hold no block' : `, heights ${range.from} to ${range.to}`) +
-              (unread.length === 0 ? '' : `; ${unreadText.join('; ')}`),
-            reasonCode: 'OK',
-          };
-  // The exit code speaks of the streams. The verdict is that of all verbs: sound streams are no good news while
-  // nothing can be committed.
-  const said = saidByAll(view);
-  const isWorse = said !== null && VERDICT_RANK[said.verdict] > VERDICT_RANK[proven.verdict];
-  const verdict = isWorse
-    ? { verdict: said.verdict, reason: andYet(proven.reason, said), reasonCode: said.code }
-    : proven;
-  const ofStreams =
-    first === undefined
-      ? proven.verdict === 'UNKNOWN'
-        ? [seq('status')]
-        : []
-      : first.height === null
-        ? [seq('status')]
-        : [seq('stream inspect', { height: first.height })];
-  const next = distinct([...(isWorse ? said.next : []), ...ofStreams]);
-  return {
-    data: { cluster: view.cluster, range: rangeData(range), total, violations, nodes, next },
-    verdict,
-    next,
-    items: violations,
-    warnings: [...unreadText.map((text) => `${text}: nothing of it is verified`), ...verified.untold],
-    tables: [
-      {
-        columns: [
-          { key: 'node' },
-          { key: 'entries', align: 'right' },
-          { key: 'verified' },
-          { key: 'violations', align: 'right' },
-        ],
-        rows: nodes.map((n) => ({
-          node: n.id,
-          entries: n.entries,
-          verified: n.verified ? 'yes' : 'no',
-          violations: n.violations,
-        })),
-      },
-      {
-        columns: [{ key: 'node' }, { key: 'height', align: 'right' }, { key: 'code' }, { key: 'witness' }],
-        rows: violations.map((one) => ({
-          node: one.node === '' ? 'between' : one.node,
-          height: one.height,
-          code: one.code,
-          witness: one.witness,
-        })),
-      },
-    ],
-    meta: { nodesAsked: view.configured, nodesAnswered: read, quorum: view.quorum },
-  };
-}
-
-type Judged = NonNullable<Result['verdict']> & { next: readonly NextStep[] };
-
 /** A look at the streams says what it found there. It does not say OK while nothing can be committed. */
-function unlessStandstill(view: Diff['view'], own: Judged): Judged {
+export function unlessStandstill(view: ClusterView, own: Judgement): Judgement {
   const said = own.verdict === 'OK' ? saidByAll(view) : null;
   if (said === null) return own;
   return { verdict: said.verdict, reason: andYet(own.reason, said), reasonCode: said.code, next: said.next };
 }
 
-export function diffResult(diff: Diff, on: readonly string[]): Result {
-  const { view, range, compared, differences, total, strays } = diff;
-  const what = on.length === 1 ? `${on[0]} and the committed chain` : `${on[0]} and ${on[1]}`;
-  const first = differences[0];
-  const differ = differences.find((one) => one.kind !== 'unknown');
-  const untold =
-    diff.untold === 0
-      ? ''
-      : `${diff.untold} of ${compared} heights could not be compared, the first is ` +
-        `${differences.find((one) => one.kind === 'unknown')?.height ?? first?.height}`;
-  const outside = straysText(strays.found);
-  const found =
-    outside !== '' && total === diff.untold
-      ? { verdict: 'WARN' as const, reason: outside, reasonCode: 'STRAY' }
-      : total === 0
-        ? {
-            verdict: 'OK' as const,
-            reason:
-              range === null
-                ? `${what}: nothing to compare`
-                : `${what} are the same at ${compared} heights (${range.from} to ${range.to})`,
-            reasonCode: 'OK',
-          }
-        : total === diff.untold
-          ? {
-              verdict: 'UNKNOWN' as const,
-              reason: `${what}: ${untold}: ${first?.node} ${sentence('unknown')}`,
-              reasonCode: 'NOT_COMPARED',
-            }
-          : {
-              verdict: 'WARN' as const,
-              reason:
-                `${what} differ at ${total - diff.untold} of ${compared} heights` +
-                (differ === undefined ? '' : `, first at ${differ.height}: ${differ.node} ${sentence(differ.kind)}`) +
-                (untold === '' ? '' : `; ${untold}`) +
-                (outside === '' ? '' : `; ${outside}`),
-              reasonCode: 'DIFFERENT',
-            };
-  const steps =
-    first === undefined
-      ? outside === ''
-        ? []
-        : [seq('stream verify')]
-      : [
-          seq('stream inspect', { height: first.height }),
-          ...(view.leader === null ? [seq('status')] : [seq('status', { watch: true })]),
-        ];
-  const { next, ...verdict } = unlessStandstill(view, { ...found, next: steps });
-  return {
-    data: {
-      cluster: view.cluster,
-      on,
-      against: on.length === 1 ? 'committed' : on[1],
-      range: rangeData(range),
-      compared,
-      total,
-      differences,
-      strays: strays.found,
-      next,
-    },
-    verdict,
-    next,
-    items: differences,
-    warnings: strays.untold,
-    tables: [
-      {
-        columns: DIFFERENCE_COLUMNS,
-        rows: differences.map(({ height, node, kind, has, wanted }) => ({
-          height,
-          node,
-          kind,
-          has: has?.slice(0, 16),
-          wanted: wanted?.slice(0, 16),
-        })),
-      },
-      ...strayTables(strays.found),
-    ],
-    meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
-  };
-}
-
-function strayTables(strays: readonly Stray[]): Table[] {
+export function strayTables(strays: readonly Stray[]): Table[] {
   if (strays.length === 0) return [];
   return [
     {
@@ -397,18 +219,6 @@ function strayTables(strays: readonly Stray[]): Table[] {
       rows: strays.map(({ node, id, writer, why }) => ({ node, entry: id, writer: writer === '' ? '?' : writer, why })),
     },
   ];
-}
-
-function sentence(kind: string): string {
-  return (
-    {
-      lacks: 'lacks it',
-      hole: 'has a hole there',
-      other: 'holds another block',
-      damaged: 'is damaged there',
-      unknown: 'cannot be told',
-    }[kind] ?? kind
-  );
 }
 
 function itemsData(height: number, data: Uint8Array): Record<string, unknown>[] | string {

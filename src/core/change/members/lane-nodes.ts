@@ -23,7 +23,7 @@ export function whatLaneShows(found: FoundLane, cluster: string): LaneShows {
   );
   if (strange) return 'other-cluster';
   const remembered = others.filter((view) => view.cluster !== '' && view.pending === '' && !isRetired(view));
-  // One node's word removes no lane: a quorum remembers it.
+  // One node alone does not prove that a lane was removed: a quorum must show it.
   if (remembered.length >= quorum) return 'made';
   if (removed.length > 0) return 'removed';
   if (views.length < quorum) return 'too-few-answers';

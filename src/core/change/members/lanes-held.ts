@@ -48,7 +48,7 @@ export async function scanNodes(at: RegistryNodes): Promise<{ names: string[]; l
     });
   }
   const lists = told.map((one) => entriesOf(one.listed));
-  // One node's word hides no lane with keys.
+  // A single node's reply must not hide a lane that has keys.
   const agreed = judgeLanes(lists, nodes.length).lanes;
   return { names: told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed'), lists };
 }

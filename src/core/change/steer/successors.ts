@@ -67,7 +67,7 @@ export async function claimDeparture(
   for (const endAt = clock.now() + options.timeoutMs; clock.now() < endAt;) {
     const isNoted = await note(process.instance);
     const views = await requireProcessViews(options);
-    // Two quorums may share one node only, so here one node's word counts.
+    // Two quorums may share one node only, so here a record on one node is enough.
     const others = liveProcesses(views).filter(
       (one) => one.id !== process.id && !one.draining && !isOrdered(one, views, 1),
     );

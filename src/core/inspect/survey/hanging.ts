@@ -5,7 +5,7 @@ import type { NodeCall, NodeReply } from '../../protocol/types.js';
 import { isLate } from '../view/inspect.js';
 
 interface Silence {
-  /** It says `twice`, so no reader of a lane waits for a second try of its own. */
+  /** Its cause says `twice`, so that the reader of a lane does not make a second try of its own. */
   reply: NodeReply<never>;
   twice: boolean;
   /** A call is finding out whether it is back. */

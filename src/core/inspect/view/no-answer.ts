@@ -10,7 +10,7 @@ import { isTlsFailure } from '../../base/tls-causes.js';
 /** A node that answers with one of these refuses us, and perhaps nobody else. */
 const DENIED: ReadonlySet<string> = new Set(['NOAUTH', 'NOPERM']);
 
-/** Its server is there and does not let us in, by its word or in the TLS handshake. It may let the sequencers in. */
+/** Its server is there and does not let us in, by a refusal or in the TLS handshake. It may let the sequencers in. */
 export function locksUsOut({ error }: NodeRow): boolean {
   return error !== null && (DENIED.has(error.code) || isTlsFailure(error.message));
 }

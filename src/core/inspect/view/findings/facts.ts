@@ -39,7 +39,7 @@ export const isSilent = ({ state }: NodeRow): boolean => state === 'DOWN' || sta
 
 export const idsOf = (nodes: readonly NodeRow[]): string[] => nodes.map((n) => n.id);
 
-/** What helps with a node that says nothing of itself. If it refuses, that depends on its word. */
+/** The step for a node that shows no state. If it refuses, the step depends on its reason. */
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
   const code = node.error?.code;
   if (locksUsOut(node)) return deniedNext([node])[0] as NextStep;
