@@ -46,14 +46,3 @@ export async function auditChange(recording: Recording, change: Change): Promise
   if (taken >= quorumOf(nodes.length)) return [];
   return [`the audit record of this change is on ${taken} of ${nodes.length} nodes only`];
 }
-
-/** As `auditChange`, for a recovery. Returns the warning, or ''. */
-export async function recordChange(
-  nodes: readonly NodePort[],
-  { reason, ...change }: Change & { reason: string },
-  operator: Operator,
-  clock: Clock,
-  limitMs: number,
-): Promise<string> {
-  return (await auditChange({ nodes, limitMs, clock, operator, reason }, change))[0] ?? '';
-}

@@ -199,8 +199,8 @@ async function blocksFrom(
     )
       break;
     bytes += data.byteLength;
-    // A store has epoch 0 for a block that only its successor proved. Readers tail after the id `height-0`, so they
-    // would never get such an entry.
+    // A store has epoch 0 for a block that only its successor proved. Readers of release 0.1.0 tail after the id
+    // `height-0`, so they would never get such an entry.
     batch.push({ block: { height, hash, parent, timestamp, data }, entryEpoch: epoch || plan.epoch });
   }
   if (batch.length === 0) throw brokenOff(options, [`block ${from} is no longer where the plan found it`]);

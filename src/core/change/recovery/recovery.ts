@@ -24,7 +24,7 @@ import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../me
 import { isRemoved } from '../members/lanes-held.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
-import { recordChange, type Operator } from '../../nodes/audit-record.js';
+import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
 import { rosterAfterRecovery } from '../roster.js';
@@ -330,14 +330,12 @@ async function recoverLane(
   await carryOut(plan, evidence, options);
   const record = {
     what: 'cluster recover',
-    reason,
     before: `${now}: ${plan.nodes.map((node) => `${node.id} ${node.finding}`).join('; ')}`.slice(0, 2000),
     after: `${plan.cluster}, head ${plan.top.height} ${plan.top.hash}`,
     outcome: 'recovered',
     plan: plan.digest,
   };
-  const warning = await recordChange(options.nodes, record, operator, access.clock, access.limitMs);
-  return { warnings: warning === '' ? [] : [warning] };
+  return { warnings: await auditChange({ ...access, nodes: options.nodes, operator, reason }, record) };
 }
 
 /** What the evidence does not tell, although no block depends on it. */
