@@ -2,8 +2,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
 import { ask, Replicas } from '../support/replicas.js';
+import { newHome } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -32,6 +33,47 @@ test('snapshots: a few are kept; a restart takes the newest sound one; a damaged
   const again = await replicas.start('a');
   expect(await replicas.state(again)).toMatchObject({ digest, items: 4, openedAt: heights[2] });
   expect(again.log.join('\n')).toMatch(/SNAPSHOT_DAMAGED.*db\/state.json\\" does not match its digest/);
+});
+
+test('snapshots: an empty store begins from a peer, and then from the backup alone; a restore brings one', async () => {
+  const home = newHome();
+  const [target, token] = [join(home, 'backup'), join(home, 'token')];
+  writeFileSync(token, 'a-secret-token\n');
+  const replicas = await Replicas.make(
+    ['--apply', '--retain-blocks', '4', '--http-token-file', token],
+    ['--dedup-items', '12'],
+  );
+  replicas.token = 'a-secret-token';
+  const a = await replicas.start('a', ['--snapshot-every', '25']);
+  const receipts = [];
+  for (let item = 0; item < 32; item++) receipts.push(await replicas.submit(a, `k${item}`));
+  const { digest } = await replicas.state(a);
+  await until('a snapshot', async () => a.log.find((line) => line.includes('"taken"')));
+  expect((await fetch(`${a.url}/v1/snapshots`)).status).toBe(401);
+  const b = await replicas.start('b');
+  const { openedAt } = await replicas.state(b);
+  expect(openedAt).toBeGreaterThanOrEqual(25);
+  expect(await replicas.state(b)).toMatchObject({ digest, items: 32 });
+  expect(await replicas.status(b)).toMatchObject({ firstHeight: receipts[20]!.height });
+
+  const saved = await ask('backup', 'create', target, '--http', b.url, '--http-token-file', token);
+  expect(saved.data.snapshots).toMatchObject([{ lane: '', height: String(openedAt) }]);
+  expect((await ask('backup', 'create', target, '--store', replicas.store('a'))).data.snapshots).toEqual([]);
+  await Promise.all([replicas.kill(a), replicas.kill(b)]);
+  const c = await replicas.start('c', ['--backup', target]);
+  const { height, index } = receipts[22]!;
+  expect(await replicas.submit(c, 'k22')).toMatchObject({ height, index });
+  expect(await replicas.state(c)).toMatchObject({ digest, items: 32, openedAt });
+  await replicas.kill(c);
+
+  expect((await ask('backup', 'ls', target)).data.lanes[0].snapshots).toMatchObject([{ height: String(openedAt) }]);
+  const restored = await ask('backup', 'restore', target, '--store', replicas.store('d'));
+  expect(restored.data.lanes).toMatchObject([{ snapshotHeight: String(openedAt) }]);
+  expect(await replicas.state(await replicas.start('d'))).toMatchObject({ digest, openedAt });
+  const file = readdirSync(target, { recursive: true, encoding: 'utf8' }).find((name) => /snapshots.*gz$/.test(name))!;
+  flip(join(target, file));
+  expect((await ask('backup', 'verify', target)).data.damages).toMatchObject([{ file }]);
+  expect((await ask('backup', 'restore', target, '--store', replicas.store('e'))).error.code).toBe('BACKUP_DAMAGED');
 });
 
 test('snapshots: a producing child that writes for longer than the lease → it is not ended, and leads again', async () => {
