@@ -59,6 +59,7 @@ export const LONG = {
   'test/integration/broken-off.test.ts': LEASES,
   'test/integration/bundle.test.ts': COMMANDS,
   'test/integration/copied-node.test.ts': LEASES,
+  'test/integration/drain-seams.test.ts': COMMANDS,
   'test/integration/example-runbooks.test.ts': COMMANDS,
   'test/integration/exec-lanes.test.ts': COMBINATIONS,
   'test/integration/first-configuration.test.ts': LEASES,

@@ -6,9 +6,9 @@ import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } fr
 import { Agent, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { makeBlock } from '../../src/core/format/block.js';
 import { encodeItems } from '../../src/core/format/items.js';
+import { openStore } from '../../test/support/open-store.js';
 import { interleave } from '../harness/rounds.js';
 import type { Measuring } from '../harness/words.js';
 import { Servers } from '../support/lane.js';

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, expect, test } from 'vitest';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';
+import { openStore } from '../support/open-store.js';
 import { runSeq } from '../support/run-seq.js';
 
 const weed = condaTool('seaweedfs', 'weed');

@@ -10,10 +10,10 @@ import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import { DEFAULT_AGREED, type Configuration } from '../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
+import { openStore } from '../support/open-store.js';
 
 let base: string;
 const at = (...names: string[]): string => join(base, ...names);

@@ -10,10 +10,11 @@ import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
-import { LaneStores, openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { CONTAINER, mayContain } from '../support/namespaces.js';
+import { openStore } from '../support/open-store.js';
 import { PROGRAM, runSeq, seqEnvironment } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
 

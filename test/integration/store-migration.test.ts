@@ -7,11 +7,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readAbout } from '../../src/core/adapters/store/chain-file.js';
 import { openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
-import { LaneStores, openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../src/core/adapters/store/migrate.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
+import { openStore } from '../support/open-store.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
 

@@ -5,8 +5,9 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { LaneStores, openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
+import { openStore } from '../support/open-store.js';
 import { PROGRAM, seqEnvironment } from '../support/run-seq.js';
 import { inflateStore } from '../support/sparse-store.js';
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { META } from '../../src/core/adapters/store/chain-file.js';
 import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
-import { LaneStores, openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../src/core/adapters/store/migrate.js';
 import { heightOfKey } from '../../src/core/adapters/store/records.js';
@@ -14,6 +14,7 @@ import type { ChainStore, CommittedBlock } from '../../src/core/base/ports.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
+import { openStore } from '../support/open-store.js';
 
 let dir: string;
 const opened: { close(): Promise<void> }[] = [];

@@ -26,7 +26,6 @@ import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items
 import { InvariantError, type SeqError } from '../../src/core/base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../src/core/base/ports.js';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
 import { encodeReceipt } from '../../src/core/adapters/store/records.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
@@ -34,6 +33,7 @@ import { compileProgram } from '../support/compile.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { CONTAINER, mayContain } from '../support/namespaces.js';
+import { openStore } from '../support/open-store.js';
 import { inflateStore } from '../support/sparse-store.js';
 
 let base: string;

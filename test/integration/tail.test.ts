@@ -15,11 +15,11 @@ import type { SeqError } from '../../src/core/base/errors.js';
 import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { startHttpServer } from '../support/http-server.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { text } from '../support/blocks.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
+import { openStore } from '../support/open-store.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { PROGRAM, runSeq, seqEnvironment } from '../support/run-seq.js';
 

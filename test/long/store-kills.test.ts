@@ -10,9 +10,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { headOf, readCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { compileProgram } from '../support/compile.js';
 import { CHURN, blocksFrom } from '../support/churn-chain.js';
+import { openStore } from '../support/open-store.js';
 
 const KILLS = Number(process.env['SEQ_TEST_KILLS'] ?? 20);
 const LIMIT_MS = 60_000 + KILLS * 10_000;

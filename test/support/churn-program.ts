@@ -4,8 +4,8 @@ import { writeSync } from 'node:fs';
 import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
 import { CHURN, blocksFrom } from './churn-chain.js';
+import { openStore } from './open-store.js';
 
 const [job, dir, name = ''] = process.argv.slice(2) as [string, string, string?];
 const [target, watcher] = [folderTarget(name), { signal: new AbortController().signal, progress: () => {} }];

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { SeqError } from '../../src/core/base/errors.js';
 import { KeysOfBlock } from '../../src/core/adapters/store/proven-keys.js';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { openStore } from './open-store.js';
 
 const [good, base, seed, count] = process.argv.slice(2) as [string, string, string, string];
 const bytes = readFileSync(good);

@@ -2,7 +2,7 @@
 // synced. Arguments: directory, cluster. It never ends by itself.
 import { encodeItems } from '../../src/core/format/items.js';
 import { makeBlock } from '../../src/core/format/block.js';
-import { openStore } from '../../src/core/adapters/store/lane-stores.js';
+import { openStore } from './open-store.js';
 
 const [dir, cluster] = process.argv.slice(2) as [string, string];
 const store = await openStore({ dir, cluster, lane: '' });

@@ -125,14 +125,3 @@ export class LaneStores {
     this.unlock();
   }
 }
-
-/** Opens the store and one lane of it. Closing the lane closes the store. */
-export async function openStore(options: StoreOptions): Promise<LmdbStore> {
-  const stores = await LaneStores.open(options.dir);
-  try {
-    return await stores.lane(options, () => stores.close());
-  } catch (error) {
-    await stores.close();
-    throw error;
-  }
-}
