@@ -1,5 +1,6 @@
 -- vouch_locks: end this node's doubt about leases of `seq lock`. The caller has read a quorum under the configuration
--- of this version. No lease that they know lasts longer than busy_ms, and no fence is above this one.
+-- of this version. No lease that they know lasts longer than busy_ms, and no fence is above this one. Without
+-- busy_ms the doubt stays, and the node only learns the fence.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 locks
 -- ARGV 1 cluster · 2 node · 3 meant · 4 version · 5 fence · 6 busy_ms
 -- accepted: incarnation
@@ -59,7 +60,7 @@ end
 
 local busy = whole(busy_ms)
 if fence ~= '0' and not is_fence(fence) then return bad('fence') end
-if not busy or busy > 120000 then return bad('busy_ms') end
+if busy_ms ~= '' and (not busy or busy > 120000) then return bad('busy_ms') end
 
 -- common: run id
 -- The name of this server's memory: `<run id>+<master_replid>`, the server process and the history of its data. The
@@ -145,8 +146,9 @@ if meant ~= incarnation then return { 'refused', 'EXPECTATION', 'why', 'incarnat
 if version ~= string.match(noted[1] or '', '^%S*') then return { 'refused', 'CONFIG_STALE', 'actual', noted[1] or '' } end
 
 local known = higher(stored[1], fence)
-local first = redis.pcall('HDEL', admission_key, 'locks_doubt')
+local first = redis.pcall('HDEL', locks_key, '+fence')
 if type(first) == 'table' then return first end
 if known ~= '0' then must('HSET', locks_key, '+fence', known) end
-if busy > left_of(stored[2]) then must('HSET', locks_key, '+busy', after(busy)) end
+if busy then must('HDEL', admission_key, 'locks_doubt') end
+if busy and busy > left_of(stored[2]) then must('HSET', locks_key, '+busy', after(busy)) end
 return { 'accepted', incarnation }

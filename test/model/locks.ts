@@ -21,6 +21,9 @@ export interface LockSearch {
    */
   withoutClocks: boolean;
   mutant?: LockMutant;
+  /** Absent: the seed decides. */
+  nodes?: number;
+  leaderVouches?: false;
 }
 
 export interface LockOutcome {
@@ -51,12 +54,27 @@ export async function exploreLocks(seed: number, search: LockSearch): Promise<Lo
   return world.outcome;
 }
 
+/**
+ * A path that the search meets only once in hundreds of seeds. A lease stands on a bare quorum, and these nodes are
+ * removed one by one until the others are a quorum. Then a second contender asks.
+ */
+export async function removeNodesOfLease(nodes: number, mutant: LockMutant = {}): Promise<LockOutcome> {
+  const world = new LockWorld(seededRandom(1), { withoutClocks: false, mutant, nodes, leaderVouches: false });
+  await world.until(() => world.leader() !== undefined, 10_000, 'a leader');
+  const quorum = world.servers.slice(0, world.quorum);
+  for (const server of world.servers) world.cuts.add(`${quorum.includes(server) ? 'c2' : 'c1'} ${server.id}`);
+  await Promise.all([world.tryLock('c1', LONGEST_LOCK_MS), world.clock.advance(7000)]);
+  for (const server of quorum.slice(0, 2)) await world.changeNodes(server, 'remove');
+  await Promise.all([world.tryLock('c2', LONGEST_LOCK_MS), world.clock.advance(10_000)]);
+  return world.outcome;
+}
+
 class LockWorld extends VirtualCluster {
   readonly outcome: LockOutcome = { violations: [], grants: 0, changes: 0 };
   readonly over = new AbortController();
   private readonly holders = new Set<Lease>();
   /** `contender node` */
-  private readonly cuts = new Set<string>();
+  readonly cuts = new Set<string>();
   private lastFence = 0n;
   private requests = 0;
 
@@ -64,7 +82,7 @@ class LockWorld extends VirtualCluster {
     private readonly random: Random,
     private readonly search: LockSearch,
   ) {
-    super({ nodes: 3 + Math.floor(random.unit() * 3), timing: TIMING });
+    super({ nodes: search.nodes ?? 3 + Math.floor(random.unit() * 3), timing: TIMING });
     for (const { state, mutant } of this.servers) {
       Object.assign(mutant, search.mutant);
       Object.assign(state.record!, { level: 2, config: state.record!.config.replace(' |', ' format=2 |') });
@@ -85,33 +103,35 @@ class LockWorld extends VirtualCluster {
     return this.all.filter(({ id }) => this.configuration.members.some((member) => member.id === id));
   }
 
+  /** Waits for the lock for some seconds. */
+  async tryLock(who: string, ttlMs: number): Promise<Lease | null> {
+    const { clock, random } = this;
+    const { signal } = this.over;
+    const nodes = new LockNodes({
+      nodes: this.members.map((server) => this.portOf(who, server)),
+      configuration: this.configuration,
+      openMember: async ({ id }) => this.portOf(who, this.all.find((server) => server.id === id)!),
+      readmit: async () => undefined,
+      onReleased: () => () => undefined,
+      limitMs: LIMIT_MS,
+      clock,
+    });
+    const waiting = { waitMs: 5000, signal, isFinal: () => false };
+    const lease = await acquire({ name: 'job', who, ttlMs, nodes, clock, random }, waiting).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+    if (!(lease instanceof Lease)) return null;
+    this.granted(lease);
+    return lease;
+  }
+
   /** Takes the lock again and again. A holder works for a while, and then releases the lock or dies. */
   async contend(who: string): Promise<void> {
     const { clock, random } = this;
     const { signal } = this.over;
     while (!signal.aborted) {
-      const nodes = new LockNodes({
-        nodes: this.members.map((server) => this.portOf(who, server)),
-        configuration: this.configuration,
-        openMember: async ({ id }) =>
-          this.portOf(
-            who,
-            this.all.find((server) => server.id === id)!,
-          ),
-        readmit: async () => undefined,
-        onReleased: () => () => undefined,
-        limitMs: LIMIT_MS,
-        clock,
-      });
-      const ttlMs = this.oneOf([2000, 20_000, LONGEST_LOCK_MS]);
-      const waiting = { waitMs: 5000, signal, isFinal: () => false };
-      const lease = await acquire({ name: 'job', who, ttlMs, nodes, clock, random }, waiting).catch(
-        (error: unknown) => {
-          if (!signal.aborted) throw error;
-        },
-      );
-      if (!(lease instanceof Lease)) continue;
-      this.granted(lease);
+      const lease = await this.tryLock(who, this.oneOf([2000, 20_000, LONGEST_LOCK_MS]));
+      if (lease === null) continue;
       const done = new AbortController();
       clock.after(random.unit() ** 2 * 30_000, () => done.abort());
       await lease.keep(AbortSignal.any([done.signal, signal]), () => undefined);
@@ -167,7 +187,7 @@ class LockWorld extends VirtualCluster {
     }
     await this.advanceUntil(() => this.members.every((one) => this.counts(one)), 'every member counts');
     this.outcome.changes += 1;
-    if (!this.search.withoutClocks && this.random.unit() < 0.5) return;
+    if (!(this.search.leaderVouches ?? (this.search.withoutClocks || this.random.unit() < 0.5))) return;
     const ports = this.members.map((one) => new MemoryNode(one, IDENTITY, this.clock));
     await keepLocks(ports, { limitMs: LIMIT_MS, clock: this.clock });
   }

@@ -63,8 +63,8 @@ export function lockScript(
     if (call.incarnation !== record.incarnation)
       return refused('EXPECTATION', { why: 'incarnation', actual: record.incarnation });
     if (call.version !== record.config.split(' ', 1)[0]) return refused('CONFIG_STALE', { actual: record.config });
-    delete record.locksDoubt;
-    const busyUntilMs = Math.floor(now) + Math.max(busyMs, mutant.vouchesWithoutWait ? 0 : call.busyMs);
+    if (call.busyMs !== undefined) delete record.locksDoubt;
+    const busyUntilMs = Math.floor(now) + Math.max(busyMs, mutant.vouchesWithoutWait ? 0 : (call.busyMs ?? 0));
     s.locks = { ...locks, busyUntilMs, fence: mutant.vouchesWithoutFence ? locks.fence : fence };
     return accepted({});
   }

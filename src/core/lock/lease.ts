@@ -2,7 +2,7 @@
 // two steps of a promotion. `take` wins a quorum and reads its fences. `confirm` records the new fence on nodes that
 // still show the lease, so every later holder reads it (I15).
 import type { Clock, Random } from '../base/ports.js';
-import { requireLevel } from '../format/level.js';
+import { levelOf, requireLevel } from '../format/level.js';
 import { pause } from '../nodes/pause.js';
 import {
   agreedAmong,
@@ -37,7 +37,6 @@ export interface Waiting {
   isFinal(obstacle: Obstacle): boolean;
 }
 
-const LOCKS_LEVEL = 2;
 /** Hints and the lease's own end wake a waiter. This is the fallback. */
 const POLL_MS = 500;
 /** Contenders that split the vote, or a change of the members, are waited for even by a caller who does not wait. */
@@ -85,8 +84,10 @@ async function probe(name: string, nodes: LockNodes): Promise<Prospect | Obstacl
     ['free', 'held'].includes(judge(some).state),
   );
   const agreed = agreedAmong(answers);
-  // Older releases admit nodes without putting them in doubt.
-  if (agreed !== null) requireLevel(agreed.configuration.settings.level ?? 1, LOCKS_LEVEL, 'seq lock');
+  const accepted = answers.flatMap(({ reply }) => (reply.outcome === 'accepted' ? [reply.value] : []));
+  // Older releases admit nodes without putting them in doubt. The nodes of the first one have no configuration.
+  if (agreed !== null) requireLevel(agreed.configuration.settings.level ?? 1, 2, 'seq lock');
+  else if (accepted.length > answers.length / 2) requireLevel(levelOf(accepted), 2, 'seq lock');
   return judge(answers);
 }
 

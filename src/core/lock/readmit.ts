@@ -4,6 +4,7 @@ import type { NodePort } from '../base/ports.js';
 import { applyRepair, plannedRepair, type RepairOptions } from '../change/repair/repair.js';
 import type { RepairPlan } from '../change/repair/plan.js';
 import { keepRegistry } from '../fleet/keep-registry.js';
+import { askAll, type AskOptions } from '../nodes/ask-all.js';
 
 export type ReadmitOptions = Pick<
   RepairOptions,
@@ -23,13 +24,18 @@ export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOpt
       if (!isRoutine(plan)) throw new Error('the nodes have changed since they were read');
     },
   };
-  const { plan, evidence } = await plannedRepair(options);
   // A sequencer that does not re-admit was told not to, or is about to lead.
-  const hasSequencer = evidence.nodes.some(({ view }) => view?.sequencers.some(({ role }) => role !== 'stopping'));
-  if (hasSequencer || !isRoutine(plan)) return [];
+  if ((await hasSequencer(nodes, given)) || !isRoutine((await plannedRepair(options)).plan)) return [];
   const { done } = await applyRepair(options);
   await keepRegistry({ ...given, nodes }).catch(NOTHING);
   return done?.nodes.map(({ node }) => node) ?? [];
+}
+
+async function hasSequencer(nodes: readonly NodePort[], options: AskOptions): Promise<boolean> {
+  const replies = await askAll(nodes, (node) => node.call({ script: 'inspect', brief: true }, options.limitMs), options);
+  return replies.some(
+    (reply) => reply.outcome === 'accepted' && reply.value.sequencers.some(({ role }) => role !== 'stopping'),
+  );
 }
 
 function isRoutine({ hand, steps, undecidable }: RepairPlan): boolean {

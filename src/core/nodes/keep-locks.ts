@@ -18,7 +18,7 @@ export async function readLocks(
   return agreedAmong(replies.map((reply, at) => ({ id: nodes[at]!.id, reply })));
 }
 
-/** Returns how many nodes are no longer in doubt. */
+/** Returns how many nodes have learnt something. */
 export async function keepLocks(nodes: readonly NodePort[], options: AskOptions): Promise<number> {
   const agreed = await readLocks(nodes, NO_NAME, options);
   const replies = await askAll(

@@ -49,20 +49,20 @@ export function fenceOfLease({ configuration, nodes }: Agreed<LockNodeFacts>): s
   return String(highest([floor, ...nodes.map(({ value }) => BigInt(value.fence))]) + 1n);
 }
 
-/** The calls that end the doubts of nodes. There are none while fewer than a quorum know which leases there are. */
+/** The calls that end the doubts of nodes. While fewer than a quorum know the leases, they only hand on the fence. */
 export function vouchers({
   configuration,
   nodes,
 }: Agreed<LocksView>): { id: string; call: Extract<NodeCall, { script: 'vouch_locks' }> }[] {
   const witnesses = nodes.filter(({ value }) => !value.blind);
-  if (witnesses.length < quorumFor(configuration)) return [];
+  const endsDoubt = witnesses.length >= quorumFor(configuration);
   const known = {
     version: versionText(configuration.version),
     fence: String(highest(nodes.map(({ value }) => BigInt(value.fence)))),
-    busyMs: Math.max(...witnesses.map(({ value }) => value.longestMs)),
+    ...(endsDoubt && { busyMs: Math.max(...witnesses.map(({ value }) => value.longestMs)) }),
   };
   return nodes
-    .filter(({ value }) => value.doubtMs > 0)
+    .filter(({ value }) => value.doubtMs > 0 && (endsDoubt || value.fence !== known.fence))
     .map(({ id, incarnation }) => ({ id, call: { script: 'vouch_locks', incarnation, ...known } }));
 }
 

@@ -243,7 +243,7 @@ export type NodeCall =
   | { script: 'read_locks'; name: string }
   | { script: 'hold_lock'; step: LockStep; name: string; owner: Owner; fence: string; ttlMs: number }
   /** Ends the doubt of this memory, under the configuration of this version. See `vouchers` in lock.ts. */
-  | { script: 'vouch_locks'; incarnation: Incarnation; version: string; fence: string; busyMs: number }
+  | { script: 'vouch_locks'; incarnation: Incarnation; version: string; fence: string; busyMs?: number }
   /** Deletes what the node holds of a retired lane, except the record. */
   | { script: 'forget_lane' };
 

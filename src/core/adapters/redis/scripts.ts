@@ -517,7 +517,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
   vouch_locks: {
     keys: [...BASE, 'locks'],
     args: ['meant', 'version', 'fence', 'busy_ms'],
-    build: (call) => [call.incarnation, call.version, call.fence, String(call.busyMs)],
+    build: (call) => [call.incarnation, call.version, call.fence, optional(call.busyMs)],
     parse: nothing,
   },
   forget_lane: {
