@@ -168,6 +168,7 @@ const LONG_TEST_TOOLS = {
   strace: 'strace',
   jq: 'jq',
   python3: 'python3',
+  pg_ctlcluster: 'postgresql',
 };
 
 /** Installs what is missing of them, where it can. */

@@ -22,6 +22,7 @@ const ORDER = [
   'submit',
   'leadership',
   'failover',
+  'lock',
   'wan',
   'slow-links',
   'crowd',

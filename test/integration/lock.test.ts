@@ -1,6 +1,5 @@
 // `seq lock` with real servers, processes and signals (docs/LOCKS.md). No sequencer runs, unless a test says so.
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import {
   afterTest,
@@ -135,13 +134,6 @@ print(seen.count(b'INT'), b'got' in seen, os.waitstatus_to_exitcode(os.waitpid(p
 describe('a lease that ends', () => {
   /** Ignores SIGTERM, and has a child that left its process group. */
   const STUBBORN = `trap 'echo TERM' TERM; setsid sh -c "trap '' TERM; exec sleep 600" & echo "$SEQUENCER_FENCE $$"; echo "child $!"; while :; do wait; done`;
-  const guardOf = ({ child }: LockRun): number[] =>
-    readdirSync(`/proc/${child.pid}/task`)
-      .flatMap((task) => readFileSync(`/proc/${child.pid}/task/${task}/children`, 'latin1').split(' '))
-      .filter(
-        (pid) => pid !== '' && isAlive(pid) && readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes('guard.js'),
-      )
-      .map(Number);
 
   test.each(['SIGKILL', 'SIGSTOP', 'a cut link', 'SIGKILL of the guard, then of seq'] as const)(
     'lock: %s → one SIGTERM, and all of the command is dead when the next one starts',
@@ -154,9 +146,9 @@ describe('a lease that ends', () => {
       const next = lock(nodes, `${FENCE}; ! grep -s '^State:.[^ZX]' /proc/${pid}/status /proc/${child}/status >&2`);
       await next.says(/waiting/, 'stderr');
       if (fault === 'SIGKILL of the guard, then of seq') {
-        const [guard] = guardOf(first);
+        const [guard] = first.children().guards;
         process.kill(guard!, 'SIGKILL');
-        await until('another guard', async () => guardOf(first).find((one) => one !== guard));
+        await until('another guard', async () => first.children().guards.find((one) => one !== guard));
       }
       if (fault === 'a cut link') for (const link of Object.values(links)) link.cut();
       else first.kill(fault === 'SIGSTOP' ? fault : 'SIGKILL');

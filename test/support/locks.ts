@@ -39,6 +39,31 @@ export class LockRun {
     });
   }
 
+  /** Its guard, and its command. */
+  children(): { guards: number[]; commands: number[] } {
+    const { pid } = this.child;
+    const all = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').split(' ').filter(isAlive).map(Number);
+    const guards = all.filter((one) => readFileSync(`/proc/${one}/cmdline`, 'latin1').includes('guard.js'));
+    return { guards, commands: all.filter((one) => !guards.includes(one)) };
+  }
+
+  /** As if its machine were paused. The returned function lets the command run on, and `seq` when that has resolved. */
+  pauseAll(): (meanwhile: () => Promise<unknown>) => Promise<void> {
+    this.kill('SIGSTOP');
+    const { guards, commands } = this.children();
+    const groups = commands.map((pid) => -pid);
+    for (const target of [...guards, ...groups]) process.kill(target, 'SIGSTOP');
+    return async (meanwhile) => {
+      for (const group of groups) process.kill(group, 'SIGCONT');
+      try {
+        await meanwhile();
+      } finally {
+        for (const guard of guards) process.kill(guard, 'SIGCONT');
+        this.kill('SIGCONT');
+      }
+    };
+  }
+
   kill(signal: NodeJS.Signals = 'SIGKILL'): void {
     this.child.kill(signal);
   }
@@ -49,7 +74,7 @@ let home: string | undefined;
 /** False for a process that is gone, or that only waits for its parent to notice. */
 export function isAlive(pid: number | string): boolean {
   try {
-    return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
+    return pid !== '' && !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
   } catch {
     return false;
   }

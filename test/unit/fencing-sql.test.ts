@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
 const page = readFileSync(resolve(import.meta.dirname, '../../docs/HTTP.md'), 'utf8');
-const [position, epoch] = (/```sql\n([\s\S]*?)```/.exec(page)?.[1] ?? '').trim().split('\n') as [string, string];
+const [cursor, fence] = (/```sql\n([\s\S]*?)```/.exec(page)?.[1] ?? '').trim().split('\n') as [string, string];
 
 /** Changed rows, one number for each statement. */
 function changes(setup: string, statements: string[]): string[] {
@@ -15,31 +15,31 @@ function changes(setup: string, statements: string[]): string[] {
   expect(stderr).toBe('');
   return stdout.trim().split('\n');
 }
-const filled = (line: string, values: Record<string, number>) =>
-  line.replace(/:(\w+)/g, (_, name: string) => String(values[name]));
+const filled = (line: string, values: Record<string, string>) =>
+  line.replace(/:(\w+)/g, (_, name: string) => `'${values[name]}'`);
 
 const sqlite = spawnSync('sqlite3', ['-version']).error === undefined;
 
-test('fencing: a position that was done, and a later one → 1, 0, 1, 1, 0', (context) => {
+test('fencing: an item, the same again, the next one, one after a gap, an old one → 1, 0, 1, 0, 0', (context) => {
   if (!sqlite) return context.skip('sqlite3 is not installed: apt-get install sqlite3');
-  const at = (height: number, index: number) => filled(position, { height, index });
+  const step = (previous: string, next: string) => filled(cursor, { previous, cursor: next });
   expect(
-    changes('CREATE TABLE done (height INTEGER, item INTEGER, PRIMARY KEY (height, item));', [
-      at(7, 0),
-      at(7, 0),
-      at(7, 1),
-      at(8, 0),
-      at(7, 1),
+    changes("CREATE TABLE consumer (cursor TEXT); INSERT INTO consumer VALUES ('');", [
+      step('', 'a'),
+      step('', 'a'),
+      step('a', 'b'),
+      step('c', 'd'),
+      step('', 'a'),
     ]),
-  ).toEqual(['1', '0', '1', '1', '0']);
+  ).toEqual(['1', '0', '1', '0', '0']);
 });
 
-test('fencing: an epoch, the same again, a later one, the old one → 1, 1, 1, 0', (context) => {
+test('fencing: a fence, the same again, a later one, the old one → 1, 1, 1, 0', (context) => {
   if (!sqlite) return context.skip('sqlite3 is not installed: apt-get install sqlite3');
   expect(
     changes(
-      'CREATE TABLE fence (epoch INTEGER NOT NULL); INSERT INTO fence VALUES (0);',
-      [3, 3, 5, 3].map((value) => filled(epoch, { epoch: value })),
+      'CREATE TABLE fences (fence BIGINT NOT NULL); INSERT INTO fences VALUES (0);',
+      [3, 3, 5, 3].map((last) => filled(fence, { fence: `900000000000000000${last}` })),
     ),
   ).toEqual(['1', '1', '1', '0']);
 });
