@@ -42,7 +42,12 @@ export const bench: Bench = {
           gaps.push((await timeOf(next, 'began')) - from);
         }
         const what = `the next command after ${after}`;
-        on.figure({ what: `${what}, p50 of ${gaps.length}`, value: quantile(gaps, 0.5), unit: 'ms', goal: atMost(100) });
+        on.figure({
+          what: `${what}, p50 of ${gaps.length}`,
+          value: quantile(gaps, 0.5),
+          unit: 'ms',
+          goal: atMost(100),
+        });
         on.figure({ what: `${what}, the slowest`, value: quantile(gaps, 1), unit: 'ms', goal: atMost(100) });
       }
     } finally {

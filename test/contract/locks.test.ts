@@ -13,15 +13,42 @@ const term = { owner: LEADER, epoch: 1 };
 
 const config = (turn: number, ids: string, memory = 'boot', level = 'format=2 '): string =>
   `${turn === 0 ? 0 : 1}.${turn} dedup-ms=1 dedup-items=1 max-block=1024 ${level}| ` +
-  ids.split(' ').map((id) => `${id}=${memory}@redis://${id}`).join(' ');
-const hold = (step: LockStep, owner: string, fence = '0', name = 'job'): NodeCall =>
-  ({ script: 'hold_lock', step, name, owner, fence, ttlMs: 60_000 });
-const vouch = (version: string, busyMs = 0, fence = '0', incarnation = 'boot'): NodeCall =>
-  ({ script: 'vouch_locks', incarnation, version, fence, busyMs });
-const claim = (turn: number, ids: string): NodeCall =>
-  ({ script: 'claim', ...term, acquireTtlMs: 60_000, config: config(turn, ids) });
+  ids
+    .split(' ')
+    .map((id) => `${id}=${memory}@redis://${id}`)
+    .join(' ');
+const hold = (step: LockStep, owner: string, fence = '0', name = 'job'): NodeCall => ({
+  script: 'hold_lock',
+  step,
+  name,
+  owner,
+  fence,
+  ttlMs: 60_000,
+});
+const vouch = (version: string, busyMs = 0, fence = '0', incarnation = 'boot'): NodeCall => ({
+  script: 'vouch_locks',
+  incarnation,
+  version,
+  fence,
+  busyMs,
+});
+const claim = (turn: number, ids: string): NodeCall => ({
+  script: 'claim',
+  ...term,
+  acquireTtlMs: 60_000,
+  config: config(turn, ids),
+});
 const readmit = (text: string): NodeCall[] => [
-  { script: 'begin_admission', ...term, nonce: 'n', floor: 0, floorHash: GENESIS, keepMs: 1, replaces: 'boot', config: text },
+  {
+    script: 'begin_admission',
+    ...term,
+    nonce: 'n',
+    floor: 0,
+    floorHash: GENESIS,
+    keepMs: 1,
+    replaces: 'boot',
+    config: text,
+  },
   { script: 'admit', ...term, nonce: 'n', ttlMs: 60_000, head: 0, headHash: GENESIS },
 ];
 const READ: NodeCall = { script: 'read_locks', name: '' };
@@ -112,7 +139,12 @@ describe.each(['memory', 'redis'])('contract: locks on %s', (kind) => {
   };
 
   test.each(TRANSCRIPTS)('%s', async (_, rows) => {
-    expect(await play(config(0, 'r1 r2 r3'), rows.map(([call]) => call))).toEqual(rows.map(([, answer]) => answer));
+    expect(
+      await play(
+        config(0, 'r1 r2 r3'),
+        rows.map(([call]) => call),
+      ),
+    ).toEqual(rows.map(([, answer]) => answer));
   });
 
   test('a restarted node takes part in nothing', async () => {

@@ -49,7 +49,9 @@ describe.skipIf(!hasPostgres)('examples with PostgreSQL', () => {
     };
     const keys: string[] = [];
     const copied = (): Promise<string[]> =>
-      postgres.query("SELECT key FROM items WHERE data = convert_to(key, 'UTF8') ORDER BY height, index").catch(() => []);
+      postgres
+        .query("SELECT key FROM items WHERE data = convert_to(key, 'UTF8') ORDER BY height, index")
+        .catch(() => []);
     for (const round of [1, 2]) {
       const child = copy();
       for (const key of [`${round}'); DROP TABLE items; --`, `${round} \\q`]) {

@@ -63,7 +63,9 @@ test.skipIf(!hasPostgres)(
         WHERE fence < top ORDER BY id`);
     const [fenced, unfenced] = [await stale('fenced'), await stale('unfenced')];
     const [totals] = await postgres.query('SELECT count(*), count(DISTINCT fence) FROM fenced');
-    console.log(`${ROUNDS} faults; writes|holders: ${totals}; stale: ${fenced.length} fenced, ${unfenced.length} unfenced`);
+    console.log(
+      `${ROUNDS} faults; writes|holders: ${totals}; stale: ${fenced.length} fenced, ${unfenced.length} unfenced`,
+    );
     expect(totals).toMatch(new RegExp(`\\|${ROUNDS + 1}$`));
     expect(fenced).toEqual([]);
     expect([...new Set(unfenced)]).toEqual(paused);

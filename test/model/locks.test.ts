@@ -41,5 +41,7 @@ test.each<[keyof LockMutant, string, number]>([
 test.each([3, 5])('locks: two of %i nodes are removed, both with the lease → no second holder', async (nodes) => {
   expect(await removeNodesOfLease(nodes)).toEqual({ violations: [], grants: 1, changes: 2 });
   for (const rule of ['noDoubtAfterRemoval', 'seesAcrossRemovals'] as const)
-    expect((await removeNodesOfLease(nodes, { [rule]: true })).violations, rule).toEqual([expect.stringMatching(/^I14:/)]);
+    expect((await removeNodesOfLease(nodes, { [rule]: true })).violations, rule).toEqual([
+      expect.stringMatching(/^I14:/),
+    ]);
 });

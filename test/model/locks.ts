@@ -110,7 +110,11 @@ class LockWorld extends VirtualCluster {
     const nodes = new LockNodes({
       nodes: this.members.map((server) => this.portOf(who, server)),
       configuration: this.configuration,
-      openMember: async ({ id }) => this.portOf(who, this.all.find((server) => server.id === id)!),
+      openMember: async ({ id }) =>
+        this.portOf(
+          who,
+          this.all.find((server) => server.id === id)!,
+        ),
       readmit: async () => undefined,
       onReleased: () => () => undefined,
       limitMs: LIMIT_MS,

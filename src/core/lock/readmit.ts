@@ -32,7 +32,11 @@ export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOpt
 }
 
 async function hasSequencer(nodes: readonly NodePort[], options: AskOptions): Promise<boolean> {
-  const replies = await askAll(nodes, (node) => node.call({ script: 'inspect', brief: true }, options.limitMs), options);
+  const replies = await askAll(
+    nodes,
+    (node) => node.call({ script: 'inspect', brief: true }, options.limitMs),
+    options,
+  );
   return replies.some(
     (reply) => reply.outcome === 'accepted' && reply.value.sequencers.some(({ role }) => role !== 'stopping'),
   );
