@@ -1,5 +1,5 @@
 // Does a follower let quick blocks gather between two reads, and is it as ready as before (docs/PROTOCOL.md section 7)?
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { MAX_ADOPT } from '../../src/core/lane/lead/leadership.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { CLUSTER, VirtualCluster } from '../support/virtual-cluster.js';
@@ -66,14 +66,16 @@ it('a reader follows the follower → no block waits', async () => {
 });
 
 it.each([0, 1, 2, 3, 4, 5])(
-  'the leader stops %d blocks into a pause → the first promotion succeeds',
+  'the leader stops %d blocks into a pause → the follower has them when it promotes',
   async (blocks) => {
     const { cluster, a, b, run } = await busy(2, 1000);
     await run(blocks);
     const { height, hash } = a.store.head();
-    void a.sequencer.stop('SIGTERM', 'a test');
+    const reads = b.nodes.map((node) => vi.spyOn(node, 'read'));
+ void a.sequencer.stop('SIGTERM', 'a test');
     await cluster.until(() => cluster.leader() === b && b.store.head().height >= height, 15, 'the follower leads');
     expect(b.store.header(height)?.hash).toBe(hash);
     expect(b.events.filter(({ type }) => type === 'promotion-failed')).toEqual([]);
+ for (const read of reads) expect(read).not.toHaveBeenCalled();
   },
 );

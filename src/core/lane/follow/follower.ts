@@ -138,7 +138,6 @@ export class Follower {
     this.source.reset();
     this.stopHints = this.options.nodes.map((node, i) =>
       node.onHint((hint) => {
-        this.gathering.end();
         // A request may name a successor, which can then promote on the hints alone.
         if (hint === 'request') this.probeNow('routine');
         else this.hints.note(i, hint === 'released');
@@ -577,7 +576,8 @@ export class Follower {
     this.hints.forget();
     const named = freed !== null && admittedViews(freed).some(({ handover }) => handover?.to === this.options.id);
     if (!named && this.standbyTurnMs() > 0) return this.probeLater();
-    if (freed) this.options.onProbe(freed, freed.at);
+    // Gathered blocks come with the probe, in one round trip. A promotion would need two to adopt them.
+    if (freed && !this.gathering.pauses) this.options.onProbe(freed, freed.at);
     this.probeNow();
   }
 

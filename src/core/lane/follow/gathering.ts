@@ -17,6 +17,10 @@ export class Gathering {
 
   constructor(private readonly clock: Clock) {}
 
+  get pauses(): boolean {
+    return this.pause !== null;
+  }
+
   /**
    * A read has brought all that a node has, up to `height`. `retained`: how many blocks the nodes keep. Resolves when
    * the next read is due. Undefined: it is due now.
