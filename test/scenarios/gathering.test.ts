@@ -72,10 +72,10 @@ it.each([0, 1, 2, 3, 4, 5])(
     await run(blocks);
     const { height, hash } = a.store.head();
     const reads = b.nodes.map((node) => vi.spyOn(node, 'read'));
- void a.sequencer.stop('SIGTERM', 'a test');
+    void a.sequencer.stop('SIGTERM', 'a test');
     await cluster.until(() => cluster.leader() === b && b.store.head().height >= height, 15, 'the follower leads');
     expect(b.store.header(height)?.hash).toBe(hash);
     expect(b.events.filter(({ type }) => type === 'promotion-failed')).toEqual([]);
- for (const read of reads) expect(read).not.toHaveBeenCalled();
+    for (const read of reads) expect(read).not.toHaveBeenCalled();
   },
 );
