@@ -56,12 +56,16 @@ async function joinMs(cluster: PrivateCluster, blocks: number, rounds: number): 
   await cluster.waitForHeight('seq-a', Number((await cluster.status('seq-a'))!['height']) + 1);
   await cluster.kill('seq-a', 'SIGTERM');
   const stores = ['seq-a', 'seq-b'].flatMap((name) => ['--store', cluster.dataDirectory(name)]);
+  const gone = ['--old-server-is-gone', cluster.nodes.map(({ name }) => name).join()];
   await lengthen(cluster.dataDirectory('seq-a'), id, blocks);
   for (const { name } of cluster.nodes) await cluster.wipe(name);
-  const { digest } = (await cluster.ask(['cluster', 'recover', ...stores, '--dry-run'], LIMIT_MS)) as {
+  const { digest } = (await cluster.ask(['cluster', 'recover', ...stores, ...gone, '--dry-run'], LIMIT_MS)) as {
     digest: string;
   };
-  await cluster.ask(['cluster', 'recover', ...stores, '--accept-possible-loss', '--confirm', digest], LIMIT_MS);
+  await cluster.ask(
+    ['cluster', 'recover', ...stores, ...gone, '--accept-possible-loss', '--confirm', digest],
+    LIMIT_MS,
+  );
   await cluster.startProcess('seq-a');
   await cluster.waitForHeight('seq-a', blocks + 1, LIMIT_MS);
   const took: number[] = [];

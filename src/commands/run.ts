@@ -7,8 +7,14 @@ import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
 import { runSettings, SEQUENCER_LOG_LEVELS } from '../cli/compose/run-settings.js';
+import { asSnapshotEvery } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
 import type { StopCode } from '../core/base/events.js';
+import type { SnapshotEvery } from '../core/base/snapshots.js';
+
+const snapshotEveryFlag = Flags.custom<SnapshotEvery>({
+  parse: async (text) => asSnapshotEvery(text, '--snapshot-every'),
+});
 
 export default class Run extends SeqCommand {
   static override summary = 'Run a sequencer: follow, promote when the lease is free, lead, step down on SIGTERM';
@@ -45,7 +51,7 @@ export default class Run extends SeqCommand {
       description: 'keep a backup of the store in this directory or s3://BUCKET[/PREFIX]',
     }),
     'backup-every': durationFlag({ description: 'pause between two rounds of the backup (1m)' }),
-    'snapshot-every': Flags.string({
+    'snapshot-every': snapshotEveryFlag({
       helpValue: 'DURATION|BLOCKS|never',
       description: 'how often a child with the feature snapshot writes one (1h or 100000 blocks, whichever is first)',
     }),

@@ -53,6 +53,7 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   const b = await replicas.start('b');
   const { openedAt } = await replicas.state(b);
   expect(openedAt).toBeGreaterThanOrEqual(25);
+  expect(a.log.filter((line) => line.includes('"taken"'))).toHaveLength(1);
   expect(await replicas.state(b)).toMatchObject({ digest, items: 32 });
   expect(await replicas.status(b)).toMatchObject({ firstHeight: receipts[20]!.height });
 
@@ -74,6 +75,18 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   flip(join(target, file));
   expect((await ask('backup', 'verify', target)).data.damages).toMatchObject([{ file }]);
   expect((await ask('backup', 'restore', target, '--store', replicas.store('e'))).error.code).toBe('BACKUP_DAMAGED');
+});
+
+test('snapshots: --snapshot-every takes a duration, also in a resting lane, and refuses a bad value', async () => {
+  const replicas = await Replicas.make(['--apply']);
+  for (const bad of ['0', '0s', 'often'])
+    expect((await ask('run', '--snapshot-every', bad, ...flagsOf(replicas.nodes))).error.code).toBe('BAD_VALUE');
+  const a = await replicas.start('a', ['--snapshot-every', '300ms']);
+  const { height } = await replicas.submit(a, 'only');
+  await until('a snapshot of the last block', async () => {
+    const listed = await a.get<{ snapshots: { height: number }[] }>('/v1/snapshots');
+    return (listed?.snapshots[0]?.height ?? 0) >= height || undefined;
+  });
 });
 
 test('snapshots: a producing child that writes for longer than the lease → it is not ended, and leads again', async () => {
