@@ -23,7 +23,7 @@ export function parseCursor(text: string): Cursor | string {
   if (hash !== undefined && Number.isSafeInteger(Number(height)))
     return { height: Number(height), index: Number(index), hash };
   const version = /^\s*c(\d{1,4})-/.exec(text)?.[1];
-  return Number(version) > 1 ? `is a cursor of format ${version}, which a newer seq wrote` : 'is not a cursor';
+  return Number(version) > 1 ? `is a cursor of format ${version}, which a later release wrote` : 'is not a cursor';
 }
 
 /** `found`: what the confirmed chain has in place of the cursor's block. Only proof may lead here, never a lag. */
