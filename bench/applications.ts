@@ -60,7 +60,7 @@ async function reads(on: Measuring, clients: Clients): Promise<void> {
     { name: `read at the ${at}`, work: async () => void (await client.query(null)) },
     { name: `read with after at the ${at}`, work: async () => void (await client.query(null, { after: 1 })) },
   ]);
-  const measured = await interleave(sides, { rounds: on.pick(8, 4), perRound: 200, warm: 3, say: on.say });
+  const measured = await interleave(sides, { rounds: on.pick(8, 4), perRound: on.pick(200, 50), warm: 3, say: on.say });
   on.table({ title: '1 caller: ms a call', unit: 'ms', rows: measured.rows });
   for (const at of Object.keys(clients))
     on.ratio({
