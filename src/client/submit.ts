@@ -26,7 +26,7 @@ export class Submitter {
     const items = [...given].map((item, at) => itemOf(item, at + 1));
     if (items.length === 0 && !signal?.aborted) return Promise.resolve([]);
     return new Promise((resolve, reject) =>
-      this.session.start(items, new Submission(items, signal, wishes, this.#copies, resolve, reject)),
+      this.session.start(items, new Submission(items, signal, wishes, this.#copies, { resolve, reject })),
     );
   }
 
@@ -67,8 +67,7 @@ class Submission implements Caller {
     private readonly wishes: Wishes,
     /** What all waiting calls have copied. */
     private readonly copies: { bytes: number },
-    private readonly resolve: (receipts: ItemReceipt[]) => void,
-    private readonly reject: (error: unknown) => void,
+    private readonly promise: { resolve: (receipts: ItemReceipt[]) => void; reject: (error: unknown) => void },
   ) {
     for (const item of items) {
       if (typeof item.data === 'string') continue;
@@ -101,15 +100,15 @@ class Submission implements Caller {
   onDone(): void {
     this.copies.bytes -= this.#copied;
     const receipts = this.#receipts ?? [];
-    if (this.#handlers === undefined) return this.resolve(receipts);
+    if (this.#handlers === undefined) return this.promise.resolve(receipts);
     // A refused item has left a gap.
     const { signal = new AbortController().signal } = this;
-    this.#handlers.finished(signal).then(() => this.resolve(receipts.filter(Boolean)), this.reject);
+    this.#handlers.finished(signal).then(() => this.promise.resolve(receipts.filter(Boolean)), this.promise.reject);
   }
 
   onFailure(error: unknown): void {
     this.copies.bytes -= this.#copied;
-    this.reject(told(error));
+    this.promise.reject(told(error));
   }
 }
 
