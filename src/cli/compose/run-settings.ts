@@ -203,7 +203,7 @@ function storesBelow(place: string, id: string): string[] {
 function execOf(producer: string, applies: boolean, child: string[] | null): RunSettings['exec'] {
   const ways = [advice('use --producer exec -- CMD …'), advice('or, to apply the items of batches: --apply -- CMD …')];
   if (applies && producer === 'exec')
-    throw usageError('--apply and --producer exec do not go together: with --apply, seq makes the blocks', ways);
+    throw usageError('--apply and --producer exec do not go together: a child of --apply makes no blocks', ways);
   if (!applies && producer === 'batch' && child) throw usageError('--producer batch takes no command', ways);
   if (!applies && producer !== 'exec') return null;
   const [command, ...args] = child ?? [];
