@@ -7,7 +7,7 @@
 -- A post is the fields `<id>` (its text) and `<id>@` (`<server ms> <digest>`). An empty `text` renews the time of the
 -- post that has `digest`. A post whose digest is in `known` comes back without its text. The posts of the ids in `drop`
 -- are deleted. `founds`: an operator allows the cluster of this id a first roster. `founding` is that id for as long as
--- this server process lives, because until then it has forgotten no post. Keeps I14. docs/PROTOCOL.md section 8.
+-- this server process lives, because until then it has forgotten no post. Keeps I16. docs/PROTOCOL.md section 8.
 local roster_key = KEYS[1]
 local id, digest, text, known, drop, founds = ARGV[3], ARGV[4], ARGV[5], ARGV[6], ARGV[7], ARGV[8]
 

@@ -48,6 +48,8 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   logTo?: (name: string) => string | undefined;
   /** false: nodes stay pristine and no sequencer is started. */
   bootstrap?: boolean;
+  /** The cluster is made with `--auto-recover`. */
+  autoRecover?: boolean;
 }
 
 export interface HttpAnswer {
@@ -442,6 +444,7 @@ export class PrivateCluster {
     await askSelf(
       [
         ...['cluster', 'init', '--node-timeout', '2s', ...agreedArgs(this.options.runArgs ?? [])],
+        ...(this.options.autoRecover ? ['--auto-recover'] : []),
         ...agreed.flatMap((node) => ['--node', node]),
       ],
       { env: this.environment(), limitMs: 20_000 },

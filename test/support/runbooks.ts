@@ -175,9 +175,19 @@ async function clockOf(extra: Record<string, string>, ttlMs: number): Promise<vo
 export const STATES: Record<string, () => Promise<unknown>> = {
   'No leader': () => done(...SEQUENCERS.map((name) => `lab kill ${name}`)).then(() => noLeader()),
   'No quorum': () => done('lab pause r2', 'lab pause r3'),
+  'A power cut': () =>
+    done(
+      ...[...SEQUENCERS, 'r1', 'r2', 'r3'].map((name) => `lab kill ${name}`),
+      ...['r1', 'r2', 'r3', 'seq-a'].map((name) => `lab start ${name}`),
+    ).then(() =>
+      waitUntil({ what: 'seq-b to be missed', timeoutMs: 120_000, everyMs: 200 }, async () =>
+        /waits for store \w+ of seq-b/.test(String((await data('status'))['reason'])) ? true : undefined,
+      ),
+    ),
   // No write is under way when the power fails. PERSISTENCE.md says what would be lost otherwise.
   'A quorum lost its memory': () =>
     done(
+      'cluster set --auto-recover off --yes',
       ...SEQUENCERS.map((name) => `lab pause ${name}`),
       'lab kill r2',
       'lab kill r3',

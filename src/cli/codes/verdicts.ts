@@ -271,6 +271,11 @@ export const VERDICTS = {
       'raise --retain-blocks and --retain-bytes of every sequencer',
     ],
   },
+  STORE_ABSENT: {
+    meaning: 'A store of the roster does not run. After a power cut, the automatic recovery would wait for it.',
+    causes: ['its sequencer was taken out of service', 'the store was emptied, copied or restored from a backup'],
+    todo: ['start its sequencer with that store', 'only if the store is gone for good: seq store forget STORE'],
+  },
   RETENTION_LOST: {
     meaning:
       "A follower's store ends below what the nodes retain. It reads the rest from the feed of another " +

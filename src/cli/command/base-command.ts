@@ -292,11 +292,17 @@ export abstract class SeqCommand extends Command {
       if (timeoutMs !== null) this.deadline.limit(timeoutMs);
       if (this.given['follow'] || this.watches) this.deadline.endWithReader();
       if (this.watches) await this.watch();
-      else await this.answer(await this.deadline.bound(this.perform()));
+      else await this.answer(await this.deadline.bound(this.performAndSync()));
     } finally {
       this.deadline.stop();
       await this.close();
     }
+  }
+
+  private async performAndSync(): Promise<Result | null> {
+    const result = await this.perform();
+    await this.nodes.syncStores();
+    return result;
   }
 
   private async ranUnderAnotherPid(): Promise<boolean> {

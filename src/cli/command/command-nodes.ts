@@ -35,9 +35,13 @@ const SHOW_STRANGERS: readonly string[] = ['status', 'watch', 'node:list'];
 /** These ask them who leads: two leaders of one cluster are critical. */
 const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
+/** What these change must outlive the memory of the nodes, where the sequencers recover them by themselves. */
+const SYNC_STORES = /^(hold|resume|lane:(add|rm|pin|unpin)|node:replace|cluster:(set|resize))$/;
+
 export class CommandNodes {
   contextName: string | null = null;
   private around: Promise<Surroundings> | undefined;
+  private cluster: Cluster | undefined;
   private opened: Aim | undefined;
   private counted: () => Partial<Pick<Meta, 'nodesAsked' | 'nodesAnswered' | 'quorum'>> = () => ({});
 
@@ -76,7 +80,7 @@ export class CommandNodes {
   async open(request: OpenRequest): Promise<Cluster> {
     const bundle = this.command.given()['from-bundle'] as string | undefined;
     const cluster = bundle === undefined ? await this.live(request) : await this.remembered(bundle);
-    this.opened = aimAt(cluster);
+    [this.cluster, this.opened] = [cluster, aimAt(cluster)];
     for (const { id, from, to } of cluster.readdressed)
       this.command.warning(`${id} is asked at ${to}: ${from} does not show the memory that counts as ${id}`);
     const counted = ASK_STRANGERS.test(this.command.id) ? 'it is not counted' : 'it is not asked and not counted';
@@ -93,6 +97,15 @@ export class CommandNodes {
       quorum: cluster.quorum,
     });
     return cluster;
+  }
+
+  /** After the command's work. */
+  async syncStores(): Promise<void> {
+    const { cluster, command } = this;
+    if (!cluster?.configuration?.settings.autoRecover || !SYNC_STORES.test(command.id) || command.given()['dry-run'])
+      return;
+    command.step('waiting until the stores have the change');
+    for (const text of await (await import('../compose/roster.js')).syncStores(cluster)) command.warning(text);
   }
 
   private async live({ lane, ...options }: OpenRequest): Promise<Cluster> {

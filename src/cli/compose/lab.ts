@@ -33,6 +33,8 @@ export const LAB_CONTEXT = 'lab';
 const BEGIN_LIMIT_MS = 2000;
 
 /** How the recovery of a kept lab is confirmed. */
+const LAB_AGREED = { ...DEFAULT_AGREED, level: FORMAT_LEVEL, autoRecover: true };
+
 export type LabConfirming = Omit<Asking, 'signal'> &
   Pick<RecoveryRequest, 'operator' | 'reason' | 'step' | 'changing'> & { acceptLoss: boolean };
 
@@ -61,6 +63,8 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
           clock: systemClock,
           random: systemRandom,
           dryRun: false,
+          lane: '',
+          settings: LAB_AGREED,
         });
       } finally {
         await Promise.all([found.close(), ...opened.map((each) => each.close())]);
@@ -91,7 +95,7 @@ async function addLabLanes(cluster: Cluster, names: string[], by: LabConfirming)
   const { lanes } = await addLanes({
     ...(await fleetOf(cluster)),
     ...{ names, operator, reason, command, step, changing },
-    settings: { ...DEFAULT_AGREED, level: FORMAT_LEVEL },
+    settings: LAB_AGREED,
     random: systemRandom,
     dryRun: false,
     listWasLost: false,

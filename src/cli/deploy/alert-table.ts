@@ -64,6 +64,7 @@ export const FINDING_ALERTS = {
   STATE_DIVERGED: see(null, 'either'),
   BACKUP_BEHIND: see(null, 'warning'),
   STORE_OVER_BOUND: see(null, 'warning'),
+  STORE_ABSENT: see('A power cut', 'warning'),
   STORE_DAMAGED: see(null, 'warning', 'seq doctor'),
 } satisfies Record<Exclude<ReasonCode, 'OK'>, FindingAlert>;
 

@@ -119,7 +119,12 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
 function initJob(service: Service, { namespace, image }: { namespace: string; image: string }): object {
   const metadata = metadataOf(service, namespace, 'seq-init', '-init');
   const envFrom = [{ configMapRef: { name: service.name } }];
-  const pod = restrictedPod(service, { name: 'init', image, command: ['seqctl', 'cluster', 'init'], envFrom });
+  const pod = restrictedPod(service, {
+    name: 'init',
+    image,
+    command: ['seqctl', 'cluster', 'init', '--auto-recover'],
+    envFrom,
+  });
   const template = { metadata: { labels: metadata.labels }, spec: { restartPolicy: 'OnFailure', ...pod } };
   return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: { backoffLimit: 10, template } };
 }

@@ -5,6 +5,7 @@ import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/compose/agreed-settings.js';
 import { setting } from '../../cli/config/settings.js';
+import { usageError } from '../../cli/support/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
@@ -20,13 +21,16 @@ export default class ClusterInit extends SeqCommand {
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster init --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
-    '<%= config.bin %> cluster init -c prod --dry-run',
+    '<%= config.bin %> cluster init -c prod --auto-recover --dry-run',
   ];
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
     'dedup-window': durationFlag({ description: 'how long a key is remembered (24h)' }),
     'dedup-items': positiveFlag({ description: 'keys remembered at most (1000000)' }),
     'max-block-bytes': sizeFlag({ description: 'largest payload of a block (1MiB; at most 16MiB)' }),
+    'auto-recover': Flags.boolean({
+      description: 'after a power cut the sequencers recover the nodes by themselves, when nothing can be lost',
+    }),
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
@@ -40,6 +44,10 @@ export default class ClusterInit extends SeqCommand {
     const around = await this.surroundings();
     const agreed = agreedGiven((flag, parse, fallback) => setting(around.sources, flag, parse, fallback));
     const found = await this.cluster({ members: 'as-listed' });
+    if (flags['auto-recover'] && found.identity.lane !== '')
+      throw usageError('--auto-recover is a setting of a whole cluster, and --lane names one lane', [
+        seq('cluster init', { 'auto-recover': true, lane: '' }),
+      ]);
     const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;
     const nodes = await found.reopen(cluster);
     this.onClose(async () => {
@@ -55,7 +63,7 @@ export default class ClusterInit extends SeqCommand {
       clock: systemClock,
       random: systemRandom,
       dryRun: flags['dry-run'],
-      settings: firstSettings(agreed),
+      settings: { ...firstSettings(agreed), autoRecover: flags['auto-recover'] },
       changing: () => {
         this.changing();
         this.step('writing to every node');
@@ -84,7 +92,11 @@ export default class ClusterInit extends SeqCommand {
         },
       ],
       warnings: made.warnings,
-      next: [made.how === 'planned' ? seq('cluster init') : seq('run', { id: 'seq-a' })],
+      next: [
+        made.how === 'planned'
+          ? seq('cluster init', { 'auto-recover': flags['auto-recover'] })
+          : seq('run', { id: 'seq-a' }),
+      ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },
     };
   }

@@ -3,6 +3,7 @@ import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/compose/agreed-settings.js';
 import { changeInLanes } from '../../cli/compose/change-lanes.js';
+import { switchAutoRecover } from '../../cli/compose/roster.js';
 import { setting } from '../../cli/config/settings.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import type { Result } from '../../cli/present/result.js';
@@ -19,6 +20,7 @@ export default class ClusterSet extends ChangeCommand {
       'smaller largest block must still hold the largest item that clients send.',
     'A sequencer with another producer than the new one ends by itself.',
     'Each lane has settings of its own. It changes one lane, or those of --lanes.',
+    '--auto-recover on needs format level 2. The stores of the sequencers that run become the first roster.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster set --dedup-window 48h --yes'];
   static override ownsTimeout = true;
@@ -32,6 +34,12 @@ export default class ClusterSet extends ChangeCommand {
     'dedup-window': durationFlag({ description: 'how long a key is remembered' }),
     'dedup-items': positiveFlag({ description: 'keys remembered at most' }),
     'max-block-bytes': sizeFlag({ description: 'largest payload of a block (1KiB to 16MiB)' }),
+    'auto-recover': Flags.string({
+      helpValue: 'on|off',
+      options: ['on', 'off'],
+      description: 'whether the sequencers recover the nodes by themselves after a power cut; for all lanes',
+      exclusive: ['lane', 'lanes', 'dedup-window', 'dedup-items', 'max-block-bytes', 'producer'],
+    }),
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
@@ -44,7 +52,9 @@ export default class ClusterSet extends ChangeCommand {
     const { flags } = await this.parse(ClusterSet);
     const around = await this.surroundings();
     const given = agreedGiven((flag, parse, fallback) => setting(around.sources, flag, parse, fallback));
+    const on = flags['auto-recover'] === undefined ? undefined : flags['auto-recover'] === 'on';
     const settings = {
+      ...(on === undefined ? {} : { autoRecover: on }),
       ...(flags['dedup-window'] === undefined ? {} : { dedupMs: given.keepMs.value }),
       ...(flags['dedup-items'] === undefined ? {} : { dedupItems: given.keepItems.value }),
       ...(flags['max-block-bytes'] === undefined ? {} : { maxBlockBytes: given.maxBlockBytes.value }),
@@ -52,7 +62,7 @@ export default class ClusterSet extends ChangeCommand {
     };
     if (Object.keys(settings).length === 0)
       throw usageError('no setting is given', [seq('cluster set', { 'dedup-window': '48h', 'dry-run': true })]);
-    const cluster = await this.lanesCluster(flags);
+    const cluster = await (on === undefined ? this.lanesCluster(flags) : this.cluster({ lane: '' }));
     const change = {
       what: changeText({ kind: 'set', settings }),
       useCase: changingSettings(settings),
@@ -60,6 +70,8 @@ export default class ClusterSet extends ChangeCommand {
     };
     // A lane's settings are its own: other lanes are changed only where a pattern names them.
     const options = { ...(await this.lanesOptions(flags, cluster)), leavesLanes: true };
-    return changeInLanes(cluster, change, options);
+    if (on === undefined) return changeInLanes(cluster, change, options);
+    const inAllLanes = { ...options, leavesLanes: false, confirm: async () => undefined };
+    return switchAutoRecover(cluster, on, options, () => changeInLanes(cluster, change, inAllLanes));
   }
 }

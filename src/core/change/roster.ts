@@ -8,7 +8,7 @@ import { operatorPost, parsePost } from '../format/roster.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { isOn, merged, type Roster } from '../protocol/roster.js';
+import { isOn, merged, type Roster, type Seat } from '../protocol/roster.js';
 import { MAX_NUMBER } from '../protocol/types.js';
 import { findLane, memberViews, openFound, type LaneAccess } from './members/find-lane.js';
 import { inTurns } from './members/lane-nodes.js';
@@ -44,7 +44,9 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
   const changed = (roster: Roster): Roster => merged(roster, { ...change(roster), asked });
   for (const until = clock.now() + SYNC_LIMIT_MS; ; await pause(clock, POLL_MS)) {
     seen = await posts.exchange(nodes, operatorPost(changed(seen.roster)), { founds });
-    const behind = seen.posts.filter(({ isLive, roster }) => isLive && changed(roster) !== roster);
+    const behind = seen.posts.filter(
+      ({ id, isLive, roster }) => isLive && !roster.gone.has(id) && changed(roster) !== roster,
+    );
     if (seen.trouble === '' && behind.length === 0) return seen;
     if (clock.now() < until) continue;
     throw new SeqError({
@@ -57,6 +59,11 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
       retryable: true,
     });
   }
+}
+
+/** For a new cluster, before it exists: its first sequencers form the roster. */
+export async function beginRoster(at: RosterAt): Promise<void> {
+  await changeRoster(at, switching(true), { founds: true });
 }
 
 export function switching(on: boolean): RosterChange {
@@ -91,6 +98,30 @@ export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roste
       : ([lane, { generation: Math.max(generation, newest), height: MAX_NUMBER }] as const);
   });
   return new Map(heads);
+}
+
+/** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
+export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { id: string })[] {
+  const absent = absentStores(seen);
+  const isMeant = (name: string) => (seat: Seat & { id: string }) => seat.id === name || seat.name === name;
+  const wrong = names.find((name) => !absent.some(isMeant(name)) && !seen.roster.gone.has(name));
+  if (wrong === undefined && seen.trouble === '')
+    return absent.filter((seat) => names.some((name) => isMeant(name)(seat)));
+  const runs = [...seen.roster.stores].some(([id, seat]) => isMeant(wrong ?? '')({ id, ...seat }));
+  const [code, exit, message] = seen.trouble
+    ? (['NO_QUORUM', EXIT.noQuorum, `the roster cannot be read: ${seen.trouble}`] as const)
+    : runs
+      ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} runs: stop it first`] as const)
+      : (['STORE_NOT_FOUND', EXIT.notFound, `the roster has no store and no sequencer named ${wrong}`] as const);
+  const why = 'only a store of the roster that does not run can be forgotten';
+  throw new SeqError({
+    code,
+    exit,
+    message,
+    why,
+    changed: 'nothing',
+    next: [seq('store forget', { 'dry-run': true })],
+  });
 }
 
 /** The operator's word that these stores never lead again. Without them, the stores that run may form a roster. */

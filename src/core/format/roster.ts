@@ -53,6 +53,7 @@ function rosterOf(value: unknown): Roster {
 function answerOf(value: unknown): Answer {
   return shaped(value, {
     call: word,
+    joined: (flag) => flag === true,
     heads: (all) => mapOf(all, (one) => shaped(one, { cluster: word, height: whole, hash: word, config: word })),
     registry: (all) => list(all).map((one) => shaped(one, { name: word, text: word })),
     done: (flag) => flag === true,

@@ -6,7 +6,7 @@ import type { EmitEvent, StopCode } from '../base/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
 import { largestItem } from '../adapters/produce/batch.js';
 import type { SequencerFacts } from '../format/presence.js';
-import type { AgreedSettings } from '../protocol/configuration.js';
+import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
 import { HOST_TIMES, TIMES } from '../base/times.js';
 import { generationOf } from '../format/generation.js';
@@ -70,6 +70,9 @@ export class HostedLane implements RunningLane {
     [this.name, this.generation] = [seat.identity.lane, generationOf(seat.identity.cluster)];
     this.parts = partsOf(options);
     this.parts.lossless = seat.agreed.lossless;
+    const members = seat.nodes.map(({ id, url }) => ({ id, url, memory: '' }));
+    if (seat.agreed.autoRecover)
+      this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
     this.sequencer = new Sequencer(this.parts);
     this.failure = this.sequencer.failure;

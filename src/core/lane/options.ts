@@ -35,6 +35,8 @@ export interface SequencerOptions {
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
   /** The agreed setting of this name, as it was at the start. */
   lossless?: string | undefined;
+  /** The settings that it was started with, for a person's recovery while the nodes show it none. */
+  rememberedConfig?: string;
   identity: ClusterIdentity;
   store: ChainStore;
   inbox: Inbox;

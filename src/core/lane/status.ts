@@ -65,7 +65,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     why: term ? stalled : eligibility.why,
     blocked: term ? '' : parts.review.blocked,
     nodes: clusterState.nodes,
-    config: parts.window.text,
+    config: parts.window.text || (options.rememberedConfig ?? ''),
     ...(options.lossless !== undefined && { lossless: options.lossless }),
     inbox: inbox.status(),
     startedAtMs: parts.startedAtMs,

@@ -67,8 +67,12 @@ function settingsIn(told: Record<string, unknown>): Extract<MembersChange, { kin
       return typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? [[name, value]] : [];
     }),
   );
-  const { producer } = told;
-  return isProducerWord(producer) ? { ...counts, producer } : counts;
+  const { producer, autoRecover } = told;
+  return {
+    ...counts,
+    ...(isProducerWord(producer) && { producer }),
+    ...(typeof autoRecover === 'boolean' && { autoRecover }),
+  };
 }
 
 /**

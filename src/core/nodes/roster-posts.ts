@@ -14,6 +14,7 @@ const LIVE_MS = 3000;
 
 export interface SeenPost extends Post {
   isLive: boolean;
+  ageMs: number;
 }
 
 export interface Posts {
@@ -77,7 +78,7 @@ export class RosterPosts {
     return {
       posts: [...newest.values()].flatMap(({ digest: its, ageMs }) => {
         const post = this.known.get(its);
-        return post && post !== 'newer' ? { ...post, isLive: ageMs < LIVE_MS && post.id !== OPERATOR } : [];
+        return post && post !== 'newer' ? { ...post, ageMs, isLive: ageMs < LIVE_MS && post.id !== OPERATOR } : [];
       }),
       roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
       trouble: read.includes('newer')

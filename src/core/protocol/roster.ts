@@ -1,6 +1,6 @@
 // The roster: the stores of all sequencers that may have led (docs/PROTOCOL.md section 8, "Recovery without a person").
 // Nothing is acknowledged before the leader's store has it. So when every store of the roster has given up a generation
-// and then reported its head, the highest of them has all that was acknowledged (I14). A roster only grows, and two
+// and then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two
 // rosters are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
 import type { Hash, Height, LaneText } from './types.js';
 
@@ -28,7 +28,7 @@ export interface Roster {
   gone: ReadonlySet<string>;
   /** By lane: no store leads this generation any more, or an older one. */
   givenUp: ReadonlyMap<string, number>;
-  /** By lane: a store that is gone may have acknowledged blocks up to this height. */
+  /** By lane: a store that is gone may have acknowledged blocks up to this height. A later generation wins. */
   least: ReadonlyMap<string, { generation: number; height: Height }>;
   holds: ReadonlyMap<string, KeptHold>;
   /** The configuration of the default lane, for its members. */
@@ -67,6 +67,8 @@ export interface Head {
 
 export interface Answer {
   call: string;
+  /** It had joined when it answered. Only then its roster proved that the call leaves nobody out. */
+  joined: boolean;
   heads: ReadonlyMap<string, Head>;
   /** Its copy of the lane registry. */
   registry: readonly LaneText[];
@@ -159,7 +161,7 @@ export function answering(own: Membership, call: Call): Membership | null {
 /** The answers to a call, by store, once they are all there. Newcomers alone vouch for nothing. */
 export function answersTo(call: Call, posts: readonly Post[]): Map<string, Answer> | null {
   const given = posts.filter(({ id, answer }) => call.stores.includes(id) && answer?.call === call.id);
-  if (given.length < call.stores.length || !given.some(({ joined }) => joined)) return null;
+  if (given.length < call.stores.length || !given.some(({ answer }) => answer!.joined)) return null;
   return new Map(given.map(({ id, answer }) => [id, answer!]));
 }
 

@@ -143,7 +143,7 @@ function restart(lanes: readonly SimLane[], at: number, prng: Prng): End {
 
 /**
  * Every server stops, and some processes with them. The servers come back with their data, or one of them empty. When
- * the stores have every block, all servers may come back empty. Then an operator recovers the fleet.
+ * the stores have every block, all servers may come back empty. Then the fleet is recovered.
  */
 function powerCut(fleet: SimFleet, weakest: number, prng: Prng): End {
   const all = [fleet.shared, ...fleet.lanes];
@@ -167,7 +167,7 @@ function powerCut(fleet: SimFleet, weakest: number, prng: Prng): End {
         node.down = false;
         for (const link of node.links) link.reset();
       }
-    fleet.clock.after(prng.between(0, 3000), () => void recoverFleet(fleet));
+    if (!fleet.plan.autoRecover) fleet.clock.after(prng.between(0, 3000), () => void recoverFleet(fleet));
   };
 }
 

@@ -2,6 +2,8 @@
 // checkers it is a cluster of its own. A fault of a server or of a connection strikes these parts of all lanes at once.
 import { genesisHash } from '../../../src/core/format/block.js';
 import { quorumOf } from '../../../src/core/base/config.js';
+import { OPERATOR, operatorPost, postText } from '../../../src/core/format/roster.js';
+import { EMPTY_ROSTER } from '../../../src/core/protocol/roster.js';
 import { firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../../support/memory-node.js';
 import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';
 import type { History } from '../history.js';
@@ -25,12 +27,18 @@ export interface SimLane {
 export function makeLane(name: string, plan: FleetPlan, clock: SimClock, shared: SimLane | null): SimLane {
   const genesis = genesisHash(CLUSTER, name);
   const ids = Array.from({ length: plan.nodes }, (_, i) => `r${i + 1}`);
-  const config = firstConfig(ids.map((id) => ({ id, url: `sim://${id}` })));
+  const first = firstConfig(ids.map((id) => ({ id, url: `sim://${id}` })));
+  const config = plan.autoRecover ? first.replace(' |', ' auto-recover=on |') : first;
   const nodes = ids.map((id, i) => {
     const state = shared ? newNodeState(id, IDENTITY.cluster, genesis, `run-${id}`, 'boot', config) : undefined;
     if (state && shared) state.processes = shared.nodes[i]!.server.state;
     // The nodes remember the lane registry from the start.
     if (state && name === '') state.lanesMark = state.record!.incarnation;
+    if (state && name === '' && plan.autoRecover) {
+      const text = postText(CLUSTER, operatorPost({ ...EMPTY_ROSTER, switched: 1 }));
+      state.posts = new Map([[OPERATOR, { digest: '0f', text, atMs: WALL_START }]]);
+      state.founding = { cluster: CLUSTER, runId: state.runId };
+    }
     return new SimNode(id, new MemoryServer(id, () => WALL_START + clock.now(), state));
   });
   const history: History = {

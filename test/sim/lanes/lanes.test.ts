@@ -1,7 +1,7 @@
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
-import { drawFleet } from './plan.js';
+import { drawAutoFleet, drawFleet } from './plan.js';
 import { runFleet } from './world.js';
 
 // 66, 7260: the last record of a dead process reached some nodes late or never, and its successor took it for alive.
@@ -12,6 +12,16 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
   async (seed) => {
     const { lanes } = await runFleet(drawFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+  },
+  120_000,
+);
+
+test.each([1, 2, 3, 4])(
+  'npm run sim -- --lanes --auto-recover --seed %i → the sequencers recover, and no anomaly',
+  async (seed) => {
+    const { lanes } = await runFleet(drawAutoFleet(seed));
+    expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+    expect(JSON.stringify(lanes[0]!.history.entries)).toContain('nothing acknowledged is lost');
   },
   120_000,
 );

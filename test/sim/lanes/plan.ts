@@ -39,6 +39,8 @@ export interface FleetPlan {
   healAt: number;
   /** For so long the run goes on when all is in order. No lane may move then. */
   calmMs: number;
+  /** No operator helps after a power cut. */
+  autoRecover: boolean;
 }
 
 export function drawFleet(seed: number): FleetPlan {
@@ -75,5 +77,32 @@ export function drawFleet(seed: number): FleetPlan {
   const listedAt = Math.max(...lanes.map(({ addedAt }) => addedAt));
   if (prng.chance(0.25) && listedAt < healAt - 1)
     faults.push({ ...faults[0]!, kind: 'power', at: prng.int(listedAt + 1, healAt - 1), forMs: prng.int(10, ttlMs) });
-  return { seed, nodes, timing, retainBlocks: prng.pick([10, 100]), processes, lanes, faults, healAt, calmMs };
+  return {
+    seed,
+    nodes,
+    timing,
+    retainBlocks: prng.pick([10, 100]),
+    processes,
+    lanes,
+    faults,
+    healAt,
+    calmMs,
+    autoRecover: false,
+  };
+}
+
+/** The same fleet with automatic recovery, and with power cuts of which one may strike into the recovery of another. */
+export function drawAutoFleet(seed: number): FleetPlan {
+  const plan = drawFleet(seed);
+  const prng = new Prng(seed, 'power cuts');
+  // The simulated operator does not wait until the stores have a pin.
+  const faults = plan.faults.filter(({ kind }) => kind !== 'power' && kind !== 'pin');
+  let at = Math.max(...plan.lanes.map(({ addedAt }) => addedAt), ...plan.processes.map(({ startAt }) => startAt));
+  at += prng.int(1500, 4000);
+  for (let cuts = prng.int(1, 3); cuts > 0; cuts--) {
+    const forMs = prng.int(10, plan.timing.ttlMs);
+    faults.push({ ...plan.faults[0]!, kind: 'power', at, forMs });
+    at += forMs + prng.int(1, prng.pick([1000, 6000]));
+  }
+  return { ...plan, faults, healAt: Math.max(plan.healAt, at), autoRecover: true };
 }

@@ -6,6 +6,7 @@ import { Host } from '../../../src/core/host/host.js';
 import type { HostCluster, HostLog } from '../../../src/core/host/ports.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
 import type { Sequencer } from '../../../src/core/lane/sequencer.js';
+import { configurationText, type Configuration } from '../../../src/core/protocol/configuration.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../../support/host-parts.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { MemoryStore } from '../../support/memory-store.js';
@@ -16,6 +17,7 @@ import type { SimClock } from '../sim-clock.js';
 import { SimPort } from '../wire.js';
 import { catchUp, textOf } from '../world.js';
 import type { SimLane } from './lane.js';
+import { RosterDisk } from './roster-store.js';
 import type { FleetPlan } from './plan.js';
 
 export const SYNC_MS = 2;
@@ -46,6 +48,8 @@ export function clusterNow({ lanes }: SimFleet): string {
 class Seat implements SeenProcess {
   /** With the generation for which its store was last opened. */
   cluster = IDENTITY.cluster;
+  isOpened = false;
+  config: string | undefined;
   readonly disk;
   readonly store: MemoryStore;
 
@@ -78,6 +82,7 @@ export class FleetHost {
   downMs = 0;
   running: { life: OneLife; host: Host; stays: boolean } | null = null;
   private readonly random: Prng;
+  private readonly rosterDisk: RosterDisk;
 
   constructor(
     private readonly fleet: SimFleet,
@@ -86,6 +91,7 @@ export class FleetHost {
     this.id = fleet.plan.processes[index]!.id;
     this.seats = fleet.lanes.map((lane) => new Seat(this, lane));
     this.random = new Prng(fleet.plan.seed, this.id);
+    this.rosterDisk = new RosterDisk(fleet, this);
   }
 
   get life(): OneLife | undefined {
@@ -123,9 +129,11 @@ export class FleetHost {
       }),
       cluster: this.cluster(life),
       openStore: async ({ cluster, lane }) => {
-        this.seat(lane).cluster = cluster;
-        return storeIn(life, this.seat(lane).store);
+        const seat = Object.assign(this.seat(lane), { cluster, isOpened: true });
+        const keepSettings = (agreed: Configuration) => void (life.alive && (seat.config = configurationText(agreed)));
+        return { ...storeIn(life, seat.store), keepSettings };
       },
+      ...(fleet.plan.autoRecover && this.rosterDisk.ports(life)),
       serve: serverAt(`http://${id}`),
       utilization: () => (clock.now() < calmAt ? 1 : 0),
       log: this.log(life),
@@ -167,7 +175,7 @@ export class FleetHost {
     };
     return {
       identity: home,
-      agreed: AGREED,
+      agreed: { ...AGREED, autoRecover: this.fleet.plan.autoRecover },
       agreedIn: () => AGREED,
       limitMs: 1000,
       nodes: shared.nodes.map(({ id }) => open(home, id)),
@@ -186,6 +194,7 @@ export class FleetHost {
       (level, message, fields) => {
         if (life.alive && level === 'error' && !START_LATER.includes(String(fields?.['code'])))
           fleet.trouble(id, message);
+        if (life.alive && ['recovery', 'roster'].includes(String(fields?.['event']))) fleet.note(message);
       },
     );
   }

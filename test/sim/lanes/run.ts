@@ -3,19 +3,30 @@
 import { parseArgs } from 'node:util';
 import { anomalyLines, narrate } from '../narrate.js';
 import { balancedTo } from './moves.js';
-import { drawFleet, type FleetPlan } from './plan.js';
+import { drawAutoFleet, drawFleet, type FleetPlan } from './plan.js';
 import { runFleet } from './world.js';
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const { values: args } = parseArgs({
-  options: { lanes: flag, seed: text, seeds: text, seconds: text, 'keep-going': flag, first: flag, all: flag },
+  options: {
+    lanes: flag,
+    seed: text,
+    seeds: text,
+    seconds: text,
+    'keep-going': flag,
+    first: flag,
+    all: flag,
+    'auto-recover': flag,
+  },
 });
 const first = Number(args.seed ?? 1);
 const seconds = Number(args.seconds ?? Infinity);
 const seeds = Number(args.seeds ?? (seconds === Infinity ? 1 : Infinity));
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0)) {
-  say('usage: npm run sim -- --lanes [--seed S] [--seeds N] [--seconds T] [--keep-going|--first] [--all]');
+  say(
+    'usage: npm run sim -- --lanes [--auto-recover] [--seed S] [--seeds N] [--seconds T] [--keep-going|--first] [--all]',
+  );
   process.exit(64);
 }
 
@@ -48,7 +59,7 @@ let stop = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => (stop = true));
 for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds * 1000; seed++) {
   if (sum.seeds > 0 && sum.seeds % 500 === 0) tellSum();
-  const plan = drawFleet(seed);
+  const plan = (args['auto-recover'] ? drawAutoFleet : drawFleet)(seed);
   const { lanes, simulatedMs } = await runFleet(plan);
   sum.seeds++;
   sum.lanes += lanes.length;
@@ -58,7 +69,7 @@ for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds
     if (balancedTo(entry)) sum.moves++;
   }
   const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : []));
-  if (notes.some((note) => /^recovered [1-9]/.test(note))) sum.recoveries++;
+  if (notes.some((note) => /^recovered [^0]/.test(note))) sum.recoveries++;
   if (notes.includes('every server loses its data')) sum.wiped++;
   const failed = lanes.find(({ anomalies }) => anomalies.length > 0);
   if (failed === undefined) continue;

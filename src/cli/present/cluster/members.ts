@@ -35,12 +35,14 @@ function settingsText({
   dedupItems,
   maxBlockBytes,
   producer,
+  autoRecover,
 }: Extract<MembersChange, { kind: 'set' }>['settings']): string[] {
   return [
     ...(dedupMs === undefined ? [] : [`de-duplication window ${duration(dedupMs)}`]),
     ...(dedupItems === undefined ? [] : [`${dedupItems} remembered keys`]),
     ...(maxBlockBytes === undefined ? [] : [`largest block ${maxBlockBytes} bytes`]),
     ...(producer === undefined ? [] : [`producer ${producerText(producer)}`]),
+    ...(autoRecover === undefined ? [] : [`automatic recovery ${autoRecover ? 'on' : 'off'}`]),
   ];
 }
 

@@ -24,6 +24,7 @@ import {
 } from '../../protocol/configuration.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import { margin, quorumOf } from '../../protocol/quorum.js';
+import { beginRoster } from '../roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
 
 export interface BootstrapOptions {
@@ -99,6 +100,8 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   if (options.dryRun) return result;
 
   options.changing?.();
+  // First: a cluster with this setting has no leader before a roster is allowed.
+  if (options.settings?.autoRecover && options.lane === '') await beginRoster(options);
   const open = seen.filter(({ view }) => view.admission !== 'admitted').map(({ port }) => port);
   // One node first. When two bootstraps meet, only the one that gets this node goes on. The other has written nothing.
   const [gate, ...rest] = seen.filter(({ view }) => !isPrepared(view)).sort((a, b) => (a.port.id < b.port.id ? -1 : 1));

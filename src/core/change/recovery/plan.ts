@@ -349,7 +349,7 @@ function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPl
     doubts: [
       ...doubted.map(({ doubt }) => doubt),
       ...(isVouched ? [] : gaps),
-      ...rosterDoubts(scene, { top: top.height, configuration, generation: lastGeneration(scene) }),
+      ...rosterDoubts(scene, { top: top.height, configuration }),
     ],
     configuration,
     knowsSettings: lastSettings(scene) !== null,

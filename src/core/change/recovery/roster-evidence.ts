@@ -44,12 +44,12 @@ export function losslessRecord(
 
 export function rosterDoubts(
   { roster, stores }: { roster?: RosterEvidence | undefined; stores: readonly { id: string; chain: unknown }[] },
-  plan: { top: Height; configuration: Configuration; generation: number },
+  plan: { top: Height; configuration: Configuration },
 ): string[] {
   if (roster === undefined) return [];
   const { isVouched, least, others } = roster;
   const unasked = others.filter(({ runsAs }) => !stores.some(({ id, chain }) => id === runsAs && chain !== null));
-  const lacksBlocks = least !== undefined && least.generation >= plan.generation && least.height > plan.top;
+  const lacksBlocks = least !== undefined && least.height > plan.top;
   return [
     ...unasked.map(({ text }) => `${text} was not asked: it may hold acknowledged blocks; give it by --store`),
     lacksBlocks && `a store that has left the roster may have acknowledged blocks above ${plan.top}`,

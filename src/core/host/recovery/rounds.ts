@@ -84,7 +84,8 @@ export class Rounds {
     if (live.length !== roster.stores.size || live.length !== stores.length || !isOn(roster)) return true;
     if (live.some((post) => !stores.includes(post.id) || (post.round >= round && post.answer?.call !== id)))
       return true;
-    return live.every(({ answer }) => answer?.call === id && answer.done);
+    const answers = live.map(({ answer }) => (answer?.call === id ? answer : undefined));
+    return answers.every((one) => one?.done) || answers.every((one) => one?.joined === false);
   }
 
   private callRound(live: readonly Post[]): void {
@@ -111,7 +112,7 @@ export class Rounds {
     await own.keep(next);
     // A follower stops, too: it would hand readers blocks that come after the head that is reported.
     await this.host.stopGivenUp();
-    const answer = { call: call.id, heads: headsOf(store.folder(), call.lanes), done: false };
+    const answer = { call: call.id, joined: next.joined, heads: headsOf(store.folder(), call.lanes), done: false };
     const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
     this.share = { call, answer: { ...answer, registry }, answers: null, retryAt: 0 };
     this.doubts = new Map();
@@ -124,7 +125,7 @@ export class Rounds {
     const { own, store, home, cluster } = this.parts;
     const { settings, ports } = this.host;
     const isCalled = call?.id === share.call.id;
-    if (!isCalled) share.answer = { call: share.call.id, heads: new Map(), registry: [], done: true };
+    if (!isCalled) share.answer = { ...share.answer, heads: new Map(), registry: [], done: true };
     if (isCalled) share.answers ??= answersTo(share.call, live);
     const { answers } = share;
     if (answers === null || (share.answer.done && (this.doubts.size === 0 || ports.clock.now() < share.retryAt)))
@@ -218,7 +219,7 @@ export class Rounds {
     if (why !== '' && why !== this.told)
       this.host.ports.log.line('warn', `the recovery of ${lanesText(this.lost)} waits: ${why}`, {
         event: 'recovery',
-        code: 'RECOVERY_WAITS',
+        code: 'NO_QUORUM',
       });
     this.told = why;
   }

@@ -76,6 +76,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   RETENTION_NARROWED: 'nodes',
   RETENTION_CLOSING: 'lag',
   RETENTION_LOST: 'lag',
+  STORE_ABSENT: 'nodes',
   STORE_DAMAGED: 'stream',
   STATE_DIVERGED: 'stream',
   BACKUP_BEHIND: 'lag',

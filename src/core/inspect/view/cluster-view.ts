@@ -1,5 +1,6 @@
 // What is known of one cluster after its nodes were asked: each node's answer, the row per node, the leader, the
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
+import type { Posts } from '../../nodes/roster-posts.js';
 import type { NextStep } from '../../base/steps.js';
 import type { Finding as AnyFinding, Judgement } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
@@ -61,6 +62,7 @@ export type ReasonCode =
   | 'STATE_DIVERGED'
   | 'BACKUP_BEHIND'
   | 'STORE_OVER_BOUND'
+  | 'STORE_ABSENT'
   | 'STORE_DAMAGED';
 
 export type Finding = AnyFinding<ReasonCode>;
@@ -211,6 +213,8 @@ export interface SummarizeOptions {
   startCommand?: (nodeId: string) => NextStep | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */
   startSequencers?: (id?: string) => NextStep[];
+  /** The posts of the stores, in a cluster that may have automatic recovery. */
+  roster?: Posts | undefined;
   /** The id to suggest where no sequencer is known. */
   newId?: string;
 }

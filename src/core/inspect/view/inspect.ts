@@ -8,7 +8,10 @@ import { shownBy } from '../../protocol/copies.js';
 import { highestAnnounced, type Announced } from '../../nodes/announced.js';
 import { admittedViews } from '../../nodes/probe.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
-import { markForeign } from './cluster-name.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import { newest } from '../../protocol/configuration.js';
+import { commonCluster, markForeign } from './cluster-name.js';
 import { membershipOf } from './membership.js';
 import { otherAtHead, summarize } from './model.js';
 import type { ClusterView, NodeProbe, SummarizeOptions } from './cluster-view.js';
@@ -36,8 +39,8 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
-  const options = { ...given, lane: given.nodes[0]?.lane ?? '' };
-  const first = markForeign(await secondTry(await probeNodes(options), options), options.expectedCluster);
+  const first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
+  const options = { ...given, lane: given.nodes[0]?.lane ?? '', roster: await postsBeside(first, given) };
   const view = summarize(first, options);
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
@@ -56,6 +59,20 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const now = summarize(second, earlier);
   const compared = await addChainAtHeads(second, now, options);
   return { view: compared === second ? now : summarize(compared, earlier), probes: compared };
+}
+
+/** Only where the setting is on, or may be lost with the nodes' memory. Of many lanes, only the default one asks. */
+async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
+  const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+  const configuration = newest(...views.map(({ config }) => config));
+  const isPossible = configuration?.settings.autoRecover ?? views.every(({ cluster }) => cluster === '');
+  const nodes = options.nodes.filter(({ id }) =>
+    probes.some((one) => one.id === id && one.reply.outcome === 'accepted'),
+  );
+  if (!isPossible || nodes.length === 0 || nodes[0]!.recordedRttMs !== undefined) return undefined;
+  if (options.brief && nodes[0]!.lane) return undefined;
+  const cluster = options.expectedCluster || commonCluster(probes.map(({ reply }) => reply));
+  return new RosterPosts(clusterIdOf(cluster), options).exchange(nodes);
 }
 
 /** The highest block that a sequencer has announced to q of these nodes. */

@@ -7,13 +7,14 @@ import type { ClusterView, Finding, SummarizeOptions } from './cluster-view.js';
 import { type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
 import { nodeFindings } from './findings/nodes.js';
+import { rosterFindings, withRecovery } from './findings/roster.js';
 import { softFindings } from './findings/warnings.js';
 
 export function judge(
   facts: Facts,
   options: SummarizeOptions,
 ): Pick<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> {
-  const whole = clusterFindings(facts, options);
+  const whole = clusterFindings(facts, options).map((finding) => withRecovery(finding, facts, options));
   // When the cluster itself is missing, a line for each node would only repeat that.
   const explained = whole.some(
     ({ code, nodes }) =>
@@ -25,7 +26,12 @@ export function judge(
   );
   const findings = explained
     ? whole
-    : [...whole, ...leaderFirst(facts, whole, nodeFindings(facts, options)), ...softFindings(facts, options)];
+    : [
+        ...whole,
+        ...leaderFirst(facts, whole, nodeFindings(facts, options)),
+        ...softFindings(facts, options),
+        ...rosterFindings(facts, options),
+      ];
   for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
   const { leader, committed, margin } = facts;
   const reason = [

@@ -1,0 +1,138 @@
+// Joins the roster of stores (core/change/roster.ts) to the nodes of a cluster and to the operator.
+import { EXIT, SeqError } from '../../core/base/errors.js';
+import { advice, seq } from '../../core/base/steps.js';
+import { findLane, memberViews, openFound, type LaneAccess } from '../../core/change/members/find-lane.js';
+import { inTurns } from '../../core/change/members/lane-nodes.js';
+import { LANES_AT_ONCE, lanesHeld } from '../../core/change/members/lanes-held.js';
+import {
+  changeRoster,
+  forgetStores,
+  headsOnNodes,
+  holding,
+  readRoster,
+  switching,
+  type RosterAt,
+} from '../../core/change/roster.js';
+import { levelOf, requireLevel } from '../../core/format/level.js';
+import { pause } from '../../core/nodes/pause.js';
+import { absentStores, seatText, type Posts } from '../../core/nodes/roster-posts.js';
+import { quorumOf } from '../../core/protocol/quorum.js';
+import { isOn } from '../../core/protocol/roster.js';
+import type { Result } from '../present/result.js';
+import type { Change } from '../support/confirm.js';
+import { laneAccess } from './lanes.js';
+import { acceptedViews, type Cluster } from './open-cluster.js';
+
+const POLL_MS = 200;
+
+/** The members of the default lane as they are now. Their connections end with the cluster's. */
+export async function rosterAt(cluster: Cluster): Promise<RosterAt & LaneAccess> {
+  const access = await laneAccess(cluster);
+  const home = await findLane(access, '');
+  return { ...access, cluster: cluster.identity.cluster, nodes: await openFound(access, home) };
+}
+
+const membersIn = ({ posts }: Posts) => posts.filter(({ isLive, joined }) => isLive && joined);
+
+/** After a change: waits until the stores have it, with the hold of the command's lane. Returns warnings. */
+export async function syncStores(cluster: Cluster): Promise<string[]> {
+  const at = await rosterAt(cluster);
+  const found = await findLane(at, cluster.identity.lane);
+  const holds = memberViews(found).flatMap(({ hold }) => hold ?? []);
+  const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorumOf(found.members.length) && holds[0]) || {};
+  const untilMs = pttlMs > 0 ? Math.round(at.clock.wall() + pttlMs) : 0;
+  const seen = await changeRoster(at, holding([found.lane], { by, reason, untilMs }));
+  if (membersIn(seen).length > 0 || seen.roster.stores.size === 0) return [];
+  return ['no sequencer runs: until one does, only the nodes know of this change, and a power cut may undo it'];
+}
+
+interface Switching {
+  dryRun: boolean;
+  timeoutMs: number;
+  signal: AbortSignal;
+  confirm(change: Change): Promise<void>;
+  step(doing: string): void;
+}
+
+/**
+ * `inLanes` sets the lanes' own setting, which keeps stores from leading that are not on the roster. The roster's
+ * switch allows recoveries. It is turned on last and off first, so it is on only while all lanes have the setting.
+ */
+export async function switchAutoRecover(
+  cluster: Cluster,
+  on: boolean,
+  request: Switching,
+  inLanes: () => Promise<Result>,
+): Promise<Result> {
+  if (on) requireLevel(levelOf(acceptedViews(cluster)), 2, 'automatic recovery');
+  const at = await rosterAt(cluster);
+  const before = await readRoster(at);
+  const isKept = isOn(before.roster) && membersIn(before).length > 0;
+  const absent = isKept ? [] : absentStores(before);
+  const running = await runningSequencers(at);
+  const effect = on
+    ? [
+        `  the roster: the stores of ${running.join(', ') || 'nobody, as no sequencer runs'}`,
+        ...absent.map(
+          (one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`,
+        ),
+        '  any other store leads only after one of the roster has noted it',
+      ]
+    : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
+  const shown = (result: Result): Result => ({ ...result, text: effect.map((line) => line.trim()).join('\n') });
+  if (request.dryRun) return shown(await inLanes());
+  if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
+  await request.confirm({ level: 'disruptive', what: `turn automatic recovery ${on ? 'on' : 'off'}`, effect });
+  if (!on) await changeRoster(at, switching(false));
+  else if (!isKept)
+    await forgetStores(
+      at,
+      absent.map(({ id }) => id),
+    );
+  const result = await inLanes();
+  if (!on) return result;
+  await untilAllJoined(at, request);
+  const least = await headsOnNodes(at);
+  await changeRoster(at, (roster) => ({ ...switching(true)(roster), least }));
+  return shown(result);
+}
+
+async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
+  const found = await inTurns(['', ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
+  const records = found.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
+  return [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' ? [] : id)))].sort();
+}
+
+/** A leader goes on leading when its lane takes the setting. So it must be on the roster before the switch is on. */
+async function untilAllJoined(at: RosterAt & LaneAccess, { timeoutMs, signal, step }: Switching): Promise<void> {
+  for (const until = at.clock.now() + timeoutMs; ; await pause(at.clock, POLL_MS, signal)) {
+    signal.throwIfAborted();
+    const seen = await readRoster(at);
+    const joined = membersIn(seen).map(({ id }) => seen.roster.stores.get(id)?.name);
+    const awaited = (await runningSequencers(at)).filter((name) => !joined.includes(name));
+    if (awaited.length === 0 && joined.length > 0) return;
+    step(`waiting for ${awaited.join(', ') || 'a sequencer'} to join the roster`);
+    if (at.clock.now() < until) continue;
+    throw new SeqError({
+      code: 'PARTIAL',
+      exit: EXIT.partial,
+      message: `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not joined the roster`,
+      why: 'the lanes have the setting, but a recovery must know every store that may lead',
+      changed: 'some',
+      next: [seq('status'), advice('then run the same command again')],
+      retryable: true,
+    });
+  }
+}
+
+function nobodyRuns(): SeqError {
+  return new SeqError({
+    code: 'NO_LEADER',
+    exit: EXIT.tryAgain,
+    message: 'no sequencer runs whose store could take the change',
+    why: 'the setting must outlive the memory of the nodes',
+    changed: 'nothing',
+    next: [seq('status')],
+    retryable: true,
+  });
+}

@@ -1,0 +1,66 @@
+import { Args } from '@oclif/core';
+import { ChangeCommand } from '../../cli/command/change-command.js';
+import { rosterAt } from '../../cli/compose/roster.js';
+import type { Result } from '../../cli/present/result.js';
+import { usageError } from '../../cli/support/failure.js';
+import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { seq } from '../../core/base/steps.js';
+import { forgetStores, readRoster, requireAbsent } from '../../core/change/roster.js';
+import { auditChange } from '../../core/nodes/audit-record.js';
+import { seatText } from '../../core/nodes/roster-posts.js';
+
+export default class StoreForget extends ChangeCommand {
+  static override summary = 'Take a store that is gone for good off the roster of automatic recovery';
+  static override description = [
+    'A recovery without a person waits for every store of the roster, and a new store leads only after one of them ' +
+      'has noted it. This command is your word that a store never leads again. If that is false, the chain can fork.',
+    "STORE is a store's identity, or the id of its sequencer: then it means the stores of that id that do not run. " +
+      '--dry-run without STORE shows the roster. A process that seq lane drain ends leaves the roster by itself.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> store forget --dry-run',
+    '<%= config.bin %> store forget seq-c --yes --reason "its disk has failed"',
+  ];
+  static override strict = false;
+  static override ownsTimeout = true;
+  static override args = { store: Args.string({ description: 'one or more stores' }) };
+  static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
+  protected kind = 'store.forget';
+
+  protected async perform(): Promise<Result> {
+    const { flags, argv } = await this.parse(StoreForget);
+    const dryRun = Boolean(flags['dry-run']);
+    if (argv.length === 0 && !dryRun) throw usageError('no store is named', [seq('store forget', { 'dry-run': true })]);
+    const cluster = await this.cluster({ lane: '' });
+    const at = await rosterAt(cluster);
+    const seen = await readRoster(at);
+    const gone = requireAbsent(seen, argv as string[]);
+    const warnings: string[] = [];
+    if (!dryRun && gone.length > 0) {
+      const what = `forget ${gone.map(seatText).join(', ')}`;
+      await this.confirmed({ level: 'disruptive', what, effect: ['  if it leads again, the chain can fork'] }, flags);
+      this.changing();
+      await forgetStores(
+        at,
+        gone.map(({ id }) => id),
+      );
+      const record = { what: 'store forget', before: what, after: 'off the roster', outcome: 'forgotten' };
+      warnings.push(...(await auditChange({ ...this.changeOptions(flags, cluster), ...at }, record)));
+    }
+    const stores = [...seen.roster.stores].map(([id, { name, host, dir }]) => {
+      const post = seen.posts.find((one) => one.id === id && one.isLive);
+      const running = post?.joined ? 'running' : 'joining';
+      const isGone = !dryRun && gone.some((one) => one.id === id);
+      return { store: id, sequencer: name, state: isGone ? 'forgotten' : post ? running : 'absent', host, dir };
+    });
+    const columns = ['store', 'sequencer', 'state', 'host', 'dir'].map((key) => ({ key }));
+    const ids = gone.map(({ id }) => id);
+    return {
+      data: { dryRun, forgets: ids, stores },
+      facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
+      tables: [{ columns, rows: stores }],
+      warnings,
+      next: [dryRun && ids.length > 0 ? seq('store forget', ...ids, { yes: true }) : seq('status')],
+    };
+  }
+}

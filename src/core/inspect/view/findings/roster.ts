@@ -1,0 +1,66 @@
+// What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
+import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
+import { quorumOf } from '../../../protocol/quorum.js';
+import { isOn, type Seat } from '../../../protocol/roster.js';
+import type { Finding, SummarizeOptions } from '../cluster-view.js';
+import { crit, isSilent, known, list, members, warning, type Facts } from './facts.js';
+
+/** A sequencer that is away for less than this is being restarted. */
+const AWAY_MS = 3_600_000;
+
+/** A quorum that has lost its memory is the sequencers' matter. The finding then says what they wait for. */
+export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
+  const { roster: seen } = options;
+  if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
+  const nodes = members(facts);
+  const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
+  const isLost = finding.code === 'NO_QUORUM' && nodes.length - forgetful.length < quorumOf(nodes.length);
+  if (!isLost && !(finding.code === 'NOT_INITIALISED' && facts.lane === '')) return finding;
+  const lost = `${forgetful.length} of ${facts.configured} nodes have lost their memory`;
+  const absent = absentStores(seen);
+  const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
+  const byHand = seq('cluster recover', { 'dry-run': true });
+  if (absent.length > 0)
+    return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
+      ...absent.flatMap((seat) => bringBack(seat, seen, options)),
+      advice('only if a store is lost for good, a person recovers without it, and gives the others by --store DIR'),
+      byHand,
+    ]);
+  if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
+  if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
+    return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
+  return crit('NO_QUORUM', `${lost}; the sequencers are recovering them`, finding.nodes, [
+    seq('wait', { for: 'leader', timeout: '1m' }),
+  ]);
+}
+
+/** Stores that would hold up the next recovery, and are unlikely to come back. */
+export function rosterFindings(facts: Facts, { roster: seen }: SummarizeOptions): Finding[] {
+  if (seen === undefined || !isOn(seen.roster) || members(facts).filter((n) => n.admitted).length < facts.quorum)
+    return [];
+  const isAway = ({ id }: { id: string }) => (seen.posts.find((post) => post.id === id)?.ageMs ?? 0) > AWAY_MS;
+  const isUnheard = ({ id }: { id: string }) => !seen.posts.some((post) => post.id === id);
+  return absentStores(seen)
+    .filter((seat) => isAway(seat) || isUnheard(seat) || isReplaced(seat, seen))
+    .map((seat) =>
+      warning(
+        'STORE_ABSENT',
+        `${seatText(seat)} ${isReplaced(seat, seen) ? 'was replaced' : 'does not run'}: a recovery would wait for it`,
+        [],
+        seq('store forget', seat.id, { 'dry-run': true }),
+      ),
+    );
+}
+
+function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {
+  const start = advice(`start ${seat.name} on ${seat.host} with its store ${seat.dir}`);
+  if (isReplaced(seat, seen))
+    return [advice(`${seat.name} runs with another store: an emptied, copied or restored one`)];
+  return known(options.startSequencers?.(seat.name), start);
+}
+
+function isReplaced({ name, dir }: Seat, { roster, posts }: Posts): boolean {
+  const running = posts.flatMap(({ id, isLive }) => (isLive && roster.stores.get(id)) || []);
+  return running.some((seat) => seat.name === name && seat.dir === dir);
+}

@@ -1,0 +1,140 @@
+// Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { withLab, type Lab } from '../support/lab.js';
+import { until } from '../support/live-sequencers.js';
+import { allOnRoster, cutPower, LaneLoad, powerCuts, powerOn } from '../support/power-cuts.js';
+import { schemaProblems } from '../support/schemas.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
+
+const AUTO = { autoRecover: true, eager: true, ttlMs: 1500, blockTimeMs: 300 };
+const LONG_MS = 300_000;
+const home = newHome();
+
+async function seq(lab: Lab, ...args: string[]) {
+  const nodes = args.includes('-c') ? [] : lab.nodeFlags.flatMap((node) => ['--node', node]);
+  const document = JSON.parse((await runSeq(home, [...args, ...nodes, '--node-timeout', '2s', '--json'])).stdout);
+  expect(schemaProblems(document)).toEqual([]);
+  return document;
+}
+
+const statusWith = (lab: Lab, reason: RegExp) =>
+  until(`a status with ${reason}`, async () => {
+    const { data } = await seq(lab, 'status');
+    return reason.test(JSON.stringify(data?.findings)) ? data : undefined;
+  });
+
+test.each([
+  { persist: 'none', lanes: 3 },
+  { persist: 'always', lanes: undefined },
+] as const)(
+  'two power cuts, persistence $persist, lanes $lanes → the same client and consumer go on, each item once',
+  ({ persist, lanes }) =>
+    withLab({ ...AUTO, persist, ...(lanes && { lanes }) }, async (lab) => {
+      expect((await powerCuts(lab, 2)).items).toBeGreaterThan(5);
+    }),
+  LONG_MS,
+);
+
+test(
+  'turned on later; a node is late; a hold and a context → the hold stands, the context crosses, the node is taken back',
+  () =>
+    withLab({ ...AUTO, autoRecover: false, persist: 'everysec' }, async (lab) => {
+      await lab.waitForLeader();
+      expect((await seq(lab, 'cluster', 'set', '--auto-recover', 'on', '--yes')).error).toBeNull();
+      const { cluster } = (await seq(lab, 'status')).data;
+      const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+      await runSeq(home, ['context', 'set', 'pinned', ...nodes, '--cluster', cluster]);
+      await seq(lab, 'hold', '--for', '1h', '--reason', 'maintenance');
+      await cutPower(lab);
+      for (const name of ['r1', 'r2']) lab.removeData(name);
+      await powerOn(lab, ['r3']);
+      expect((await statusWith(lab, /maintenance/)).hold).toMatchObject({ reason: 'maintenance' });
+      await lab.startProcess('r3');
+      expect((await seq(lab, 'resume', '-c', 'pinned')).error).toBeNull();
+      expect((await seq(lab, 'wait', '--for', 'healthy', '--timeout', '2m', '-c', 'pinned')).error).toBeNull();
+
+      expect((await seq(lab, 'cluster', 'set', '--auto-recover', 'off', '--yes')).error).toBeNull();
+      await cutPower(lab);
+      await powerOn(lab);
+      expect((await statusWith(lab, /NO_QUORUM/)).next[0]).toMatch(/^seq cluster recover/);
+    }),
+  LONG_MS,
+);
+
+test(
+  'a store is missing, then a copy stands in for it → it waits and names it; no client crosses a person’s recovery',
+  () =>
+    withLab(AUTO, async (lab) => {
+      const load = new LaneLoad(lab);
+      await Promise.all([load.goesOn(), allOnRoster(lab)]);
+      const store = lab.dataDirectory('seq-b');
+      await cutPower(lab);
+      await powerOn(lab, ['seq-b']);
+      const waiting = await statusWith(lab, /the recovery waits for store \w+ of seq-b/);
+      expect(waiting.next).toContainEqual(expect.stringMatching(/^seq cluster recover --dry-run/));
+
+      renameSync(store, `${store}.original`);
+      cpSync(`${store}.original`, store, { recursive: true });
+      await lab.startProcess('seq-b');
+      await statusWith(lab, /seq-b runs with another store/);
+      const before = load.count;
+      const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
+      expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
+      expect((await seq(lab, 'store', 'forget', 'seq-b', '--yes')).error.code).toBe('NO_QUORUM');
+      expect(load.count).toBe(before);
+
+      // Both the copy and the original are on the roster now, so a person decides.
+      const offered = (await seq(lab, 'cluster', 'recover', '--dry-run')).data;
+      expect(JSON.stringify(offered.doubts)).toMatch(/of seq-b .* was not asked/);
+      const confirm = ['--accept-possible-loss', '--confirm', offered.digest];
+      expect((await seq(lab, 'cluster', 'recover', ...confirm)).warnings).toContainEqual(
+        expect.stringMatching(/off the roster/),
+      );
+      await until(
+        'the sequencers to end',
+        async () => lab.sequencers.every(({ name }) => lab.state(name) === 'dead') || undefined,
+      );
+      rmSync(`${store}.original`, { recursive: true });
+      await Promise.all(lab.sequencers.map(({ name }) => lab.startProcess(name)));
+      await lab.waitForLeader();
+      await expect(load.goesOn()).rejects.toMatchObject({ code: 'WRONG_CLUSTER' });
+      load.stop();
+    }),
+  LONG_MS,
+);
+
+test(
+  'a newcomer while the only member is away → it does not lead until an operator says that the member is gone',
+  () =>
+    withLab({ ...AUTO, sequencers: 1 }, async (lab) => {
+      await lab.waitForLeader();
+      await lab.wipe('seq-a');
+      await statusWith(lab, /not on the roster yet.*seq store forget/);
+      expect(await lab.leader()).toBeNull();
+      expect((await seq(lab, 'store', 'forget', 'seq-x', '--yes')).error.code).toBe('STORE_NOT_FOUND');
+      expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
+      await lab.waitForLeader();
+    }),
+  LONG_MS,
+);
+
+test(
+  'a drained process → no recovery waits for it, a lane that was just added is not lost, and its store joins anew',
+  () =>
+    withLab({ ...AUTO, lanes: 2 }, async (lab) => {
+      await allOnRoster(lab);
+      expect((await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error).toBeNull();
+      await lab.waitForLog('seq-b', /has left the roster/, { timeoutMs: 120_000 });
+      expect((await seq(lab, 'lane', 'add', 'tile-late')).error).toBeNull();
+      await cutPower(lab);
+      await powerOn(lab, ['seq-b']);
+      const load = new LaneLoad(lab, 'tile-late');
+      await load.goesOn();
+      const from = lab.logEnd('seq-b');
+      await lab.startProcess('seq-b');
+      await lab.waitForLog('seq-b', /is on the roster/, { timeoutMs: 120_000, from });
+      await load.stopAndCheck();
+    }),
+  LONG_MS,
+);

@@ -1,0 +1,53 @@
+// What the store of a simulated process keeps for automatic recovery. A write that was not synced dies with the life.
+import type { RegistryCopy } from '../../../src/core/base/ports.js';
+import type { StoreAtHand } from '../../../src/core/change/recovery/gather.js';
+import { genesisHash } from '../../../src/core/format/block.js';
+import type { HostPorts } from '../../../src/core/host/ports.js';
+import { CLUSTER } from '../../support/virtual-cluster.js';
+import type { OneLife } from '../process.js';
+import type { FleetHost, SimFleet } from './process.js';
+
+export class RosterDisk {
+  private text: string | undefined;
+  private registry: RegistryCopy | undefined;
+
+  constructor(
+    private readonly fleet: SimFleet,
+    private readonly host: FleetHost,
+  ) {}
+
+  ports(life: OneLife): Pick<HostPorts, 'roster' | 'keepRegistry'> {
+    const { clock } = this.fleet;
+    const synced = (keep: () => void): Promise<void> =>
+      new Promise((resolve) => {
+        if (!life.touch()) return;
+        clock.after(this.host.seats.at(-1)!.disk.syncMs, () => life.alive && (keep(), life.deliver(resolve)));
+      });
+    const lanes = (): string[] => this.host.seats.flatMap(({ isOpened, lane }) => (isOpened ? lane.name : []));
+    return {
+      keepRegistry: (copy) => synced(() => (this.registry = copy)),
+      roster: {
+        dir: `/stores/${this.host.id}`,
+        read: () => (this.text === undefined ? undefined : { text: this.text, isCopy: false }),
+        write: (text) => synced(() => (this.text = text)),
+        folder: () => ({ lanes: lanes(), registry: this.registry, chainOf: (lane) => this.chainOf(lane) }),
+      },
+    };
+  }
+
+  private chainOf(lane: string): StoreAtHand | undefined {
+    const seat = this.host.seats.find((one) => one.lane.name === lane);
+    if (!seat?.isOpened) return undefined;
+    const { store, cluster, config } = seat;
+    return {
+      ...{ id: this.host.id, url: `/stores/${this.host.id}`, cluster, config },
+      head: () => {
+        const height = store.syncedHeight();
+        return { height, hash: store.get(height)?.hash ?? genesisHash(CLUSTER, lane) };
+      },
+      *range(from) {
+        for (let height = Math.max(1, from); height <= store.syncedHeight(); height++) yield store.get(height)!;
+      },
+    };
+  }
+}
