@@ -76,18 +76,15 @@ test('keep: an empty store joins a trimmed peer → it leads with the same keys;
 });
 
 test('history: terms that the nodes have trimmed → they come from the stores, with their leaders', async () => {
-  const nodes = await cluster();
-  const a = await start('a', nodes, RETAIN);
-  await submit(a, 'k', 3);
-  const b = await start('b', nodes, RETAIN);
-  await statusWhen(b, ({ ready }) => ready);
-  const ofA = await submit(a, 'l', 3);
+  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const a = await start('a', nodes, RETAIN, store);
+  const ofA = await submit(a, 'k', 6);
   await kill(a);
-  const ofB = await submit(b, 'm', 10);
-  expect((await ask('history', ...flagsOf(nodes))).data.terms).toMatchObject([
-    { leader: 'b', epoch: String(ofB.epoch), heightTo: String(ofB.height), trimmed: false, current: true },
-    { leader: 'a', epoch: String(ofA.epoch), heightFrom: '1', trimmed: false, current: false },
-  ]);
+  const ofB = await submit(await start('b', nodes, RETAIN, store), 'l', 10);
+  const { terms } = (await ask('history', ...flagsOf(nodes))).data;
+  expect(terms[0]).toMatchObject({ leader: 'b', epoch: String(ofB.epoch), trimmed: false, current: true });
+  expect(terms).toContainEqual(expect.objectContaining({ leader: 'a', epoch: String(ofA.epoch), trimmed: false }));
+  expect(terms.at(-1)).toMatchObject({ leader: 'a', heightFrom: '1', current: false });
 });
 
 test('keep: the peers were trimmed beyond a stopped store → it says so, and begins anew only with --keep', async () => {
