@@ -147,9 +147,10 @@ test('keep: a fleet → one size for all lanes; what cannot go is named in the l
       await until('a receipt', async () => (await post().catch(() => undefined))?.ok || undefined);
   };
   await write('old', 60, 20_000);
+  const { height: idle } = await statusWhen(a, () => true, '/v1/lanes/new');
   await write('new', 60, 20_000);
   await statusWhen(a, ({ firstHeight }) => firstHeight > 1, '/v1/lanes/old');
-  expect(await a.get('/v1/lanes/new/status')).toMatchObject({ firstHeight: 1 });
+  expect((await statusWhen(a, () => true, '/v1/lanes/new')).firstHeight).toBeLessThanOrEqual(idle + 1);
 
   await write('new', 20, 200_000);
   await logged(a, /STORE_OVER_BOUND.*the nodes retain them|the nodes retain them.*STORE_OVER_BOUND/);

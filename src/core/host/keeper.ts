@@ -43,6 +43,7 @@ interface Seen {
   askedAt: number;
   askedHeight: Height;
   isAsking: boolean;
+  wasAsked?: true;
 }
 
 export class Keeper {
@@ -100,7 +101,11 @@ export class Keeper {
       nowMs: this.nowOf(store),
     }));
     const cuts = planCuts(bound, chains, usedBytes);
-    this.askNodes(lanes.filter((_, at) => cuts[at]!.isHeld));
+    const held = lanes.filter((_, at) => cuts[at]!.isHeld);
+    const waiting = held.filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes');
+    this.askNodes(waiting);
+    // Otherwise the lanes that were asked first would lose new blocks while others keep old ones.
+    if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;
     this.judge(lanes, cuts);
     // All lanes of one round share a transaction.
     await Promise.all(lanes.map(({ store }, at) => cuts[at]!.first > store.first() && store.trim(cuts[at]!.first)));
@@ -116,7 +121,7 @@ export class Keeper {
     return timestamp + now - seen.since;
   }
 
-  /** Only where the nodes' floor is what holds a cut back. A lane without new blocks is asked rarely. */
+  /** For lanes whose cut the nodes' floor holds back. A lane without new blocks is asked rarely. */
   private askNodes(held: readonly KeptLane[]): void {
     const now = this.options.clock.now();
     const due = held
@@ -124,13 +129,12 @@ export class Keeper {
       .filter(
         ({ seen }) => !seen.isAsking && (seen.askedHeight < seen.height || now - seen.askedAt > HOST_TIMES.overBoundMs),
       )
-      .filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes')
       .sort((a, b) => a.seen.askedAt - b.seen.askedAt);
     for (const { needed, seen } of due.slice(0, ASKED_AT_ONCE - this.asking)) {
       Object.assign(seen, { askedAt: now, askedHeight: seen.height, isAsking: true });
       this.asking++;
       void needed.askNodes().finally(() => {
-        seen.isAsking = false;
+        [seen.isAsking, seen.wasAsked] = [false, true];
         this.asking--;
       });
     }
