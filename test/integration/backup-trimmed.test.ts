@@ -82,7 +82,7 @@ const segments = (): string[] =>
 test('backup: of a trimmed store → it begins there, is sound, and is restored with its keys', async () => {
   await hold(11, 20);
   expect([await save(), await save()]).toEqual([10, 0]);
-  expect(await verified()).toMatchObject({ data: { lanes: [{ firstHeight: 11 }], damages: [] }, warnings: [] });
+  expect(await verified()).toMatchObject({ data: { lanes: [{ heightFrom: 11 }], damages: [] }, warnings: [] });
   expect(await read('floor', { backup: at('backup') })).toEqual([11, 20, 10]);
   await expect(read(3, { backup: at('backup') })).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 11 });
   expect(await restored()).toEqual([11, 20]);
@@ -105,7 +105,7 @@ test('backup: the store was trimmed beyond it → it goes on above a gap, says s
   await hold(21, 30);
   await save();
   expect(await verified()).toMatchObject({
-    data: { lanes: [{ firstHeight: 21 }], damages: [] },
+    data: { lanes: [{ heightFrom: 21 }], damages: [] },
     warnings: [expect.stringContaining('blocks 11 to 20')],
   });
   await expect(read(1, { backup: at('backup') })).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 21 });
@@ -125,7 +125,7 @@ test('backup: the store is trimmed while it is read → the backup begins at the
   await hold(11, 20);
   const bend = ({ chains, registry }: BackupSource) => ({ registry, chains: [{ ...chains[0]!, first: 5 }] });
   expect(await save({ bend })).toBe(10);
-  expect(await verified()).toMatchObject({ data: { lanes: [{ firstHeight: 11 }], damages: [] } });
+  expect(await verified()).toMatchObject({ data: { lanes: [{ heightFrom: 11 }], damages: [] } });
 });
 
 test('backup: its newest segment disappears under a running writer → it is written again', async () => {

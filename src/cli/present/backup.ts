@@ -43,7 +43,7 @@ function lanesOf(
 ): {
   lane: string;
   cluster: string | null;
-  firstHeight: Height;
+  heightFrom: Height;
   height: Height;
   missingBlocks: number;
   files: number;
@@ -53,7 +53,7 @@ function lanesOf(
   return chains.map(({ lane, note, segments, begins }, index) => ({
     lane,
     cluster: note ? `${note.cluster}.${note.generation}` : null,
-    firstHeight: firstOf({ segments, begins }),
+    heightFrom: firstOf({ segments, begins }),
     height: headOf({ segments }),
     missingBlocks: sum(
       gapsIn(segments, firstOf({ segments, begins }), headOf({ segments })).map(({ from, to }) => to - from + 1),
@@ -76,7 +76,7 @@ function gapWarnings({ chains }: Catalog): string[] {
   );
 }
 
-const FIRST = number('firstHeight', 'FIRST');
+const FIRST = number('heightFrom', 'FIRST');
 const SNAPSHOT = number('snapshotHeight', 'SNAPSHOT');
 const HELD = [
   LANE,
@@ -116,7 +116,7 @@ export function presentVerified(
   const data = { target, lanes, damages };
   if (found.length === 0) {
     const saved = snapshots.flat().length;
-    const blocks = count(sum(lanes.map(({ firstHeight, height }) => height - firstHeight + 1)), 'block');
+    const blocks = count(sum(lanes.map(({ heightFrom, height }) => height - heightFrom + 1)), 'block');
     return {
       data,
       verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
@@ -154,7 +154,7 @@ export function presentRestored(
   const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,
     cluster: `${note.cluster}.${note.generation}`,
-    firstHeight: first,
+    heightFrom: first,
     height,
     snapshotHeight: snapshot?.height ?? null,
   }));
