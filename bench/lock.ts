@@ -3,9 +3,9 @@
 import { Redis } from 'ioredis';
 import { LockRun } from '../test/support/locks.js';
 import { startRedis } from '../test/support/redis-server.js';
-import { newHome, runSeq } from '../test/support/spawn-seq.js';
 import { quantile } from './harness/statistics.js';
 import { atMost, type Bench } from './harness/words.js';
+import { runNode, SEQ } from './support/program.js';
 
 /** Says the time when it starts, and again when a line of input ends it. */
 const JOB = ['sh', '-c', 'echo "began $(date +%s%3N)"; read -r line; echo "ended $(date +%s%3N)"'];
@@ -17,7 +17,7 @@ export const bench: Bench = {
     const servers = await Promise.all([startRedis(), startRedis(), startRedis()]);
     const clients = servers.map(({ port }) => new Redis(port, '127.0.0.1'));
     const nodes = servers.flatMap(({ url }, at) => ['--node', `r${at + 1}=${url}`]);
-    const contender = (): LockRun => new LockRun(['job', ...nodes, '--ttl', '1s', '--', ...JOB]);
+    const contender = (): LockRun => new LockRun(['job', ...nodes, '--ttl', '2s', '--', ...JOB]);
     const timeOf = async (run: LockRun, word: string): Promise<number> =>
       Number((await run.says(new RegExp(`${word} (\\d+)\n`)))[1]);
     /** When the lease has ended on a quorum. */
@@ -27,7 +27,7 @@ export const bench: Bench = {
     };
     const runs: LockRun[] = [];
     try {
-      await runSeq(newHome(), ['cluster', 'init', ...nodes]);
+      await runNode([SEQ, 'cluster', 'init', ...nodes]);
       runs.push(contender());
       await timeOf(runs[0]!, 'began');
       for (const after of ['a clean end', 'the lease of a killed holder']) {

@@ -31,6 +31,8 @@ export const LONG = {
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/integration/lock.test.ts': LEASES,
+  'test/model/locks.test.ts': SEARCH,
+  'test/integration/example-postgres.test.ts': LEASES,
   'test/integration/fence.test.ts': COMMANDS,
   'test/model/roster.test.ts': SEARCH,
   'test/chaos/chaos.test.ts': SEARCH,

@@ -22,7 +22,7 @@ const SAID: [string, RegExp][] = [
   ['seq cluster init', /cluster .* on 3 nodes/],
   ['seq submit', /3 items are sequenced/],
   ['seq stream tail --items', /0\tbuy 3\n.*1\tsell 1\n.*2\tbuy 7/],
-  ['curl', /\{"height":\d+,"index":0,"epoch":\d+\}/],
+  ['curl', /\{"height":\d+,"index":0,"epoch":\d+,"fence":"\d+"\}/],
   ['seq stream verify', /no violation on 3 of 3 nodes/],
   ['sleep 4', /seq-b leads under epoch/],
   ['seq history', /seq-b/],

@@ -1,7 +1,11 @@
 // `seq lock` as a process on real servers, for tests and benchmarks. It runs without a terminal, wherever the test runs.
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { bin, environment, newHome } from './spawn-seq.js';
+import { resolve as fromRoot } from 'node:path';
+
+/** Tests and benchmarks start in the root of the package. A benchmark is bundled, so this file's place says nothing. */
+const bin = fromRoot('bin/run.js');
+const NO_SETTINGS = { PATH: process.env['PATH'], XDG_CONFIG_HOME: '/nonexistent', XDG_STATE_HOME: '/nonexistent' };
 
 export class LockRun {
   stdout = '';
@@ -14,7 +18,7 @@ export class LockRun {
 
   /** `args`: all that follows `seq lock`. */
   constructor(args: readonly string[], env: Record<string, string> = {}) {
-    const options = { env: environment((home ??= newHome()), env), detached: true };
+    const options = { env: { ...NO_SETTINGS, ...env }, detached: true };
     this.child = spawn(process.execPath, [bin, 'lock', ...args], options);
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
     this.child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
@@ -68,8 +72,6 @@ export class LockRun {
     this.child.kill(signal);
   }
 }
-
-let home: string | undefined;
 
 /** False for a process that is gone, or that only waits for its parent to notice. */
 export function isAlive(pid: number | string): boolean {

@@ -47,6 +47,8 @@ export async function acquire(options: LeaseOptions, { waitMs, signal, isFinal }
   const { name, nodes, clock, random } = options;
   const giveUpAt = clock.now() + waitMs;
   let woken = new AbortController();
+  // A release is missed until the subscription stands, so the first polls come sooner.
+  let pollMs = RETRY_MS;
   try {
     for (let undecided = 0; ;) {
       signal.throwIfAborted();
@@ -64,7 +66,8 @@ export async function acquire(options: LeaseOptions, { waitMs, signal, isFinal }
       // Contenders that act on the same hint would split the vote again, so they draw lots.
       const lotMs = random.unit() * Math.min(POLL_MS, 2 ** (undecided + 2));
       if (!isDecided) await pause(clock, Math.min(leftMs, lotMs, inMsOf(obstacle)), signal);
-      else await pause(clock, Math.min(leftMs, POLL_MS, inMsOf(obstacle) + 1), AbortSignal.any([signal, woken.signal]));
+      else await pause(clock, Math.min(leftMs, pollMs, inMsOf(obstacle) + 1), AbortSignal.any([signal, woken.signal]));
+      pollMs = Math.min(POLL_MS, 1.5 * pollMs);
     }
   } finally {
     nodes.listen(null);
