@@ -3,10 +3,17 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
-import { ask, Replicas } from '../support/replicas.js';
+import { ask as askOnly, Replicas } from '../support/replicas.js';
+import { schemaProblems } from '../support/schemas.js';
 import { newHome } from '../support/spawn-seq.js';
 
 endAllAfterEach();
+
+async function ask(...args: string[]) {
+  const answer = await askOnly(...args);
+  expect(schemaProblems(answer)).toEqual([]);
+  return answer;
+}
 
 function flip(path: string): void {
   const bytes = readFileSync(path);

@@ -93,9 +93,10 @@ export const asCount = (text: string, what: string): number => parseCount(text, 
 export const asSnapshotEvery = (text: string, what: string): SnapshotEvery => {
   const never = { blocks: Infinity, ms: Infinity };
   if (text === 'never') return never;
-  const every = /^\d+$/.test(text) ? { blocks: parseCount(text, what) } : { ms: parseDuration(text, what) };
-  if (Object.values(every)[0] === 0) throw badValue(what, text, 'a number of blocks above 0, a duration, or never');
-  return { ...never, ...every };
+  if (/^[1-9]\d*$/.test(text)) return { ...never, blocks: parseCount(text, what) };
+  const ms = /^\d/.test(text) ? parseDuration(text, what) : 0;
+  if (ms === 0) throw badValue(what, text, 'a number of blocks above 0, a duration like 10m, or never');
+  return { ...never, ms };
 };
 export const asList = (text: string): string[] =>
   text
