@@ -34,7 +34,7 @@ export class Gathering {
     const blocks = Math.min(MOST_BLOCKS, retained * RETAINED_SHARE);
     // One slow round must not lengthen the pause: at the usual pace, too many blocks would gather in it.
     const ms = Math.min(TIMES.gatherMs, blocks * Math.min(intervalMs, last.intervalMs));
-    if (ms < 1 || ms < 2 * intervalMs) return undefined;
+    if (blocks === 0 || ms < 1 || ms < 2 * intervalMs) return undefined;
     let end!: () => void;
     const over = new Promise<void>((resolve) => {
       const cancel = this.clock.after(ms, () => this.end());
