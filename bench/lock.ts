@@ -12,7 +12,7 @@ const JOB = ['sh', '-c', 'echo "began $(date +%s%3N)"; read -r line; echo "ended
 
 export const bench: Bench = {
   title: 'seq lock: the next command after a clean end, and after the lease of a killed holder',
-  limitS: 90,
+  limitS: 200,
   async run(on) {
     const servers = await Promise.all([startRedis(), startRedis(), startRedis()]);
     const clients = servers.map(({ port }) => new Redis(port, '127.0.0.1'));

@@ -3,8 +3,9 @@ import { hostname } from 'node:os';
 import { systemTime, type Deadlines } from '../../core/adapters/lock/job-processes.js';
 import { Job, type JobEnd } from '../../core/adapters/lock/job.js';
 import { familyOf, generationOf } from '../../core/format/generation.js';
+import { levelOf } from '../../core/format/level.js';
 import { hintLaneOf } from '../../core/format/lock-names.js';
-import { isDenied, notGranted, obstacleText } from '../../core/lock/errors.js';
+import { isDenied, notGranted, obstacleText, upgradeUnfinished } from '../../core/lock/errors.js';
 import { acquire, Lease, type Obstacle } from '../../core/lock/lease.js';
 import { LockNodes } from '../../core/lock/lock-nodes.js';
 import type { Operator } from '../../core/nodes/audit-record.js';
@@ -13,7 +14,7 @@ import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { givenEnvironment } from '../support/environment.js';
 import { divertSignals } from '../support/interrupt.js';
 import { requireCluster } from './lanes.js';
-import type { Cluster } from './open-cluster.js';
+import { acceptedViews, type Cluster } from './open-cluster.js';
 
 export interface LockRequest {
   name: string;
@@ -44,6 +45,7 @@ export async function waitForLock(request: LockRequest): Promise<HeldLock> {
   for (;;) {
     const cluster = await request.open();
     requireCluster(cluster);
+    if (levelOf(acceptedViews(cluster)) > (cluster.configuration?.settings.level ?? 1)) throw upgradeUnfinished();
     const nodes = lockNodesOf(cluster, request);
     const isFinal = (obstacle: Obstacle): boolean => {
       if (isDenied(obstacle) || wasRecovered(obstacle, cluster)) return true;

@@ -21,6 +21,18 @@ export function requireLockName(name: string): void {
   });
 }
 
+/** `seq cluster upgrade` has marked the nodes, and no leader has put the level into the configuration yet. */
+export function upgradeUnfinished(): SeqError {
+  return new SeqError({
+    code: 'FORMAT_TOO_LOW',
+    exit: EXIT.precondition,
+    message: 'seq lock needs format level 2, and no leader has finished the upgrade to it yet',
+    why: 'until a leader records the level, a restarted node could forget a lock unnoticed',
+    changed: 'nothing',
+    next: [advice('run a sequencer of the default lane until it has led once (seq run …)'), seq('status')],
+  });
+}
+
 export function obstacleText(name: string, obstacle: Obstacle): string {
   if (obstacle.state === 'no-quorum')
     return `no quorum of nodes can grant lock ${name}${refusalsText(obstacle.answers)}`;
