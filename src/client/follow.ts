@@ -7,7 +7,7 @@ import { cursorLost } from '../core/format/cursor.js';
 import { genesisHash } from '../core/format/block.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import { familyOf } from '../core/format/generation.js';
-import type { ErrorWord } from '../core/base/http-answer.js';
+import type { SequencerError } from '../core/base/http-answer.js';
 import { fetchFromPeer } from '../core/nodes/peer-feed.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/ports.js';
@@ -87,8 +87,8 @@ async function* readFeeds(
       const { height } = at;
       const idleMs = isAhead ? Math.min(range.idleMs, Math.max(1, patience.leftMs)) : range.idleMs;
       const openedAt = performance.now();
-      let refusal: ErrorWord | undefined;
-      const onRefusal = (word: ErrorWord): void => sequencers.forwarding.heed(url, (refusal = word));
+      let refusal: SequencerError | undefined;
+      const onRefusal = (error: SequencerError): void => sequencers.forwarding.noteMove(url, (refusal = error));
       const { token, tls } = sequencers.access;
       const to = range.to === Infinity ? undefined : range.to;
       try {
@@ -165,7 +165,7 @@ function aboveHead({ seen, after }: Range, head: Height): SeqError {
   });
 }
 
-function notForReading(url: string, { message, why }: ErrorWord): SeqError {
+function notForReading(url: string, { message, why }: SequencerError): SeqError {
   const said = `${message} (${why})`;
   const parts = { message: `${url} refused the token`, why: said, next: [] };
   return new SeqError({ code: 'TOKEN_SCOPE', exit: EXIT.denied, changed: 'nothing', ...parts });

@@ -1,6 +1,6 @@
 // The confirmed head: asks the leader, and waits for one. Calls that wait share one request.
 import { EXIT, SeqError } from '../core/base/errors.js';
-import { errorWord, inBetween, parseObject } from '../core/base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../core/base/http-answer.js';
 import { httpCall } from '../core/base/http-call.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
 import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
@@ -135,8 +135,8 @@ async function askHead(
   });
   if (answer.outcome !== 'answered') return answer.why;
   const said = parseObject(answer.body);
-  const error = errorWord(said);
-  if (error) forwarding.heed(url, error);
+  const error = sequencerErrorOf(said);
+  if (error) forwarding.noteMove(url, error);
   if (error) return `${error.message} (${error.why})`;
   const { height, hash, epoch } = said ?? {};
   return answer.status === 200 &&
@@ -145,7 +145,7 @@ async function askHead(
     typeof hash === 'string' &&
     /^[0-9a-f]{64}$/.test(hash)
     ? { height: height as number, hash, epoch: epoch as number }
-    : inBetween(answer);
+    : describeForeignAnswer(answer);
 }
 
 function notConfirmed(giveUpMs: number, why: string): SeqError {

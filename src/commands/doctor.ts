@@ -129,12 +129,12 @@ async function withCheckup(
   return { id: node.id, url: node.url, view, checkup, diskFreeBytes };
 }
 
-/** What the judge says of a node names it already. */
+/** A finding of `seq status` about a node already names the node. */
 function whatIsWrong({ node, what }: DoctorFinding): string {
   return node !== '' && what.startsWith(node) ? what : `${node || 'cluster'}: ${what}`;
 }
 
-/** What the judge says comes first, then the fix of each finding. The doctor does not send anybody to the doctor. */
+/** The steps of `seq status` come first, then the fix of each finding. A step that runs `seq doctor` is left out. */
 function nextOf(judged: readonly NextStep[], findings: readonly DoctorFinding[]): NextStep[] {
   const fixes = findings.flatMap(({ severity, fix }) => (severity === 'INFO' || fix === null ? [] : [fix]));
   return distinct([...judged, ...fixes]).filter((step) => !isSeq(step, 'doctor') || step.flags['acl'] === true);

@@ -1,6 +1,6 @@
 // Is a process of a lab up? Something must answer on its port, and it must be the process that was started. A port is
-// picked before it is bound, so another lab's server may answer there. Whoever answers states its pid, and only the pid
-// of our process counts.
+// picked before it is bound, so another lab's server may answer there. The server that answers states its pid, and only
+// the pid of our process counts.
 import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import { getJson } from './http-get.js';

@@ -10,8 +10,8 @@ const HIGHEST = 31_999;
 const ATTEMPTS = 200;
 
 /**
- * A loopback port on which nobody listens now, and which is not in `taken`. It may be taken a moment later: whoever
- * binds it must expect an error.
+ * A loopback port on which nobody listens now, and which is not in `taken`. It may be taken a moment later: the process
+ * that binds it must expect an error.
  */
 export async function freePort(taken: ReadonlySet<number> = new Set()): Promise<number> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {

@@ -264,11 +264,17 @@ export function addEvents(
 ): readonly WatchEvent[] {
   let out = events;
   for (const change of found) {
-    const twin = out
+    const earlier = out
       .slice(0, 12)
       .find((one) => one.kind === change.kind && one.text === change.text && now.at - one.at < MERGE_MS);
-    const event: WatchEvent = { ...change, ...now, seq: (out[0]?.seq ?? 0) + 1, count: (twin?.count ?? 0) + 1, facts };
-    out = [event, ...(twin === undefined ? out : out.filter((one) => one !== twin))].slice(0, EVENT_LIMIT);
+    const event: WatchEvent = {
+      ...change,
+      ...now,
+      seq: (out[0]?.seq ?? 0) + 1,
+      count: (earlier?.count ?? 0) + 1,
+      facts,
+    };
+    out = [event, ...(earlier === undefined ? out : out.filter((one) => one !== earlier))].slice(0, EVENT_LIMIT);
   }
   return out;
 }

@@ -153,7 +153,7 @@ function onVisiblePanel(state: WatchState): WatchState {
 
 function probed(data: Data, { probe, askedAt, at }: Extract<WatchInput, { type: 'probed' }>, options: Judging): Data {
   const { firstTry } = probe;
-  // A healthy node that was busy for a moment: told, and no alarm.
+  // A healthy node that was busy for a moment is mentioned, but raises no alarm.
   const late: Change[] =
     firstTry === undefined || data.view === null
       ? []

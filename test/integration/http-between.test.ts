@@ -57,7 +57,7 @@ const OWN: [name: string, answer: OwnAnswer, told: RegExp][] = [
   ['401 of its own', { status: 401, headers: HTML, body: page('Authorization Required') }, /401.*Authorization/],
   ['403', { status: 403, headers: HTML, body: page('Forbidden') }, /403.*Forbidden/],
   ['404', { status: 404, headers: HTML, body: page('Not Found') }, /404.*Not Found/],
-  ['an empty body', { status: 200 }, /200.*without a word/],
+  ['an empty body', { status: 200 }, /200.*without any text/],
   ['half a JSON', { status: 200, headers: { 'content-type': 'application/json' }, body: '{"hei' }, /200.*\{"hei/],
   [
     'JSON of its own',
@@ -78,7 +78,7 @@ describe('submit', () => {
       const done = await submit(proxy.url, 'a\nb\n', { onProgress: (progress) => waiting.push(progress.waiting) });
       expect([done.items, texts(api)]).toEqual([2, ['a', 'b']]);
       expect(waiting.find((text) => text !== '')).toMatch(told);
-      expect(waiting.find((text) => text !== '')).toMatch(/somebody in between/);
+      expect(waiting.find((text) => text !== '')).toMatch(/a proxy or another server/);
     },
   );
 
@@ -116,7 +116,7 @@ describe('submit', () => {
     await expect(failed).rejects.toMatchObject({
       code: 'BODY_TOO_LARGE',
       exit: 65,
-      message: expect.stringMatching(/line 2 .*somebody in between/),
+      message: expect.stringMatching(/line 2 .*more than a proxy accepts/),
       why: expect.stringMatching(/413.*Request Entity Too Large/),
       changed: 'some',
       next: [expect.stringMatching(/limit/), expect.anything()],
@@ -189,7 +189,7 @@ describe('forwarding', () => {
       status: 413,
       code: 'BODY_TOO_LARGE',
       retryable: false,
-      why: expect.stringMatching(/somebody in between.*413.*Too Large/),
+      why: expect.stringMatching(/a proxy or another server.*413.*Too Large/),
     });
     const lines = Array.from({ length: 500 }, (_, at) => `line ${at} `.padEnd(60, 'x'));
     expect((await submit(server.url, `${lines.join('\n')}\n`)).items).toBe(500);
@@ -231,7 +231,7 @@ describe('reading', () => {
     await expect(read()).rejects.toMatchObject({
       code: 'PEER_UNREACHABLE',
       retryable: true,
-      message: expect.stringMatching(/somebody in between/),
+      message: expect.stringMatching(/a proxy or another server/),
       why: expect.stringMatching(told),
     });
     const status = await askStatus(proxy.url, {}, 1000);

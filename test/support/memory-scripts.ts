@@ -37,7 +37,7 @@ import {
   type MemoryRecord,
 } from './memory-state.js';
 import { doubtAfterAdmission, doubtAfterClaim, lockScript, type LockMutant } from './memory-locks.js';
-import { withLastWords } from '../../src/core/format/last-word.js';
+import { withEndedAsAbsent } from '../../src/core/format/final-record.js';
 
 export interface MemoryIdentity {
   /** `<clusterId>.<generation>`. */
@@ -1015,7 +1015,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (record?.level !== undefined) view.level = record.level;
   if (newer !== '') Object.assign(view, { admission: 'foreign', admissionWhy: newer, config: '', newer: true });
   if (stray !== '') view.strayConfig = record!.config;
-  return withLastWords(view);
+  return withEndedAsAbsent(view);
 }
 
 /** The record `<id>+` lives by the record of its process. */

@@ -95,7 +95,7 @@ export function agreedBy(
   return { ...(agreed ?? firstSettings(given)), ...working };
 }
 
-/** What `--adopt-nodes` agrees on without being told. '' when every setting was named. */
+/** What `--adopt-nodes` agrees on by default. '' when every setting was named. */
 export function adoptedDefaults(given: AgreedGiven): string {
   const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');
   if (defaults.length === 0) return '';

@@ -105,7 +105,7 @@ export class RunningBackup {
   private failed(code: string, why: string): void {
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
-    // The target may have been lost, so nothing more is trimmed on its word.
+    // The target may have been lost, so it no longer justifies trimming any block.
     this.saved.clear();
   }
 

@@ -132,7 +132,7 @@ function loopUtilization(): () => number {
  */
 function onUnexpected(fail: (error: SeqError) => void): () => void {
   const listener = (cause: unknown): void => {
-    // A failed commit also rejects a promise that lmdb gives to nobody. Whoever wrote reports the failure.
+    // A failed commit also rejects a promise internal to lmdb. The caller of the write reports the failure.
     if (cause instanceof Error && 'commitError' in cause) return void commitReason(cause);
     fail(
       new SeqError({

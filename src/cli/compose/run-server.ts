@@ -1,5 +1,5 @@
-// The HTTP server of `seq run`: it listens, finds the address that others are told, and watches whether the leaders of
-// its lanes can be reached.
+// The HTTP server of `seq run`: it listens, finds the address to announce, and watches whether the leaders of its lanes
+// can be reached.
 import type { HostFacts } from '../../core/format/presence.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';

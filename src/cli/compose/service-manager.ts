@@ -1,8 +1,7 @@
-// What the service manager of this machine is told (sd_notify): that the sequencer serves, that its main loop turns,
-// and that it stops. Only under a manager that asks for it, by NOTIFY_SOCKET.
-// That socket takes datagrams, which Node cannot send, and `systemd-notify` can. To start a program costs the main loop
-// a millisecond or more. So one shell is started once, and a message is a line in its pipe. When this process dies, the
-// pipe ends, and the shell with it.
+// Notifies the service manager of this machine (sd_notify) that the sequencer serves, that its main loop turns, and
+// that it stops. Only under a manager that asks for it, by NOTIFY_SOCKET. That socket takes datagrams, which Node
+// cannot send, and `systemd-notify` can. To start a program costs the main loop a millisecond or more. So one shell is
+// started once, and a message is a line in its pipe. When this process dies, the pipe ends, and the shell with it.
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 

@@ -50,7 +50,7 @@ export function labRows(): ProcessRow[] {
   }
 }
 
-/** For whoever judges the cluster: its members, and the listed nodes that are none. */
+/** For commands that judge the cluster: its members, and the listed nodes that are not members. */
 export function everyNamed({ nodes, strangers }: Pick<Cluster, 'nodes' | 'strangers'>): NodePort[] {
   return [...nodes, ...strangers.map(({ port }) => port)];
 }

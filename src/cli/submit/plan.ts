@@ -22,7 +22,7 @@ export interface SubmitInput {
   env: NodeJS.ProcessEnv;
   signal: AbortSignal;
   warning: (text: string) => void;
-  /** Something about the input that must be told before the first item of it is sent. */
+  /** Something about the input that must be reported before its first item is sent. */
   caution: (text: string) => void;
 }
 
@@ -123,7 +123,7 @@ async function ownPrefix(source: SourceIdentity, { text, signal }: SubmitInput):
   return text ? `t-${prefix}` : prefix;
 }
 
-/** A file is looked through first, so that its form is told before its first item. A pipe can be read only once. */
+/** A file is looked through first, so that its form is reported before its first item. A pipe can be read only once. */
 async function chunksOf(source: SourceIdentity, input: SubmitInput): Promise<AsyncIterable<Buffer>> {
   const read = (): AsyncIterable<Buffer> => {
     const chunks = source.path === '' ? (process.stdin as AsyncIterable<Buffer>) : readSource(source);

@@ -58,7 +58,7 @@ export class SeqError extends Error {
   readonly changedNodes: string[];
   /** What to do next, as lines. They do not name a cluster. */
   readonly next: string[];
-  /** The same as values, for whoever passes them on or shows them for a cluster. */
+  /** The same as values, for code that passes them on or renders them for a cluster. */
   readonly steps: readonly NextStep[];
   readonly retryable: boolean;
 
@@ -76,7 +76,7 @@ export class SeqError extends Error {
     this.changedNodes = parts.changedNodes ?? [];
     this.steps = parts.next.map((step) => (typeof step === 'string' ? advice(step) : step));
     this.next = stepTexts(this.steps);
-    // A step may quote an address as it was typed. Whoever prints the whole error must not print that.
+    // A step may quote an address as it was typed. A password in it must not appear when the whole error is printed.
     Object.defineProperty(this, 'steps', { enumerable: false });
     this.retryable = parts.retryable ?? false;
   }

@@ -1,12 +1,12 @@
-// Whose word is an answer? Only a sequencer's own JSON is its word: receipts, blocks, its status, or the envelope of
-// its errors. Proxies, balancers and login pages answer too. What they say is named with its status and its first
-// words, and decides nothing.
+// Tells a sequencer's reply from a proxy's. Only a sequencer's own JSON is trusted: receipts, blocks, its status, or
+// its error envelope. An answer from a proxy, load balancer or login page is reported with its status and the start of
+// its text, and never counts as a sequencer's decision.
 import type { HttpAnswer } from './http-call.js';
 
 export type Answered = Extract<HttpAnswer, { outcome: 'answered' }>;
 
-/** The error that a sequencer tells. */
-export interface ErrorWord {
+/** The error in a sequencer's JSON envelope. */
+export interface SequencerError {
   code: string;
   message: string;
   why: string;
@@ -26,7 +26,7 @@ export function parseObject(body: Buffer | string): Record<string, unknown> | un
 }
 
 /** A sequencer's envelope always has these fields. The JSON errors of gateways have others. */
-export function errorWord(value: Record<string, unknown> | undefined): ErrorWord | undefined {
+export function sequencerErrorOf(value: Record<string, unknown> | undefined): SequencerError | undefined {
   const error = value?.['error'];
   if (typeof error !== 'object' || error === null) return undefined;
   const { code, message, why, retryable } = error as Record<string, unknown>;
@@ -40,34 +40,40 @@ export function errorWord(value: Record<string, unknown> | undefined): ErrorWord
 }
 
 /**
- * True when a request with this answer of somebody in between certainly did not reach a sequencer. A proxy refuses with
- * 3xx and 4xx before it passes a request on. With any other status it may have passed it on first.
+ * True when a proxy's answer proves that the request did not reach a sequencer. A proxy refuses with 3xx and 4xx before
+ * it passes a request on. With any other status it may have passed it on first.
  */
 export function refusedOnTheWay({ status }: Pick<Answered, 'status'>): boolean {
   return status >= 300 && status < 500;
 }
 
-/** `somebody in between answered 502, text/html: "Bad Gateway"`. */
-export function inBetween({ status, headers, body }: Pick<Answered, 'status' | 'headers' | 'body'>): string {
+/**
+ * Describes an answer that is not a sequencer's: `a proxy or another server answered 502, text/html: "Bad Gateway"`.
+ */
+export function describeForeignAnswer({
+  status,
+  headers,
+  body,
+}: Pick<Answered, 'status' | 'headers' | 'body'>): string {
   const type = headers['content-type']?.split(';', 1)[0]?.trim() ?? '';
-  const words = firstWords(body);
+  const words = excerptOf(body);
   return (
-    `somebody in between answered ${status}` +
+    `a proxy or another server answered ${status}` +
     (type === '' ? '' : `, ${type.slice(0, 60)}`) +
-    (words === '' ? ', without a word' : `: "${words}"`) +
+    (words === '' ? ', without any text' : `: "${words}"`) +
     (headers.location === undefined ? '' : `; it names ${headers.location.slice(0, 200)}`)
   );
 }
 
-const MOST_WORDS = 80;
+const MAX_EXCERPT_LENGTH = 80;
 
 /** What a person would read first: the text of a page without its tags. */
-function firstWords(body: Buffer): string {
+function excerptOf(body: Buffer): string {
   const text = body
     .toString('utf8', 0, 4096)
     .replace(/<(script|style|head)\b[\s\S]*?<\/\1>/gi, ' ')
     .replace(/<[^>]*>/g, ' ')
     .replace(/[\s\p{C}]+/gu, ' ')
     .trim();
-  return text.length > MOST_WORDS ? `${text.slice(0, MOST_WORDS)}…` : text;
+  return text.length > MAX_EXCERPT_LENGTH ? `${text.slice(0, MAX_EXCERPT_LENGTH)}…` : text;
 }

@@ -232,7 +232,7 @@ export interface ChainStore {
   onKeyInDoubt?(listener: () => void): void;
   /** True while what it remembers of keys is made anew: then it knows of no key that it is unknown. */
   readonly keysInDoubt?: boolean;
-  /** The listener is told what was wrong with remembered keys, first of this block, once it is right. */
+  /** The listener is called once damaged keys are repaired, with what was wrong and the first block affected. */
   onKeysRepaired?(listener: (height: Height, what: string) => void): void;
   /** The lowest floor f so that blocks f+1…head keep within both limits (exact). At least first − 1. */
   retainedFloor(limits: { blocks: number; bytes: number }): Height;
@@ -333,7 +333,7 @@ export type SubmitOutcome =
   | { outcome: 'unknown'; why: string };
 
 /**
- * The state of a node as one sequencer sees it. A follower has the node's own word on its admission, or none
+ * The state of a node as one sequencer sees it. A follower has the node's own report of its admission, or none
  * (`unknown`, `refused`). A leader has the node's standing in its term.
  */
 export type SeenNodeState = 'unknown' | 'refused' | AdmissionState | Standing;

@@ -1,6 +1,6 @@
 // `seq snapshot`: asks sequencers to take a snapshot now, and reports what each did. Every sequencer keeps its own,
 // so one that fails does not hold up the others.
-import { errorWord, inBetween, parseObject } from '../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
 import { httpCall, type HttpAnswer } from '../base/http-call.js';
 import { digestOfSnapshot, heightOfSnapshot, isSnapshotId } from '../format/snapshot.js';
 import { askStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
@@ -70,8 +70,11 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
     const snapshot = { height: heightOfSnapshot(id), digest: digestOfSnapshot(id) };
     return { ...who, snapshot: { ...snapshot, files: Number(files), bytes: Number(bytes) }, error: null };
   }
-  const unanswered = { code: 'NO_SEQUENCER', why: answer.outcome === 'answered' ? inBetween(answer) : answer.why };
-  const { code, why } = errorWord(body) ?? unanswered;
+  const unanswered = {
+    code: 'NO_SEQUENCER',
+    why: answer.outcome === 'answered' ? describeForeignAnswer(answer) : answer.why,
+  };
+  const { code, why } = sequencerErrorOf(body) ?? unanswered;
   const error = code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'it runs an earlier release' } : { code, why };
   return { ...who, snapshot: null, error };
 }

@@ -133,7 +133,7 @@ export interface Judged {
   lanes: Lanes;
   /** The newest change of each lane that may count, by the nodes that did not answer. At least that of `lanes`. */
   possible: Lanes;
-  /** The newest change of each lane, whoever wrote it. */
+  /** The newest change of each lane, regardless of its author. */
   highest: Lanes;
 }
 

@@ -44,7 +44,7 @@ export interface FuelVerdict {
   class: FuelClass;
   /** The other classes that also apply, worst first. */
   also: FuelClass[];
-  /** Null when this cannot be told. */
+  /** Null when this cannot be determined. */
   committed: boolean | null;
   n: number;
   quorum: number;

@@ -10,7 +10,7 @@ interface FuelDifference {
   height: FuelHeight;
   /**
    * lacks: it has no entry there. other: its bytes differ. duplicate: it has the bytes twice, or beside other bytes.
-   * unknown: cannot be told.
+   * unknown: cannot be determined.
    */
   kind: 'lacks' | 'other' | 'duplicate' | 'unknown';
   node: string;

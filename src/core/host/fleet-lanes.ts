@@ -9,7 +9,7 @@ import { lanePattern } from '../fleet/pattern.js';
 import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
-import { describeTwin } from '../nodes/twin.js';
+import { describeDuplicate } from '../nodes/duplicate-id.js';
 import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
@@ -34,7 +34,7 @@ export class FleetLanes implements LaneSource {
 
   constructor(private readonly host: HostParts) {
     const { settings, ports, instance, lanes, turns } = host;
-    const { id, timing, capacity, priority, pid, seeksNodes, rushLanes } = settings;
+    const { id, timing, capacity, priority, pid, seeksNodes, busyLanes } = settings;
     const { clock, cluster, utilization } = ports;
     const { nodes, limitMs, openLaneNode } = cluster;
     this.fits = lanePattern(settings.lanes);
@@ -42,7 +42,7 @@ export class FleetLanes implements LaneSource {
     this.process = new FleetProcess({
       ...{ id, instance, timing, capacity, priority, pid, clock, pattern: settings.lanes, host: settings.hostname },
       ...(utilization && { utilization }),
-      ...(rushLanes !== undefined && { rushLanes }),
+      ...(busyLanes !== undefined && { busyLanes }),
       url: () => host.server()?.url ?? '',
       home: () => this.members(),
       processPort: (node) => node.inLane!(PROCESS_LANE),
@@ -52,7 +52,7 @@ export class FleetLanes implements LaneSource {
       handed: (lane, result) => this.tellHanded(lane, result),
       drainAsked: (by) => this.drain.order(by),
       drainUndone: (by) => this.drain.undo(by),
-      duplicate: (other) => host.fail(fatalError('DUPLICATE_ID', describeTwin(other), other)),
+      duplicate: (other) => host.fail(fatalError('DUPLICATE_ID', describeDuplicate(other), other)),
     });
     this.drain = new Drain(host, this.process);
   }

@@ -108,8 +108,8 @@ export class Host {
     const stopWatchingStore = this.watchStore();
     supervisor?.ready(() => this.loopAgeMs());
     const left = Promise.race([this.source.leave(asked), aborted(failed)]);
-    // A service manager limits the time after it was told of the stop, and an operator's drain has no limit. So it is
-    // told at the signal, or when the drain is over. A timer lets the release of the locks go first.
+    // A service manager limits the time after it is notified of the stop, and an operator's drain has no limit. So it
+    // is notified at the signal, or when the drain is over. A timer lets the release of the locks go first.
     void Promise.race([aborted(asked), left]).then(() => this.ports.clock.after(0, () => supervisor?.stopping()));
     await left;
     watching.abort();

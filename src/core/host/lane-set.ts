@@ -52,7 +52,7 @@ export class LaneSet<L extends RunningLane> {
     return this.slots.get(lane)?.running ?? undefined;
   }
 
-  /** After `stop` they are still here, so that their callers are told that the process stops. */
+  /** After `stop` they are still here, so that their callers learn that the process stops. */
   running(): readonly { name: string; lane: L }[] {
     return (this.runningNow ??= [...this.slots].flatMap(([name, { running }]) =>
       running ? [{ name, lane: running }] : [],

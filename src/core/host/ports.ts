@@ -53,7 +53,7 @@ export interface HostSettings extends LaneSettings {
   /** How long a signal lets it hand lanes over, before the ordinary stop. */
   drainTimeoutMs: number;
   /** How many changes of leader in a second are a burst (host/fleet/pace.ts). */
-  rushLanes?: number;
+  busyLanes?: number;
 }
 
 /** The cluster as the process found it at its start: in the lane of --lane, or in the default lane. */
@@ -94,7 +94,7 @@ export type HostLog = Pick<SeqLog, 'event' | 'laneEvent' | 'line'>;
 export interface HostPorts extends LanePorts {
   cluster: HostCluster;
   log: HostLog;
-  /** A lane's chain in the host's one store. Whoever closes that store closes the chains that are still open. */
+  /** A lane's chain in the host's one store. Closing that store closes the chains that are still open. */
   openStore(identity: ClusterIdentity, agreed: AgreedSettings): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */
   keepRegistry?(copy: RegistryCopy): Promise<void>;
@@ -123,7 +123,7 @@ export interface RosterStore {
 }
 
 export interface HostServer {
-  /** The address that other hosts are told. '' when there is none that they could use. */
+  /** The address that is announced to other hosts. '' when there is none that they could use. */
   readonly url: string;
   observe(event: SeqEvent, lane: string): void;
   /** Who waits for this process now. */
@@ -133,7 +133,7 @@ export interface HostServer {
   close(): Promise<void>;
 }
 
-/** Whoever started the process. */
+/** The supervisor that started the process. */
 export interface Supervisor {
   /** The host serves. `loopAgeMs`: the time since its event loop last ran a timer. */
   ready(loopAgeMs: () => number): void;

@@ -9,8 +9,8 @@ import type { OwnFailure } from './presence.js';
 export class Failure {
   /** Resolves with the first failure. */
   readonly error: Promise<SeqError>;
-  /** What the last presence record tells of it. */
-  lastWord: OwnFailure | null = null;
+  /** The failure as the final presence record announces it. */
+  announced: OwnFailure | null = null;
   private settle!: (error: SeqError) => void;
 
   /** `epoch`: of the term under way, or 0. */
@@ -25,10 +25,10 @@ export class Failure {
     const detail = cause instanceof Error ? `${reason}: ${cause.message}` : reason;
     this.emit({ type: 'fatal-error', code, reason: detail });
     const error = fatalError(code, detail, cause);
-    if (leavesLastWord(code)) {
+    if (isAnnounced(code)) {
       // The message of a store's error says what failed, its `why` says what the disk answered.
       const said = error === cause ? `${error.why} (${error.message})` : error.message;
-      this.lastWord ??= { code: error.code, reason: said, epoch: this.epoch() };
+      this.announced ??= { code: error.code, reason: said, epoch: this.epoch() };
     }
     this.settle(error);
   }
@@ -117,6 +117,6 @@ export function otherProducer(message: string): SeqError {
 }
 
 /** False where the record under this id is another process's, or the nodes are no longer this sequencer's. */
-function leavesLastWord(code: ErrorCode): boolean {
+function isAnnounced(code: ErrorCode): boolean {
   return code !== 'DUPLICATE_ID' && code !== 'CLUSTER_RECOVERED' && code !== 'LANE_REMOVED';
 }

@@ -14,9 +14,9 @@ import type { Inbox } from './lead/inbox.js';
 
 export interface SequencerOptions {
   id: string;
-  /** Members that this process was not told of are added at the end. */
+  /** Members that are not in this process's node list are added at the end. */
   nodes: NodePort[];
-  /** Opens a member that this process was not told of, with the credentials of the others. */
+  /** Opens a member that is not in this process's node list, with the credentials of the others. */
   openNode?: (member: { id: string; url: string }) => Promise<NodePort>;
   /**
    * Whether `nodes` may become the first configuration of a cluster that knows none, because the first release made
@@ -31,7 +31,7 @@ export interface SequencerOptions {
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
   chosen?: ChosenSettings;
-  /** Why its store must not lead a lane with these settings; '' when it may. It is told of every configuration. */
+  /** Why its store must not lead a lane with these settings; '' when it may. It is called with every configuration. */
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
   /** The agreed setting of this name, as it was at the start. */
   lossless?: string | undefined;

@@ -3,7 +3,7 @@
 import { genesisHash } from '../format/block.js';
 import { familyOf } from '../format/generation.js';
 import { probe } from '../nodes/probe.js';
-import { Twin } from '../nodes/twin.js';
+import { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import { TIMES } from '../base/times.js';
 import { AgreedWindow } from './agreed-window.js';
 import { ClockWatch } from './clock-watch.js';
@@ -66,7 +66,7 @@ function joinState(options: SequencerOptions, parts: Parts): void {
   parts.role = new Role(options, parts);
   parts.failure = new Failure(emit, () => parts.leadership.driver?.state.epoch ?? 0);
   parts.own = new OwnPresence(store, limits);
-  parts.twin = new Twin({ id, instance, startedAtMs: parts.startedAtMs });
+  parts.duplicates = new DuplicateIdWatch({ id, instance, startedAtMs: parts.startedAtMs });
 }
 
 function joinNodes(options: SequencerOptions, parts: Parts): void {
@@ -114,7 +114,7 @@ function joinNodes(options: SequencerOptions, parts: Parts): void {
   });
 }
 
-/** A member that this process was not told of is followed and asked like the others from now on. */
+/** A member that is not in this process's node list is followed and asked like the others from now on. */
 function memberOpened({ nodes, emit }: SequencerOptions, parts: Parts, id: string): void {
   const node = nodes.find((one) => one.id === id)!;
   emit({ type: 'node', node: id, state: 'member', why: `a member of the cluster, at ${node.url}` });

@@ -11,7 +11,7 @@ import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import type { HeardTime } from './lead/chain-time.js';
 import type { MemoryFact } from './lead/retention.js';
-import { LAST_WORD_LENGTH, LAST_WORD_TTL_MS } from '../format/last-word.js';
+import { MAX_FAILURE_LENGTH, FINAL_RECORD_TTL_MS } from '../format/final-record.js';
 import { auditChange } from '../nodes/audit-record.js';
 
 export interface PresencesOptions {
@@ -113,7 +113,7 @@ export class Presences {
     const { id, facts } = presence();
     const operator = { by: id, host: facts.host ?? '', command: '' };
     await Promise.all([
-      this.announce(LAST_WORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, LAST_WORD_LENGTH) }),
+      this.announce(FINAL_RECORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, MAX_FAILURE_LENGTH) }),
       auditChange({ nodes: nodes(), limitMs: timing.nodeTimeoutMs, clock, operator, reason }, change),
     ]);
   }

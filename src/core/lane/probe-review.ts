@@ -9,7 +9,7 @@ import {
   votesOf,
   type ProbeResult,
 } from '../nodes/probe.js';
-import { describeTwin, type Twin } from '../nodes/twin.js';
+import { describeDuplicate, type DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { Vote } from '../protocol/election.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Contradictions } from './contradictions.js';
@@ -41,7 +41,7 @@ export interface ProbeReviewParts {
   membership: Membership;
   presences: Presences;
   role: Role;
-  twin: Twin;
+  duplicates: DuplicateIdWatch;
 }
 
 export class ProbeReview {
@@ -94,7 +94,7 @@ export class ProbeReview {
     const { votes, why } = votesOf(seen, nodes, id, { at, configuration });
     const wasReady = eligibility.ready;
     eligibility.judge(seen, why);
-    // Whoever looks for a successor reads the presence record. It must not wait for the next poll.
+    // A successor is chosen by the presence records, so this record must not wait for the next poll.
     if (!wasReady && eligibility.ready) presences.announceSoon();
     if (leader.endsOnOtherSettings(eligibility.ready)) return [];
     this.tellUnconfigured(seen, why);
@@ -108,8 +108,8 @@ export class ProbeReview {
   }
 
   private endsOnDuplicateId(seen: ProbeResult): boolean {
-    const other = this.parts.twin.conflict(seen);
-    if (other !== null) this.parts.failure.fail('DUPLICATE_ID', describeTwin(other), other);
+    const other = this.parts.duplicates.conflict(seen);
+    if (other !== null) this.parts.failure.fail('DUPLICATE_ID', describeDuplicate(other), other);
     return other !== null;
   }
 
@@ -142,9 +142,9 @@ export class ProbeReview {
   }
 
   private showsLeaderAlone(seen: ProbeResult): boolean {
-    const { clusterState, twin } = this.parts;
+    const { clusterState, duplicates } = this.parts;
     const records = admittedViews(seen).flatMap((view) => view.sequencers);
-    return records.some(({ id }) => id === clusterState.leader?.id) && !records.some((one) => twin.isOther(one));
+    return records.some(({ id }) => id === clusterState.leader?.id) && !records.some((one) => duplicates.isOther(one));
   }
 
   /** Raises one alarm: nobody can lead a cluster that does not know its members. */

@@ -1,6 +1,6 @@
 // What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
 import type { Announcement, SequencerFacts } from '../format/presence.js';
-import type { Twin } from '../nodes/twin.js';
+import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { SequencerStatus } from '../base/ports.js';
 import { fenceOf } from '../protocol/fence.js';
 import type { AgreedWindow } from './agreed-window.js';
@@ -36,7 +36,7 @@ export interface StatusParts {
   role: Role;
   startedAtMs: number;
   storeRepairs: StoreRepairs;
-  twin: Twin;
+  duplicates: DuplicateIdWatch;
   window: AgreedWindow;
 }
 
@@ -97,7 +97,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       seenAtMs: clock.wall(),
       states: parts.child.states?.record(),
       ...parts.clocks.facts(),
-      ...parts.twin.facts(),
+      ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),
       ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
     },

@@ -26,7 +26,7 @@ export async function stop(options: SequencerOptions, parts: Parts, code: StopCo
   parts.requests.stop();
   // The last record must not delay the successor's first block.
   if (led) await pause(clock, TIMES.takeoverMs);
-  await parts.presences.stop(parts.failure.lastWord);
+  await parts.presences.stop(parts.failure.announced);
   // Only submissions that wait here delay the stop.
   if (role.awaited) await successorSeen;
   over.abort();

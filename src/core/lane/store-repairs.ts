@@ -103,7 +103,7 @@ export class StoreRepairs {
 
   private async run(): Promise<void> {
     const { store, clock } = this.options;
-    // Whoever reads the store now has to end first: a repaired block must not come in the middle of its turn.
+    // The current reader of the store must finish first: a repaired block must not appear in the middle of its read.
     await Promise.resolve();
     while (store.damaged !== undefined && store.damaged.size > 0 && !this.signal.aborted) {
       for (const height of [...store.damaged.keys()]) await this.repair(height);

@@ -1,6 +1,7 @@
-// Where a caller goes on when a drained process says that its lane has moved (docs/LANES.md). Such an address is
-// checked like one that was given: by the cluster and lane of its status, or by the links of its blocks.
-import type { ErrorWord } from '../base/http-answer.js';
+// Keeps the addresses at which a caller continues when a drained process says that its lane has moved (docs/LANES.md).
+// Such an address is checked like one that was given: by the cluster and lane of its status, or by the links of its
+// blocks.
+import type { SequencerError } from '../base/http-answer.js';
 import { targetOf } from '../base/http-call.js';
 import type { StatusAnswer } from './sequencer-client.js';
 import { isLoopback } from '../base/loopback.js';
@@ -10,8 +11,8 @@ const MOST_KEPT = 4;
 export class ForwardingAddresses {
   #kept: { url: string; skipped: boolean }[] = [];
 
-  heed(from: string, word: ErrorWord): void {
-    const url = movedTo(from, word);
+  noteMove(from: string, error: SequencerError): void {
+    const url = movedTo(from, error);
     if (url === null) return;
     this.#kept = [{ url, skipped: false }, ...this.#kept.filter((one) => one.url !== url)].slice(0, MOST_KEPT);
   }
@@ -29,7 +30,7 @@ export class ForwardingAddresses {
 }
 
 /** The address in a LANE_MOVED of the sequencer at `from`. A `Location` alone may come from a proxy. */
-export function movedTo(from: string, { code, facts: { url } }: ErrorWord): string | null {
+export function movedTo(from: string, { code, facts: { url } }: SequencerError): string | null {
   if (code !== 'LANE_MOVED' || typeof url !== 'string') return null;
   return typeof targetOf(url, '') === 'string' || isLessPrivate(from, url) ? null : url;
 }

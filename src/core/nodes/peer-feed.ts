@@ -8,7 +8,7 @@ import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
 import { MAX_BLOCK_BYTES } from '../base/config.js';
 import { EXIT, SeqError } from '../base/errors.js';
-import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed } from '../base/trimmed.js';
@@ -35,7 +35,7 @@ export interface PeerRange {
   /** Payload bytes kept while proving. A longer range is fetched a second time and compared with the proven hashes. */
   keepBytes?: number;
   /** Hears the peer's own words when it refuses or ends the feed, before the error is thrown. */
-  onRefusal?(word: ErrorWord): void;
+  onRefusal?(word: SequencerError): void;
 }
 
 const MAX_OTHER_BYTES = 64 * 1024;
@@ -95,7 +95,7 @@ async function* linked(
   for await (const line of feedLines(range, after.height + 1, to)) {
     const block = blockOf(line);
     if (!block) {
-      const error = errorWord(parseObject(line));
+      const error = sequencerErrorOf(parseObject(line));
       if (error) range.onRefusal?.(error);
       if (error) refuseTrimmed(range.url, height + 1, error);
       if (error)
@@ -146,7 +146,7 @@ async function* linked(
 }
 
 /** Throws BLOCK_TRIMMED when that is what the sequencer at `url` has said of block `height`. */
-export function refuseTrimmed(url: string, height: Height, { code, facts: { firstHeight } }: ErrorWord): void {
+export function refuseTrimmed(url: string, height: Height, { code, facts: { firstHeight } }: SequencerError): void {
   if (code === 'BLOCK_TRIMMED' && Number.isSafeInteger(firstHeight) && (firstHeight as number) > height)
     throw new BlockTrimmed(height, firstHeight as number, `the store of the sequencer at ${new URL(url).host}`);
 }
@@ -176,15 +176,20 @@ function isNdjson({ headers }: IncomingMessage): boolean {
   return (headers['content-type'] ?? '').startsWith('application/x-ndjson');
 }
 
-/** A sequencer's refusal in its own words, or whoever answered in its place. */
+/** The error for an answer that is no feed: a sequencer's refusal, or the answer of a proxy or another server. */
 function notAFeed(
   { url, after, onRefusal }: PeerRange,
   { statusCode: status = 0, headers }: IncomingMessage,
   body: Buffer,
 ): SeqError {
-  const error = errorWord(parseObject(body));
+  const error = sequencerErrorOf(parseObject(body));
   if (!error)
-    return peerError(url, 'PEER_UNREACHABLE', 'somebody in between answers', inBetween({ status, headers, body }));
+    return peerError(
+      url,
+      'PEER_UNREACHABLE',
+      'a proxy or another server answers',
+      describeForeignAnswer({ status, headers, body }),
+    );
   onRefusal?.(error);
   refuseTrimmed(url, after.height + 1, error);
   // A process that does not run the lane now says nothing about its blocks.
@@ -257,7 +262,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
           'no block is that large',
         );
     }
-    // A feed that ends is told by its reader, who knows what is missing.
+    // The reader reports a feed that ends, because only it knows which blocks are missing.
     if (isFeed && (lines > 0 || isNdjson(response))) return;
     throw notAFeed(range, response, Buffer.concat(parts));
   } catch (error) {

@@ -229,7 +229,7 @@ export function leaderOf(
   const holders = new Map<string, { count: number; epoch: number }>();
   const urls = new Map<string, string>();
   for (const reply of seen.replies) {
-    // Whoever leads there makes another chain: its receipts are none of this one.
+    // A leader of those nodes makes another chain, so its receipts are not valid for this one.
     if (reply?.outcome !== 'accepted' || reply.value.admission === 'foreign') continue;
     for (const presence of reply.value.sequencers) if (presence.url) urls.set(presence.id, presence.url);
     const owner = reply.value.lock?.owner;

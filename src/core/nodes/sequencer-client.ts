@@ -1,6 +1,6 @@
 // Asks running sequencers over HTTP: what is the status of each, and which one should a client use? It reports the
 // answers and decides nothing else.
-import { errorWord, inBetween, parseObject } from '../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
 import type { SequencerStatus } from '../base/ports.js';
 
@@ -55,7 +55,7 @@ export async function askStatus(
   });
   if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why };
   const said = parseObject(answer.body);
-  const error = errorWord(said);
+  const error = sequencerErrorOf(said);
   if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url))
     return askStatus(`${url.replace(/\/+$/, '')}/lanes/${access.lane}`, access, limitMs, signal);
   if (error) return { url, answered: false, why: `it answered ${answer.status} ${error.code}`, code: error.code };
@@ -67,7 +67,7 @@ export async function askStatus(
     typeof status.height !== 'number' ||
     typeof status.limits?.maxItemBytes !== 'number'
   ) {
-    return { url, answered: false, why: inBetween(answer) };
+    return { url, answered: false, why: describeForeignAnswer(answer) };
   }
   return { url, answered: true, status };
 }

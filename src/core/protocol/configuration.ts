@@ -340,7 +340,7 @@ export function withoutMember(configuration: Configuration, id: string, by: Epoc
 }
 
 /**
- * One change of the members or of the agreed settings. `margin`: so many nodes more than a quorum must answer
+ * One change of the members or of the agreed settings. `margin`: the number of nodes beyond a quorum that must answer
  * afterwards, because that is what the operator confirmed.
  */
 export type MembersChange =

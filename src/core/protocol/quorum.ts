@@ -50,8 +50,8 @@ export function votesOf(replies: Iterable<NodeReply<unknown> | undefined>, n: nu
 }
 
 /**
- * Whether so many nodes fenced this term that the others are no quorum. Another term is or will be ahead, so this one
- * must step down.
+ * Whether the nodes that have not fenced this term are fewer than a quorum. Another term is or will be ahead, so this
+ * one must step down.
  */
 export function fencedOut(fenced: number, n: number): boolean {
   return fenced > n - quorumOf(n);

@@ -1,6 +1,6 @@
 // Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
 // is checked up to the nodes' floor.
-import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { httpCall, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
@@ -27,7 +27,8 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
     let { after } = range;
     for (let moves = 0; ; moves += 1) {
       const asked = url;
-      const onRefusal = (word: ErrorWord): void => void (url = (access.followsMoves && movedTo(asked, word)) || url);
+      const onRefusal = (word: SequencerError): void =>
+        void (url = (access.followsMoves && movedTo(asked, word)) || url);
       try {
         for await (const block of fetchFromPeer({ ...range, url, after, onRefusal })) {
           after = block;
@@ -58,8 +59,8 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         Record<string, unknown> | undefined;
       const parent = block?.['parent'];
       if (first.status !== 200 || typeof parent !== 'string') {
-        const error = errorWord(body);
-        if (!error) throw new Error(inBetween(first));
+        const error = sequencerErrorOf(body);
+        if (!error) throw new Error(describeForeignAnswer(first));
         refuseTrimmed(url, from, error);
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);

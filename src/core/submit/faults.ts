@@ -77,7 +77,7 @@ export function bodyTooLargeFault(name: string, bytes: number, why: string): Fau
   return {
     code: 'BODY_TOO_LARGE',
     exit: EXIT.data,
-    message: `${name} has ${bytes} bytes, and somebody in between takes fewer`,
+    message: `${name} has ${bytes} bytes, which is more than a proxy accepts`,
     why,
     next: [
       advice('raise the limit of the proxy before the sequencers (nginx: client_max_body_size)'),

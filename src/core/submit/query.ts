@@ -3,7 +3,7 @@
 import { backoffMs, jittered } from '../base/backoff.js';
 import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
-import { errorWord, inBetween, parseObject, type ErrorWord } from '../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { httpCall } from '../base/http-call.js';
 import { advice } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
@@ -121,9 +121,9 @@ export class Querier {
     const said = parseObject(body);
     if (answer.status === 200 && said && Number.isSafeInteger(said['height']) && 'answer' in said)
       return { height: said['height'] as Height, answer: said['answer'], body };
-    const error = errorWord(said);
-    if (error === undefined) return { problem: inBetween(answer) };
-    forwarding.heed(url, error);
+    const error = sequencerErrorOf(said);
+    if (error === undefined) return { problem: describeForeignAnswer(answer) };
+    forwarding.noteMove(url, error);
     if (error.code === 'NO_ROUTE') return { problem: `${status.id} is of a release without queries`, lacks: true };
     const problem = `${error.message} (${error.why})`;
     if (answer.status >= 500 || PASSING.has(error.code)) return { problem, lacks: error.code === 'NO_STATE_MACHINE' };
@@ -152,7 +152,7 @@ export class Querier {
   }
 }
 
-function refusal({ code, message, why, facts: { next } }: ErrorWord): Fault {
+function refusal({ code, message, why, facts: { next } }: SequencerError): Fault {
   const exit = EXITS.get(code) ?? EXIT.data;
   const steps = Array.isArray(next) ? next.filter((step) => typeof step === 'string').slice(0, 4) : [];
   return { code: isErrorCode(code) ? code : 'REFUSED', exit, message, why, next: steps.map(advice) };

@@ -172,7 +172,7 @@ export class Session {
     if (miss.code === 'BATCH_TOO_LARGE' && batch.items > 1) return this.#batcher.cap('items', batch);
     this.#link = undefined;
     if (wasDeserted) return;
-    if (miss.error) this.sequencers.forwarding.heed(flight.options.url, miss.error);
+    if (miss.error) this.sequencers.forwarding.noteMove(flight.options.url, miss.error);
     for (const { call } of batch.parts) call.retries += 1;
     await this.#setback(miss.problem, { leastMs: this.#adapt(miss, batch, answer) });
   }

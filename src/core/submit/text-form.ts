@@ -14,7 +14,7 @@ const LF = 0x0a;
 /** Enough to see how the text is written. */
 const START_BYTES = 4096;
 
-/** Empty: lines of bytes that need nothing. UTF-16 is told alone, because nothing else can be seen in it. */
+/** Empty: lines of bytes that need nothing. UTF-16 is reported alone, because nothing else can be seen in it. */
 export function textForms(start: Buffer): TextForm[] {
   const wide = utf16Of(start);
   if (wide !== null) return [wide];
@@ -46,7 +46,7 @@ function utf16Of(start: Buffer): 'utf-16le' | 'utf-16be' | null {
   return null;
 }
 
-/** What the user is told, with the remedy. */
+/** The warning for the user, with the remedy. */
 export function cautionOf(form: TextForm): string {
   const remedy = form === 'blank-lines' ? "grep -v '^\\s*$' leaves them out" : '--text makes lines of UTF-8 of it';
   return `${describeForm(form)}; ${remedy}`;

@@ -1,12 +1,12 @@
 // What does the answer to a batch say about each item? An item has its receipt, is refused for good, or is to be sent
 // again. Only a sequencer's own JSON counts: whatever a proxy answers decides nothing about an item.
 import {
-  errorWord,
-  inBetween,
+  sequencerErrorOf,
+  describeForeignAnswer,
   parseObject,
   refusedOnTheWay,
   type Answered,
-  type ErrorWord,
+  type SequencerError,
 } from '../base/http-answer.js';
 import type { HttpAnswer } from '../base/http-call.js';
 import type { Call, Outgoing, Sequenced } from './call.js';
@@ -28,7 +28,7 @@ export interface Miss {
   unknown?: boolean;
   /** A sequencer's error, or BODY_TOO_LARGE for the 413 of a proxy. */
   code?: string;
-  error?: ErrorWord;
+  error?: SequencerError;
   /** The same item would be refused again. */
   final?: boolean;
   /** The request was refused as a whole for another item, or its answer had no room for this item's result. */
@@ -57,7 +57,7 @@ export function verdictsOf(answer: HttpAnswer, count: number): Verdict[] {
   // Whatever the content type says: lines are receipts by what they hold.
   for (const line of lines) {
     const value = verdicts.length < count ? parseObject(line) : undefined;
-    const verdict = receiptOf(value, line) ?? missOf(errorWord(value));
+    const verdict = receiptOf(value, line) ?? missOf(sequencerErrorOf(value));
     if (verdict === undefined) break;
     verdicts.push(verdict);
   }
@@ -99,7 +99,7 @@ function receiptOf(value: Record<string, unknown> | undefined, line: string): Ve
   return receipt;
 }
 
-function missOf(error: ErrorWord | undefined): Miss | undefined {
+function missOf(error: SequencerError | undefined): Miss | undefined {
   if (error === undefined) return undefined;
   const { code, message, why } = error;
   const unknown = code === 'OUTCOME_UNKNOWN' || code === 'BUG';
@@ -113,7 +113,7 @@ function refusalOfAll(miss: Miss, status: number, count: number): Miss {
 }
 
 function proxyMiss(answer: Answered, count: number): Miss {
-  const problem = inBetween(answer);
+  const problem = describeForeignAnswer(answer);
   if (!refusedOnTheWay(answer)) return { problem, unknown: true };
   return answer.status === 413 ? { problem, code: 'BODY_TOO_LARGE', final: count === 1 } : { problem };
 }

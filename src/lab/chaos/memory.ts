@@ -13,7 +13,7 @@ const PROBE_EVERY_MS = 100;
 interface Loss {
   /** The old server has ended: from now on the new one gives every answer. */
   gone: boolean;
-  /** So many lanes, in their order, have admitted it again. */
+  /** The number of lanes, counted in their order, that have re-admitted it. */
   lanesBack: number;
 }
 

@@ -45,7 +45,7 @@ export interface ChaosOptions {
   producer: 'batch' | 'exec';
   /** A child of each sequencer applies the items. Clients ask for results, and a reader sends queries. */
   apply: boolean;
-  /** Every sequencer runs so many lanes. 0: the default lane alone. */
+  /** The number of lanes that every sequencer runs. 0: the default lane alone. */
   lanes: number;
   signal: AbortSignal;
   report(line: string): void;
@@ -504,7 +504,7 @@ class Run {
     );
   }
 
-  /** A process that ends without being told to is a finding. It is started again, so that the run can continue. */
+  /** A process that ends without being asked to is a finding. It is started again, so that the run can continue. */
   private recordEnded(): void {
     const { cluster, record, options } = this;
     if (options.signal.aborted) return;

@@ -1,6 +1,6 @@
 // Which kind of fault comes when? Drawn from the seed before anything runs: rounds of faults, each followed by a
-// healing and a check. The step's own generator draws the target when the step begins, so "the leader" is whoever leads
-// then.
+// healing and a check. The step's own generator draws the target when the step begins, so "the leader" is the sequencer
+// that leads then.
 import { Prng } from './prng.js';
 
 interface Step {

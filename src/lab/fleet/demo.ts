@@ -51,7 +51,9 @@ const PARTS = 3;
 const READ_LIMIT_MS = 5000;
 const READ_AT_ONCE = 16;
 
-/** The lab, if it has so many lanes. Throws SeqError: 66 without a lab, 76 for a lab with fewer. */
+/**
+ * The lab, if it has at least the given number of lanes. Throws SeqError: 66 without a lab, 76 for a lab with fewer.
+ */
 export function labWithLanes(directory: string, lanes: number): LabState {
   const state = readState(directory);
   const has = state?.settings.lanes ?? 0;

@@ -115,7 +115,7 @@ export class FleetHost {
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,
       // A simulation has too few lanes for the default.
-      rushLanes: seed % 2 === 0 ? 16 : 1,
+      busyLanes: seed % 2 === 0 ? 16 : 1,
     });
     const host = new Host(settings, {
       ...lanePorts({

@@ -162,7 +162,7 @@ function sequencerTable({ sequencers, absent }: ClusterView, leader: string | un
   };
 }
 
-/** Without a last word, nobody knows what became of it. */
+/** Without a failure in its final presence record, the reason for its absence is unknown. */
 function absentRow({ id, seenMs, lastWord }: ClusterView['absent'][number]) {
   return { sequencer: id, role: 'gone', seen: seconds(seenMs), why: lastWord };
 }

@@ -28,7 +28,7 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
       terms: rows,
       changes: shown,
     },
-    // What the judge of `seq status` says, so that nobody takes an old row for the present state.
+    // The verdict of `seq status`, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
     next: view.next,
     warnings: lacksOlder ? ['older terms are in the stores, and no sequencer with --http gave them'] : [],

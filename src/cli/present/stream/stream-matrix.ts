@@ -92,7 +92,7 @@ export function matrixCells(row: MatrixRow, now: number): Record<string, string 
 
 /** Fewer rows than this are shown one by one. */
 const LEAST_RUN = 3;
-/** Where nodes hold different things at a height, each height is told apart. */
+/** Where nodes hold different things at a height, each height is shown separately. */
 const RUN_CLASSES: ReadonlySet<string> = new Set(['committed', 'undetermined', 'missing', 'trimmed']);
 
 /** Consecutive heights that differ in nothing but height, age and hash, together. */

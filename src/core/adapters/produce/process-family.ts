@@ -40,7 +40,7 @@ export class ProcessFamily {
     return { [MARK]: this.mark };
   }
 
-  /** The child was started. `unguarded`: told when nothing ends the family if `seq` is killed. */
+  /** The child was started. `unguarded` is called when nothing ends the family if `seq` is killed. */
   began(pid: number | undefined, unguarded: (why: string) => void): void {
     this.pid = pid;
     if (pid === undefined) return;
@@ -62,8 +62,7 @@ export class ProcessFamily {
 
   /**
    * Ends who is left of the family once the child itself is gone, at `from`: SIGTERM, then SIGKILL. Resolves when
-   * nobody is left.
-   * `stuck` is told once who does not end.
+   * nobody is left. `stuck` is called once, with the processes that do not end.
    */
   async gone(clock: Clock, from: number, killAfterMs: number, stuck: (why: string) => void): Promise<void> {
     let sent: NodeJS.Signals | null = null;

@@ -28,7 +28,7 @@ import { hintChannelOf } from './keys.js';
 import { parseLockFacts, parseLocks } from './lock-replies.js';
 import { parsePresence, presencePairs } from './wire/presence-record.js';
 import { byName, eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
-import { withLastWords } from '../../format/last-word.js';
+import { withEndedAsAbsent } from '../../format/final-record.js';
 
 type Argument = string | Buffer;
 type Call<S extends ScriptName> = Extract<NodeCall, { script: S }>;
@@ -145,7 +145,7 @@ function parseView(values: unknown[]): NodeView {
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
-  return withLastWords({
+  return withEndedAsAbsent({
     admission: stray === '' ? (admission as AdmissionState) : 'damaged',
     admissionWhy: stray === '' ? text(view('why')) : stray,
     cluster: of('cluster'),

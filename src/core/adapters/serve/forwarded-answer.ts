@@ -1,16 +1,23 @@
-// What does the answer to a forwarded submission say? Only receipts and a sequencer's own errors are a word, and only
-// as a whole. Somebody in between who refuses took nothing in. Whoever answers anything else may have passed it on.
+// Classifies the answer to a forwarded submission. Only a complete set of receipts or sequencer errors is trusted. A
+// proxy's refusal (3xx or 4xx) proves that nothing was accepted. After any other answer the outcome is unknown, because
+// the request may have reached the leader.
 import type { ErrorCode } from '../../base/error-codes.js';
-import { errorWord, inBetween, parseObject, refusedOnTheWay, type Answered } from '../../base/http-answer.js';
+import {
+  sequencerErrorOf,
+  describeForeignAnswer,
+  parseObject,
+  refusedOnTheWay,
+  type Answered,
+} from '../../base/http-answer.js';
 import { HttpError, unavailable } from './envelope.js';
 import { ID_HEADER } from './forward.js';
 
 export type ForwardedAnswer =
   /** The caller gets it as it is. */
-  | { word: 'final' }
-  /** Nothing was taken in. */
-  | { word: 'refused'; refusal: HttpError }
-  | { word: 'unknown'; why: string };
+  | { outcome: 'final' }
+  /** No item was accepted. */
+  | { outcome: 'refused'; refusal: HttpError }
+  | { outcome: 'unknown'; why: string };
 
 /** A 503 with one of these codes says that no item was accepted. */
 const NOT_TAKEN: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'STOPPING'];
@@ -18,21 +25,22 @@ const NOT_TAKEN: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'STOPPING'];
 export function readForwarded(answer: Answered, leader: { id: string; url: string }, items: number): ForwardedAnswer {
   const by = answer.headers[ID_HEADER];
   if (!isWhole(answer.body, items)) {
-    const why = inBetween(answer);
-    if (by !== undefined || !refusedOnTheWay(answer)) return { word: 'unknown', why };
+    const why = describeForeignAnswer(answer);
+    if (by !== undefined || !refusedOnTheWay(answer)) return { outcome: 'unknown', why };
     return {
-      word: 'refused',
-      refusal: answer.status === 413 ? tooLarge(leader, why) : otherAddress(leader, 'somebody in between', `${why}; `),
+      outcome: 'refused',
+      refusal:
+        answer.status === 413 ? tooLarge(leader, why) : otherAddress(leader, 'a proxy or another server', `${why}; `),
     };
   }
   // Another sequencer that took the items in is their leader by now.
   if (by !== undefined && by !== leader.id && answer.status === 503)
-    return { word: 'refused', refusal: otherAddress(leader, String(by)) };
-  const error = answer.status === 503 ? errorWord(parseObject(answer.body)) : undefined;
+    return { outcome: 'refused', refusal: otherAddress(leader, String(by)) };
+  const error = answer.status === 503 ? sequencerErrorOf(parseObject(answer.body)) : undefined;
   const code = NOT_TAKEN.find((one) => one === error?.code);
   return error && code
-    ? { word: 'refused', refusal: unavailable(code, error.message, error.why, 500) }
-    : { word: 'final' };
+    ? { outcome: 'refused', refusal: unavailable(code, error.message, error.why, 500) }
+    : { outcome: 'final' };
 }
 
 /** One error for all, or a receipt or an error for each. A line of an answer is never empty. */
@@ -41,12 +49,12 @@ function isWhole(body: Buffer, items: number): boolean {
   const lines = text.split('\n');
   if (lines.at(-1) === '') lines.pop();
   const first = parseObject(lines[0] ?? '');
-  if (lines.length === 1 && errorWord(first)) return true;
-  return lines.length === items && isWord(first) && isWord(parseObject(lines.at(-1)!));
+  if (lines.length === 1 && sequencerErrorOf(first)) return true;
+  return lines.length === items && isReceiptOrError(first) && isReceiptOrError(parseObject(lines.at(-1)!));
 }
 
-function isWord(line: Record<string, unknown> | undefined): boolean {
-  return Number.isSafeInteger(line?.['height']) || errorWord(line) !== undefined;
+function isReceiptOrError(line: Record<string, unknown> | undefined): boolean {
+  return Number.isSafeInteger(line?.['height']) || sequencerErrorOf(line) !== undefined;
 }
 
 function otherAddress({ id, url }: { id: string; url: string }, who: string, said = ''): HttpError {
@@ -62,7 +70,7 @@ function tooLarge({ id, url }: { id: string; url: string }, why: string): HttpEr
   return new HttpError({
     status: 413,
     code: 'BODY_TOO_LARGE',
-    message: `the body is too large for what stands before the leader ${id} at ${url}`,
+    message: `the body is too large for the proxy in front of the leader ${id} at ${url}`,
     why,
     next: ['send fewer items per request', 'raise the limit of that proxy', 'start the leader with --advertise'],
     retryable: false,

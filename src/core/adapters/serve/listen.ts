@@ -43,7 +43,7 @@ export function checkListen(listen: Listen, protection: { token: boolean; tls: b
     code: 'HTTP_NOT_LOOPBACK',
     exit: EXIT.config,
     message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and there is neither a token nor TLS`,
-    why: 'whoever reaches this port could put items into the chain and read it',
+    why: 'anyone who reaches this port could put items into the chain and read it',
     changed: 'nothing',
     next: [
       advice(`--http 127.0.0.1:${listen.port}`),

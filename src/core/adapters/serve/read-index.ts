@@ -1,7 +1,7 @@
 // From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
 // (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
 // confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
-import { errorWord, inBetween, parseObject } from '../../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -111,8 +111,9 @@ export class ReadIndex {
     const { height, hash } = said ?? {};
     if (answer.status === 200 && Number.isSafeInteger(height) && typeof hash === 'string')
       return { height: height as Height, hash };
-    const error = errorWord(said);
-    return `the leader ${leader.id} was asked: ${error ? `${error.message} (${error.why})` : inBetween(answer)}`;
+    const error = sequencerErrorOf(said);
+    const why = error ? `${error.message} (${error.why})` : describeForeignAnswer(answer);
+    return `the leader ${leader.id} was asked: ${why}`;
   }
 
   private pause(): Promise<void> {

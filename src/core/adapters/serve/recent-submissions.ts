@@ -41,7 +41,7 @@ export class RecentSubmissions {
 
   constructor(private readonly wall: () => number = Date.now) {}
 
-  /** `forwarded`: by another sequencer. The record is told what became of it. */
+  /** `forwarded`: by another sequencer. The outcome is added to the record later. */
   begin(lane: string, items: readonly Item[], forwarded: boolean): Submission {
     const record: Submission = {
       lane,

@@ -33,7 +33,7 @@ export interface Submission {
   headers: Record<string, string>;
   /**
    * The submission comes from a sequencer that took this one for the leader. Unless this one is about to lead, that
-   * sequencer is told at once, and keeps the submission itself.
+   * sequencer gets a refusal at once, and keeps the submission itself.
    */
   hopped: boolean;
   /** Aborted when the caller went away. Created on first use: most submissions are accepted here and never use it. */
@@ -132,7 +132,8 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       const outcomes = await settle(submitted, items.length, endAt - performance.now());
       submitted = undefined;
       passed = { name: taker?.name ?? '', until: performance.now() + SAME_AGAIN_MS };
-      // It may be in a block that this sequencer cannot answer for any more. Whoever leads now knows it by its keys.
+      // It may be in a block that this sequencer cannot answer for any more. The current leader recognises it by its
+      // keys.
       const unknown = unknownOnly(outcomes);
       if (unknown !== undefined && keyed && api.status().role !== 'leader' && performance.now() < endAt) {
         if (hopped) throw new HttpError(outcomeUnknown(unknown, keyed));
@@ -155,13 +156,13 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       const answer = await passOn(submission, taker.leader, options, endAt - performance.now());
       if (answer.outcome === 'answered') {
         const read = readForwarded(answer, taker.leader, items.length);
-        const why = read.word === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
+        const why = read.outcome === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
         if (why !== '') {
           if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(why, keyed));
           mayBeIn = why;
-        } else if (read.word === 'final')
+        } else if (read.outcome === 'final')
           return { by: 'leader', id: taker.leader.id, answer, repeated: mayBeIn !== '' };
-        else if (read.word === 'refused') {
+        else if (read.outcome === 'refused') {
           if (!read.refusal.failure.retryable && mayBeIn === '') throw read.refusal;
           refusal = read.refusal;
         }
@@ -180,7 +181,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       endAt,
       now + (status.role === 'stopping' ? Math.min(holdMs, STOPPING_HOLD_MS) : holdMs),
     );
-    // It led a moment ago. Whoever takes over may not be seen yet.
+    // It led a moment ago. Its successor may not be visible yet.
     const worth = worthKeeping(status) || passed.name.startsWith(`${status.id}/`);
     if (now >= keepUntil || !worth || submission.caller.signal.aborted)
       throw mayBeIn !== '' ? new HttpError(outcomeUnknown(mayBeIn, keyed)) : (refusal ?? nobody(status));

@@ -1,6 +1,6 @@
 // The snapshots of another sequencer, read over its HTTP address (docs/HTTP.md).
 import type { IncomingMessage } from 'node:http';
-import { errorWord, inBetween, parseObject } from '../../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall, openRequest, targetOf, type ClientTls } from '../../base/http-call.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
 import { MOST_MANIFEST_BYTES, isSnapshotId, newestFirst } from '../../format/snapshot.js';
@@ -24,9 +24,9 @@ export function peerSnapshots(
     const answer = await httpCall({ url, path: `/v1/snapshots${path}`, ...access, ...limits, signal });
     if (answer.outcome !== 'answered') throw new Error(answer.why);
     if (answer.status === 200) return answer.body;
-    const error = errorWord(parseObject(answer.body));
+    const error = sequencerErrorOf(parseObject(answer.body));
     if (error?.code === 'NO_ROUTE') return undefined;
-    throw new Error(error ? `${error.message}: ${error.why}` : inBetween(answer));
+    throw new Error(error ? `${error.message}: ${error.why}` : describeForeignAnswer(answer));
   }
   return {
     name: url,

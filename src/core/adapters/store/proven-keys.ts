@@ -6,10 +6,10 @@ import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import type { StoredReceipt } from './records.js';
 
-/** A store's word on a key. 'unproven': it remembers something, and cannot say what. */
+/** A store's answer for a key. 'unproven': it has a receipt that cannot be verified against its block. */
 export type Remembered = StoredReceipt | 'unproven' | undefined;
 
-/** So many blocks' keys are kept: who sends items again sends those of neighbouring blocks. */
+/** The number of blocks whose keys are cached. Items that are sent again usually come from neighbouring blocks. */
 const KEPT_BLOCKS = 4;
 /** A height is a number below 2^53. One changed bit makes another one of it. */
 const HEIGHT_BITS = 53;

@@ -9,7 +9,7 @@ import { commitReason, readHeader, type ChainFile } from './chain-file.js';
 import { KeysOfBlock, type ProvenKeys } from './proven-keys.js';
 import { decodeReceipt, encodeReceipt, heightKey, type StoredReceipt } from './records.js';
 
-/** One step: so many blocks or bytes, a few milliseconds. */
+/** The limits of one step in blocks and in bytes, which keep it to a few milliseconds. */
 const STEP_BLOCKS = 256;
 const STEP_BYTES = 1024 * 1024;
 const STEP_KEYS = 1024;
@@ -25,7 +25,7 @@ export interface ScrubOptions {
   windowFrom(): Height;
   /** The highest block that is on disk. */
   synced(): Height;
-  /** So many receipts of keys of this block were wrong, and are right now. */
+  /** The number of this block's receipts that were wrong and have been corrected. */
   repaired(height: Height, receipts: number): void;
   /** A key of this block is missing, or a record is of no block. */
   rebuild(height: Height): Promise<void>;
@@ -161,6 +161,6 @@ function sizeOf(file: ChainFile, height: Height): number {
   try {
     return readHeader(file, height)?.size ?? 0;
   } catch {
-    return 0; // The block is read next, and told as damaged then.
+    return 0; // The block is read next, and reported as damaged then.
   }
 }

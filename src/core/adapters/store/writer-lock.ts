@@ -46,7 +46,7 @@ const FLOCK_LIMIT_MS = 5000;
 export interface WriterLock {
   /** The last writer ended without releasing it: killed, a power cut, or a crash that its store may have caused. */
   afterCrash: boolean;
-  /** `inOrder` false: the next writer is told, as this one was, that a writer crashed. */
+  /** `inOrder` false: the next writer learns, as this one did, that a writer crashed. */
   release(inOrder?: boolean): void;
 }
 

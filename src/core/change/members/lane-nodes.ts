@@ -5,7 +5,7 @@ import { refuseNewerNodes } from '../../format/newer.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberViews, type FoundLane } from './find-lane.js';
 
-/** Opens a lane on the nodes of the cluster. All lanes share the connections; whoever opens them closes those. */
+/** Opens a lane on the nodes of the cluster. All lanes share the connections; the code that opened them closes them. */
 export type OpenLane = (lane: string) => NodePort[];
 
 /** `made`: q nodes are admitted. `begun`: there is something, but no q. */

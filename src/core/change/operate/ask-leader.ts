@@ -76,7 +76,7 @@ export function notTaken(replies: Replies, leader: Leader, what: string, next: N
 /** What one look at the nodes showed: the effect, or the leader who should be asked now (null: nobody). */
 type Look<Result> = { done: Result } | { ask: Leader | null };
 
-/** One wish that is put to whoever leads, until it has its effect. A new request takes the place of the one before. */
+/** Repeats one request to the current leader until it takes effect. A new request takes the place of the one before. */
 export class LeaderAsker {
   private request = '';
   private refusal = '';

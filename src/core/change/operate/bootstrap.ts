@@ -123,7 +123,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
 
 /**
  * The first configuration, version 0.0: it names every node's mark. What an admitted node shows already is taken as it
- * is, so that whoever finishes a bootstrap writes the text that it was begun with. A node that a leader has taken
+ * is, so that the run that finishes a bootstrap writes the text that it was begun with. A node that a leader has taken
  * meanwhile bears no mark of this bootstrap: no memory of it is named.
  */
 function firstOf(prepared: ReadonlyMap<string, NodeView>, nonce: string, options: BootstrapOptions): string {
@@ -340,7 +340,7 @@ function findNonce(seen: readonly Seen[], options: BootstrapOptions): string | n
         ? `${admitted.length} of the ${quorum} nodes needed count, so no leader can admit the others; ` +
             'whether one ever did, and what they forgot since, a recovery judges'
         : begun.length > 0
-          ? `the cluster is in use, so ${names(begun)} cannot be initialised any more: whoever leads admits ` +
+          ? `the cluster is in use, so ${names(begun)} cannot be initialised any more: the leader admits ` +
             'it, as it admits any empty node'
           : 'a node that lost its data is re-admitted by the leader, never initialised again',
       few ? [seq('cluster recover', { 'dry-run': true }), seq('status')] : [seq('status')],

@@ -2,7 +2,7 @@
 // sequencer's store, verified one by one. It only reads. A node that does not answer proves nothing. A stream with a
 // damaged or unlinked entry is used only above that entry, or not at all.
 import { blockHash } from '../../format/block.js';
-import { errorWord, inBetween, parseObject } from '../../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { Clock, CommittedBlock, NodePort } from '../../base/ports.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
@@ -253,9 +253,9 @@ async function oneBlock(
   });
   if (answer.outcome !== 'answered') throw new Error(answer.why);
   const said = parseObject(answer.body);
-  const error = errorWord(said);
+  const error = sequencerErrorOf(said);
   if (error) throw new Error(`it answered ${answer.status} for block ${height}: ${error.message}`);
-  if (answer.status !== 200) throw new Error(inBetween(answer));
+  if (answer.status !== 200) throw new Error(describeForeignAnswer(answer));
   const value = said as (Omit<CommittedBlock, 'data'> & { data: string }) | undefined;
   const block = value === undefined ? undefined : { ...value, data: Buffer.from(String(value.data), 'base64') };
   if (block === undefined || block.height !== height || !isHash(block.parent) || blockHash(block) !== block.hash)

@@ -137,7 +137,7 @@ export type RecoveryDecision =
       code:
         'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM' | 'OLD_SERVER_SILENT' | 'STILL_LED';
       why: string;
-      /** With OLD_SERVER_SILENT: the nodes that need the operator's word. */
+      /** With OLD_SERVER_SILENT: the nodes that need the operator's confirmation. */
       nodes?: string[];
       /** The address of a node whose epoch key must be deleted first. */
       strayAt?: string;
@@ -233,7 +233,7 @@ function movedNode({ nodes, ours, oldGone }: Scene): Impossible | null {
   );
 }
 
-/** The chain goes on, on other servers than these. No word of an operator makes a second one. */
+/** The chain goes on, on other servers than these. No confirmation by an operator may start a second one. */
 function stillLed({ cluster, stores }: Scene): Impossible | null {
   const leader = stores.find(
     (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),

@@ -109,15 +109,15 @@ function impossible(
   const forks = code === 'OLD_SERVER_SILENT' || code === 'STILL_LED';
   const sought = code === 'NO_QUORUM' ? listed.map(({ id }) => id) : nodes;
   const unsure = sought.filter((id) => !oldGone.includes(id));
-  const word = [
-    // A silent node that comes back may make the operator's word needless.
+  const confirmation = [
+    // A silent node that comes back may make the operator's confirmation unnecessary.
     ...evidence.nodes.flatMap((node) =>
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
     advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
     shellLine(`${command} --old-server-is-gone ${unsure.join(',')} --dry-run`),
   ];
-  const usual = unsure.length > 0 ? word : code === 'STILL_LED' ? [seq('explain', code)] : insteadOf(code);
+  const usual = unsure.length > 0 ? confirmation : code === 'STILL_LED' ? [seq('explain', code)] : insteadOf(code);
   return new SeqError({
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,

@@ -312,7 +312,7 @@ function judgedNext({ id }: EvidenceNode, { findings }: ClusterView): readonly N
   return findings.find(({ nodes, next }) => nodes.includes(id) && next.length > 0)?.next;
 }
 
-/** No leader can repair a node that holds what no term can have made. The judge says how to delete it. */
+/** No leader can repair a node that holds what no term can have made. `seq status` says how to delete it. */
 function writtenByHand(node: EvidenceNode, view: ClusterView): Undecidable | null {
   const row = view.nodes.find(({ id }) => id === node.id);
   const epoch = view.leader !== null && (row?.epoch ?? 0) > view.leader.epoch + MAX_EPOCH_LEAP;

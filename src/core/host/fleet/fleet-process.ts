@@ -10,7 +10,7 @@ import type { NodeView, Presence } from '../../protocol/types.js';
 import type { Schedule } from '../../base/schedule.js';
 import { HOST_TIMES, sharedLaneTimes } from '../../base/times.js';
 import type { Lanes } from '../../fleet/entries.js';
-import { Twin } from '../../nodes/twin.js';
+import { DuplicateIdWatch } from '../../nodes/duplicate-id.js';
 import {
   drainOrder,
   liveProcesses,
@@ -37,8 +37,11 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   priority: number;
   pid: number;
   host: string;
-  /** How many changes of leader in a second are a rush (pace.ts). A simulation has too few lanes for the default. */
-  rushLanes?: number;
+  /**
+   * The number of leader changes in a second that makes the host busy (pace.ts). A simulation has too few lanes for the
+   * default.
+   */
+  busyLanes?: number;
   /** Where others reach it; '' when they cannot. */
   url(): string;
   /** Who waits for this process over HTTP. */
@@ -54,7 +57,10 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
 }
 
 const TURNS_A_LEASE = 12;
-/** The wait for a turn grows by so many lags, up to a lease: the first in rank is as busy as this process. */
+/**
+ * The wait for a turn grows by this multiple of the measured lag, up to a lease: the first in rank is as busy as this
+ * process.
+ */
 const LAGS_A_TURN = 8;
 
 export class FleetProcess {
@@ -73,13 +79,13 @@ export class FleetProcess {
   private joined = false;
   private heardQuorum = false;
   private rereadToken = '';
-  private readonly twin: Twin;
+  private readonly duplicates: DuplicateIdWatch;
 
   constructor(private readonly options: FleetProcessOptions) {
     const { id, clock, timing } = options;
     this.startedAtMs = clock.wall();
     this.turnedAt = clock.now();
-    this.twin = new Twin({ id, instance: options.instance, startedAtMs: this.startedAtMs });
+    this.duplicates = new DuplicateIdWatch({ id, instance: options.instance, startedAtMs: this.startedAtMs });
     this.roster = new Roster(id);
     this.start = new Start(options);
     const handed: MoverOptions['handed'] = (lane, result) => {
@@ -91,7 +97,7 @@ export class FleetProcess {
     this.beats = new Beats(clock, timing.blockTimeMs, watchTickMs(timing));
     const times = sharedLaneTimes(timing);
     this.restBeats = new Beats(clock, times.restMs, HOST_TIMES.restTickMs);
-    this.pace = new Pace(clock, options.rushLanes);
+    this.pace = new Pace(clock, options.busyLanes);
     this.shared = {
       ...this.pace.gates,
       isGone: (other) => this.heardQuorum && this.roster.isGone(other),
@@ -216,13 +222,13 @@ export class FleetProcess {
     const live = liveProcesses(views);
     const own = memberOf({ ...this.record(), pttlMs: 0 })!;
     this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
-    this.heedOrders(views);
-    const twin = live.find((one) => one.id === id && one.instance !== instance);
-    if (twin !== undefined) this.heedTwin(twin.record);
-    return twin === undefined && this.heardQuorum;
+    this.handleOrders(views);
+    const other = live.find((one) => one.id === id && one.instance !== instance);
+    if (other !== undefined) this.handleDuplicate(other.record);
+    return other === undefined && this.heardQuorum;
   }
 
-  private heedOrders(views: readonly NodeView[]): void {
+  private handleOrders(views: readonly NodeView[]): void {
     const { id, instance, reread, drainAsked } = this.options;
     const { token = this.rereadToken } = orderIn(views, REREAD, this.nodes.quorum) ?? {};
     if (token !== this.rereadToken) reread();
@@ -233,8 +239,8 @@ export class FleetProcess {
   }
 
   /** Of two that have both joined, the one that began first stays. */
-  private heedTwin(other: Presence): void {
-    if (!this.twin.lives(other) || (this.joined && !this.twin.stays(other))) return;
+  private handleDuplicate(other: Presence): void {
+    if (!this.duplicates.lives(other) || (this.joined && !this.duplicates.stays(other))) return;
     this.joined = false;
     this.ended.abort();
     this.options.duplicate(other);

@@ -41,7 +41,7 @@ interface Seat {
 const BALANCE_AT_ONCE = 2;
 const DRAIN_FIRST = 3;
 const DRAIN_AT_ONCE = 9;
-/** A lane that stayed away for so many leases has not come back for a fault of its successor. */
+/** If a lane comes back after more than this number of leases, its return is not blamed on its successor. */
 const STAYED_LEASES = 20;
 
 export class Mover {

@@ -27,7 +27,7 @@ export class Pace {
 
   constructor(
     private readonly clock: Clock,
-    private readonly rushLanes = BUSY_LANES,
+    private readonly busyLanes = BUSY_LANES,
   ) {
     this.prompt = new Slots(16, { most: 8, ms: HOST_TIMES.burstMs, clock });
     this.promotions = new Slots(16, { most: 4, ms: HOST_TIMES.burstMs, clock });
@@ -42,7 +42,7 @@ export class Pace {
         run(done);
       }, urgent),
     readmits: () => this.laneChanges(),
-    isBusy: () => this.clock.now() - (this.changedAt[this.rushLanes - 1] ?? -Infinity) < HOST_TIMES.busyWithinMs,
+    isBusy: () => this.clock.now() - (this.changedAt[this.busyLanes - 1] ?? -Infinity) < HOST_TIMES.busyWithinMs,
     regain: (run, urgent) =>
       this.regains.take((done) => {
         this.holdForRegain(this.clock.now(), done);
@@ -52,7 +52,7 @@ export class Pace {
 
   /** A lane comes to this process, leaves it, or re-admits a node. */
   laneChanges(): void {
-    this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, this.rushLanes);
+    this.changedAt = [this.clock.now(), ...this.changedAt].slice(0, this.busyLanes);
   }
 
   /** Counts the time since `since` towards the lag, when `work` is done. */

@@ -7,7 +7,9 @@ import type { Lanes } from '../../fleet/entries.js';
 import { placementOrder } from '../../fleet/placement.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
-/** A lane that nobody has led yet waits so many turns for a process that has not read of it. */
+/**
+ * The number of turns that a lane without a first leader waits for a process that has not yet seen it in the registry.
+ */
 const NEW_LANE_TURNS = 8;
 /** Each start may bring a new id. Only those that have just gone still hold leases. */
 const MOST_GONE = 64;

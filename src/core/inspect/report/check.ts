@@ -89,7 +89,7 @@ export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): Ch
   // Whatever its own question is, no check says OK while nothing can be committed.
   const spoken = saidByAll(seen.view) ?? findings.find(({ code }) => code !== 'OK' && SPEAKS[code] === check);
   if (spoken === undefined || isWorse(answer, spoken)) return { check, ...answer };
-  // Of two answers that say "unknown", the one of the judge says what helps.
+  // Of two answers that say "unknown", the one from `seq status` names the next step.
   if (spoken.verdict === answer.verdict && answer.verdict !== 'UNKNOWN') return { check, ...answer };
   return { check, ...answer, ...judgementOf(spoken) };
 }

@@ -48,7 +48,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
   return [];
 }
 
-/** What the judge of `seq status` says of a node is as bad for the doctor. */
+/** A finding of `seq status` about a node has the same severity in the doctor. */
 function judgedOf(id: string, { judged = [] }: DoctorOptions): Severity | undefined {
   return judged.find(({ nodes }) => nodes.includes(id))?.verdict;
 }
@@ -59,7 +59,7 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
     if (view.outcome === 'refused') return [];
     const longer = seq('node list', { on: id, 'node-timeout': '5s' });
     const own = isHanging(why) ? longer : reachCommand(url, why);
-    // The judge has seen it silent, too, and names what brings it back.
+    // `seq status` also found the node silent, and its finding names the fix.
     const told = view.outcome === 'unknown' && judgedOf(id, options) !== undefined;
     return [remark('WARN', 'reach', `could not be examined: ${why}`, told ? null : own)];
   }
@@ -97,7 +97,7 @@ function ofKind({ info }: Facts, judged: Severity | undefined): Remark[] {
     found.push(remark('CRIT', 'version', what, advice('name plain servers')));
   }
   const replica = info['role'] === 'slave';
-  // The judge, which sees all nodes, knows what helps.
+  // The finding of `seq status` has the fix, because it is made from all nodes.
   const fix = judged === undefined ? advice('name its master') : null;
   if (replica) found.push(remark(judged ?? 'CRIT', 'version', 'is a replica: it cannot be written to', fix));
   const attached = Number(info['connected_slaves'] ?? 0);
@@ -209,7 +209,7 @@ function ofReading({ config }: Facts, largest: number, set: SetCommand): Remark[
   const need = largest + MIB;
   if (!(least < need)) return [];
   const what =
-    `client-output-buffer-limit normal ${hard} ${soft} ${seconds}: it ends the connection of whoever reads a block ` +
+    `client-output-buffer-limit normal ${hard} ${soft} ${seconds}: it ends the connection of any reader of a block ` +
     `of ${mib(largest)}, the largest that the cluster allows`;
   return [remark('WARN', 'reach', what, set('client-output-buffer-limit', 'normal 0 0 0'))];
 }

@@ -33,7 +33,7 @@ export interface Term {
   /**
    * For how long nothing was committed when this term began. null: not known, because the blocks do not say it. The
    * first block of a term may be the last one of the term before, proposed again, and then it keeps its old time. So
-   * the gap lies before or behind that block, and the longer one of the two is told.
+   * the gap lies before or behind that block, and the longer of the two is reported.
    */
   gapBeforeMs: number | null;
   /** The time between the last block before this term and its first one. Absent for the first term that is retained. */

@@ -1,7 +1,7 @@
 // What happened to one item? Asks every sequencer what it knows of it (`GET /v1/trace`) and puts the answers into one
 // order of time. Each sequencer tells by its own clock. A clock that differs from this machine's is corrected by what
 // the exchange of the answer shows, and the difference is told.
-import { errorWord, inBetween, parseObject } from '../../base/http-answer.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 
@@ -127,10 +127,10 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   const after = wall();
   if (answer.outcome !== 'answered') return { url, why: answer.why };
   const said = parseObject(answer.body);
-  const error = errorWord(said);
+  const error = sequencerErrorOf(said);
   if (error?.code === 'NO_ROUTE') return { url, why: 'it keeps no traces: its version is older' };
   if (error) return { url, why: `it answered ${answer.status} ${error.code}: ${error.message}` };
-  if (answer.status !== 200 || !isTold(said)) return { url, why: inBetween(answer) };
+  if (answer.status !== 200 || !isTold(said)) return { url, why: describeForeignAnswer(answer) };
   if (lane !== null && said.lane !== lane)
     return { url, why: `it is a sequencer of ${said.lane === '' ? 'the default lane' : `lane ${said.lane}`}` };
   const errorMs = Math.ceil((after - before) / 2);

@@ -120,7 +120,7 @@ export class LaneReader {
     return liveProcesses(replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : [])));
   }
 
-  /** The steps of one lane, for an answer about all. Whoever looks at many lanes does not start a process for each. */
+  /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
   stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
     const { pattern: lanes } = this.options;
     return inLane(lane, steps).map((step) =>

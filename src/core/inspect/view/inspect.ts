@@ -82,7 +82,7 @@ export function announcedTo(probes: readonly NodeProbe[], quorum: number): Annou
 
 /**
  * A node that let its time run out may only have been busy for that moment. It is asked once more before anything is
- * concluded, and both tries are told. A node that hangs costs two limits, at the same time as all others that hang.
+ * concluded, and both tries are reported. A node that hangs costs two limits, at the same time as all others that hang.
  */
 async function secondTry(probes: NodeProbe[], options: InspectOptions): Promise<NodeProbe[]> {
   const late = new Set(probes.filter(({ reply }) => isLate(reply) || isVague(reply)).map(({ id }) => id));

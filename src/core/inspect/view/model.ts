@@ -56,7 +56,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     own.map((a) => a.view),
     proof.committed?.height ?? null,
   );
-  // Nobody renews a stuck lock, so whoever it names does not lead.
+  // Nobody renews a stuck lock, so its holder does not lead.
   const running = admitted.filter((a) => whyStuck(a.view.lock, sequencers) === '');
   const { leader, known: leaderKnown } = findLeader(running, sequencers, {
     configured,
@@ -301,7 +301,7 @@ function nodeRow(
   if (!admitted) return { ...row, state: 'OUT', note: said(notAdmitted(view, leader)) };
   const disputed = conflicts.some((one) => one.height === view.head && one.nodes.includes(o.id));
   const wrong = said(whyNoWrites(view) || admittedNote(view, row, committed, disputed, leader));
-  // A healthy node that was busy for a moment: told, and no alarm.
+  // A healthy node that was busy for a moment is mentioned, but raises no alarm.
   const late = o.firstTry === undefined ? '' : `answered at the second try (${o.firstTry})`;
   row.state = wrong === '' ? 'OK' : 'WARN';
   row.note = [wrong, late].filter(Boolean).join('; ');

@@ -5,7 +5,7 @@ import { shellWord } from '../../base/step-lines.js';
 
 const CERTIFICATE = /certificate|self[- ]signed|altname|\bCERT_|unable to verify/i;
 
-/** `note`: what seq was told by the node, or by its connection. */
+/** `note`: the error from the node, or from its connection. */
 export function reachCommand(url: string, note: string): NextStep {
   const tls = /^rediss:\/\/(?:[^@/]*@)?([^/?]+)/.exec(url);
   if (tls === null) return redis(url, 'ping');

@@ -117,7 +117,7 @@ export class Eligibility {
     this.could = false;
   }
 
-  /** Why nobody may lead from here. What the nodes have lost is told, once, also when this store has it. */
+  /** Why nobody may lead from here. Blocks that the nodes have lost are reported once, even if this store has them. */
   private judgeSetBack(seen: ProbeResult, head: Height, quorum: number): string {
     const found = this.setBack.judge(seen, head, quorum);
     if (found?.certain === false) this.options.isBehind(); // the next probe says whether it is so

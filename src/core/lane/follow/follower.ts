@@ -76,7 +76,7 @@ interface View {
   shownEpoch: Epoch;
   /** The node is being asked for it. */
   asking: boolean;
-  /** It was told that reads are cut off. */
+  /** Whether the cut-off reads have been reported. */
   cut: boolean;
   /** Counts the tail loops. Only the newest one goes on. */
   reader: number;
@@ -212,8 +212,8 @@ export class Follower {
   }
 
   /**
-   * A block as a node showed it, with its hash checked. It is kept until the store has a block of that height, whoever
-   * leads.
+   * A block as a node showed it, with its hash checked. It is kept until the store has a block of that height,
+   * whichever sequencer leads.
    */
   seen(height: Height, hash: Hash): Block | undefined {
     for (const view of this.views) {

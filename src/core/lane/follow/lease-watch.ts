@@ -30,7 +30,7 @@ export interface LeaseWatchOptions extends Members {
   wake(freeAt: number, changed: boolean): void;
 }
 
-/** A process that is not next for the lane reads its lease once in so many leases, unless a submission waits. */
+/** The interval, in leases, at which a process that is not next in line reads the lease, unless a submission waits. */
 const STANDBY_LEASES = 3;
 
 interface Watch {

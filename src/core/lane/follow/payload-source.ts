@@ -3,7 +3,7 @@
 // others would bring the same bytes over a link that may be shared.
 import type { Height } from '../../protocol/types.js';
 
-/** So many blocks behind, one node is read alone, until this follower is as near as NEAR. */
+/** From this lag in blocks on, payloads are read from one node only, until the lag has fallen to NEAR. */
 const FAR = 4;
 const NEAR = 1;
 

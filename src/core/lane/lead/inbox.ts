@@ -207,7 +207,7 @@ export class Inbox {
     return true;
   }
 
-  /** Call this for every block in order, whoever made the block, once it is committed and synced. */
+  /** Call this for every block in order, whichever sequencer made it, once it is committed and synced. */
   settle(block: CommittedBlock): void {
     this.settledHeight = Math.max(this.settledHeight, block.height);
     const decided = this.proposals.filter((proposal) => proposal.height <= block.height);
@@ -253,8 +253,8 @@ export class Inbox {
 
   /**
    * As `abandon`, when this disk does not sync. Another sequencer may have the blocks on its disk already, and knows
-   * keyed items by their keys. So whoever waits for one of those is told at once to ask there. An item without a key
-   * is known to nobody else, and waits as usual.
+   * keyed items by their keys. So a caller that waits for one of those is sent to the next leader at once. An item
+   * without a key is known to nobody else, and waits as usual.
    */
   abandonUnsynced(why: string): void {
     this.shut({ reason: 'not-leader', why });
@@ -317,7 +317,7 @@ export class Inbox {
       if (receipt !== undefined) {
         if (receipt.digest !== itemDigest(item.data)) return conflict(item.key, `is in block ${receipt.height}`);
         const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.answered(receipt), duplicate: true };
-        // Whoever leads knows its epoch. A receipt without one is no fencing token.
+        // A leader always knows its epoch. A receipt without one is no fencing token.
         if (outcome.receipt.epoch === 0 && this.closed !== null) return { outcome: 'refused', ...this.closed };
         if (receipt.height <= this.settledHeight) return outcome;
         void this.onceSynced(receipt.height, outcome).then(answer);

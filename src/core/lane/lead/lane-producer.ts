@@ -7,7 +7,7 @@ import type { Configuration } from '../../protocol/configuration.js';
 import { AGREED_PRODUCERS, producerText } from '../../protocol/producers.js';
 import type { Height } from '../../protocol/types.js';
 
-/** So many blocks are searched for one that is not empty. */
+/** The number of blocks that are searched for a non-empty one. */
 const SEARCHED = 10_000;
 
 export interface LaneProducerOptions {
@@ -22,7 +22,7 @@ export interface LaneProducerOptions {
 export class LaneProducer {
   private adopts: boolean;
   /** What the blocks say, up to this height. */
-  private said = { height: 0, word: '' };
+  private said = { height: 0, producer: '' };
 
   constructor(private readonly options: LaneProducerOptions) {
     this.adopts = options.adopts;
@@ -52,8 +52,8 @@ export class LaneProducer {
   private madeBy(): string {
     const { store } = this.options;
     const { height } = store.head();
-    if (this.said.height !== height) this.said = { height, word: this.search(height) || this.said.word };
-    return this.said.word;
+    if (this.said.height !== height) this.said = { height, producer: this.search(height) || this.said.producer };
+    return this.said.producer;
   }
 
   private search(from: Height): string {

@@ -31,7 +31,7 @@ export interface MembershipOptions {
   adopts: boolean;
   /** The settings of that configuration. The others stay open. Absent: all have their defaults. */
   chosen?: ChosenSettings;
-  /** Opens a node that this process was not told of. */
+  /** Opens a node that is not in this process's node list. */
   open?: (member: { id: string; url: string }) => Promise<NodePort>;
   /** Another set of ids counts now. */
   changed?(): void;
@@ -155,7 +155,7 @@ export class Membership {
     return this.configuration === null || memoryNamed(this.configuration, id) === incarnation;
   }
 
-  /** A member that this process was not told of is opened at the address in the configuration. */
+  /** A member that is not in this process's node list is opened at the address in the configuration. */
   private async openMissing(): Promise<void> {
     const { nodes, open, opened } = this.options;
     if (!open) return;
@@ -181,7 +181,7 @@ export class Membership {
   /**
    * Makes the first configuration for nodes that know none, because an older version of seq made them a cluster. It
    * requires that all nodes answer, each as an admitted node. If one were missing, nobody could say which memory of it
-   * counts. It also requires an operator's word: no node can tell whether this process was given all nodes.
+   * counts. It also requires an operator's confirmation: no node can tell whether this process was given all nodes.
    */
   private first(seen: ProbeResult): Configuration | null {
     if (!this.options.adopts) return null;

@@ -1,10 +1,10 @@
 // Is the history that of one append-only log? An append is a submitted item with its place. A read is `/v1/head`: a
 // prefix, up to and including all items of a height. The places fix the order that any explanation must have, so no
 // search is needed. The log is linearizable exactly when this holds: no operation that ended before another began comes
-// after it in that order. `/v1/sync` and a query are reads, too: a query shows the prefix that its state has applied.
-// A query with `after`, feeds and status may be behind, because one sequencer's store answers them. They are never
-// ahead: everything that they show was committed at that time. Read by key, the log has every keyed item once: an item
-// that is twice in the chain is an anomaly, whoever was told what.
+// after it in that order. `/v1/sync` and a query are reads, too: a query shows the prefix that its state has applied. A
+// query with `after`, feeds and status may be behind, because one sequencer's store answers them. They are never ahead:
+// everything that they show was committed at that time. Read by key, the log has every keyed item once: an item that is
+// twice in the chain is an anomaly, whatever answers the clients got.
 import type { Anomaly, History } from '../history.js';
 import { only } from '../history.js';
 import { placesOf } from './items.js';
@@ -91,7 +91,7 @@ export interface Append {
 
 /**
  * The log as a map: an append of a key that the log has already changes nothing. So a second place of a key is an
- * append that no order explains, also where nobody was told of it. `appends`: per key, its places in the chain.
+ * append that no order explains, even if no client got a receipt for it. `appends`: per key, its places in the chain.
  */
 export function appendedTwice(appends: ReadonlyMap<string, readonly Append[]>): { what: string; witness: unknown[] }[] {
   return [...appends]

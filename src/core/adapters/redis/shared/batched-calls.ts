@@ -13,7 +13,7 @@ interface Call extends ScriptParts {
   resolve(answer: Answer<unknown>): void;
 }
 
-/** A server does nothing else while a script runs. So many calls take it a few milliseconds. */
+/** A server does nothing else while a script runs. A batch of this size takes it a few milliseconds. */
 const MOST_CALLS = 64;
 /** A larger payload goes alone: a server checks its memory limit before the first write of a script only. */
 const MOST_PAYLOAD_BYTES = 8 * 1024;

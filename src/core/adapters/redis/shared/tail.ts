@@ -45,7 +45,7 @@ const QUIET_BLOCK_MS = 5000;
 const FEW_STREAMS = 8;
 /** A stream is quiet when nothing has come for this long. */
 const QUIET_MS = 1000;
-/** Whoever got entries asks again within this time. Then one XREAD serves all of them. */
+/** A lane that got entries asks again within this time. Then one XREAD serves all of them. */
 const GATHER_MS = 4;
 /** The pause between two XREADs grows with their streams, so that they take a bounded share of the server's time. */
 const PAUSE_MS_A_STREAM = 0.1;
@@ -55,7 +55,7 @@ const MOST_REST_MS = 60;
 /** When one quiet lane after the other gets a block, as in a takeover, the quiet XREAD pauses so much longer. */
 const STIRRED_MS_A_STREAM = 0.5;
 const MOST_STIRRED_MS = 400;
-/** So many quiet lanes get their entries in one turn of the event loop. Commits of other lanes go in between. */
+/** The number of quiet lanes that get their entries in one turn of the event loop. Other lanes commit between turns. */
 const WOKEN_A_TURN = 16;
 const SLACK_MS = 1000;
 /** After an answer was cut off, reads stay smaller for this long. */

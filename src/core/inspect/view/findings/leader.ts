@@ -39,7 +39,7 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
   };
 }
 
-/** Locks that never expire, on so many nodes that no quorum is left to take. */
+/** Locks that never expire, when the remaining nodes are fewer than a quorum. */
 function stuckLocks(facts: Facts): Finding | null {
   const admitted = members(facts).filter((n) => n.admitted);
   const stuck = admitted.filter((n) => n.lockStuck !== '');

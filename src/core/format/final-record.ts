@@ -1,21 +1,21 @@
-// Why is a sequencer gone? One that ends on a failure says so in its last presence record, which stays for a day or
-// until the sequencer runs again (docs/PROTOCOL.md section 2). Pure.
+// A sequencer that ends on a failure writes the reason into its final presence record (the field `lastWord`). The
+// record stays for a day, or until the sequencer runs again (docs/PROTOCOL.md section 2). Pure.
 import type { NodeView, Presence } from '../protocol/types.js';
 import { factOf } from './presence.js';
 
 /** As long as a node remembers the id of a sequencer. */
-export const LAST_WORD_TTL_MS = 86_400_000;
-export const LAST_WORD_LENGTH = 250;
+export const FINAL_RECORD_TTL_MS = 86_400_000;
+export const MAX_FAILURE_LENGTH = 250;
 
 const hasEnded = (record: Presence): boolean => factOf(record, 'lastWord') !== undefined;
 
 /** Moves such records from `sequencers` to `absent`, so that no reader takes one for a process that runs. */
-export function withLastWords(view: NodeView): NodeView {
+export function withEndedAsAbsent(view: NodeView): NodeView {
   if (!view.sequencers.some(hasEnded)) return view;
   const ended = view.sequencers.filter(hasEnded).map((record) => ({
     id: record.id,
-    seenAtMs: Math.max(0, view.timeMs - LAST_WORD_TTL_MS + record.pttlMs),
-    lastWord: factOf(record, 'lastWord')!.slice(0, LAST_WORD_LENGTH),
+    seenAtMs: Math.max(0, view.timeMs - FINAL_RECORD_TTL_MS + record.pttlMs),
+    lastWord: factOf(record, 'lastWord')!.slice(0, MAX_FAILURE_LENGTH),
   }));
   return {
     ...view,

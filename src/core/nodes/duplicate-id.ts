@@ -1,25 +1,26 @@
-// Does another process run under this sequencer's id? Each overwrites the other's presence record. So one of them
-// cannot be seen, and followers send its submissions to the wrong address. Two processes of one id never break the
-// chain: a lock names its owner with a random part. The one that leads stays, else the one that began first.
+// Detects another process that runs under this sequencer's id. The two overwrite each other's presence record, so one
+// of them is invisible and followers forward its submissions to the wrong address. A duplicate id never breaks the
+// chain, because a lock's owner token has a random part. The process that leads stays; if neither leads, the older one
+// stays.
 import { factOf, type SequencerFacts } from '../format/presence.js';
 import type { ProbeResult } from './probe.js';
 import type { Presence } from '../protocol/types.js';
 
-/** One renewal may be the last writes of a dead process, which a link has held back. */
+/** One renewal is not enough: it may be a delayed last write of a dead process. */
 const SIGNS_OF_LIFE = 2;
 /** More are needed when they are dated before this process began: the other one is dead, or its clock is behind. */
 const OLD_SIGNS_OF_LIFE = 6;
 
-export class Twin {
+export class DuplicateIdWatch {
   private renewals = 0;
   private instance = '';
-  /** By node: the latest time at which that process said there that it lives. */
+  /** For each node, the time of the other process's newest presence record there. */
   private readonly saidAt = new Map<number, number>();
 
   /** `instance`: differs between any two processes. '' asks for no comparison. */
   constructor(private readonly own: { id: string; instance: string; startedAtMs: number }) {}
 
-  /** What this sequencer's record tells others. */
+  /** The fields of this sequencer's presence record that tell it apart from another process. */
   facts(): SequencerFacts {
     const { instance, startedAtMs } = this.own;
     return instance === '' ? {} : { instance, startedAtMs };
@@ -68,6 +69,6 @@ function instanceOf(record: Presence): string {
   return factOf(record, 'instance') ?? '';
 }
 
-export function describeTwin(record: Presence): string {
+export function describeDuplicate(record: Presence): string {
   return `another process runs as ${record.id}: pid ${record.pid} on ${factOf(record, 'host') || 'an unnamed host'}`;
 }
