@@ -52,7 +52,10 @@ test(
       expect((await statusWith(lab, /maintenance/)).hold).toMatchObject({ reason: 'maintenance' });
       await lab.startProcess('r3');
       expect((await seq(lab, 'resume', '-c', 'pinned')).error).toBeNull();
-      expect((await seq(lab, 'wait', '--for', 'healthy', '--timeout', '2m', '-c', 'pinned')).error).toBeNull();
+      expect((await seq(lab, 'node', 'admit', '--on', 'r3', '--timeout', '1m', '--yes')).error).toBeNull();
+      // The late node has kept the hold in its file, and could not be told of the first resume.
+      await seq(lab, 'resume');
+      expect((await seq(lab, 'wait', '--for', 'healthy', '--timeout', '1m', '-c', 'pinned')).error).toBeNull();
 
       expect((await seq(lab, 'cluster', 'set', '--auto-recover', 'off', '--yes')).error).toBeNull();
       await cutPower(lab);
