@@ -48,10 +48,15 @@ export default class Wait extends SeqCommand {
       if (flags.verbose) this.note(text);
     };
     this.step(`waiting for ${flags.for}`);
-    const scope = await this.scope(flags.lanes);
+    let scope = await this.scope(flags.lanes);
     await scope.listed?.refuseMistakes();
     const { met, now, waitedMs, next, meta } = await waitFor({
-      read: () => readScope(scope, condition),
+      read: async () => {
+        const round = await readScope(scope, condition);
+        if (round.met || !(await scope.wasRecoveredWithoutLoss())) return round;
+        scope = await this.scope(flags.lanes);
+        return readScope(scope, condition);
+      },
       clock: systemClock,
       signal: this.signal,
       timeoutMs,
