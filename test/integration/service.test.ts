@@ -123,6 +123,19 @@ describe('service print', () => {
     }
   });
 
+  test.each([
+    ['systemd', 's3://backups/seq', /needs AWS_REGION/],
+    ['compose', '/mnt/backup/seq', /writable mount/],
+  ])('%s: a bound and a backup in %s → passed on, with what the backup needs', async (kind, target, needs) => {
+    context([`settings: { keep: 75GiB, backup: '${target}', backupEvery: 5m }`]);
+    const { text, stderr } = await runSeq(home, ['service', 'print', kind, ...TOKEN], {
+      env: { XDG_CONFIG_HOME: join(home, '.config') },
+    }).then(({ stdout, stderr }) => ({ text: stdout.replaceAll(': ', '=').replaceAll('"', ''), stderr }));
+    for (const variable of ['SEQ_KEEP=75GiB', `SEQ_BACKUP=${target}`, 'SEQ_BACKUP_EVERY=5m'])
+      expect(text).toContain(variable);
+    expect(stderr).toMatch(needs);
+  });
+
   test('callers need a certificate → the authority is a secret, and probes ask a port that wants none', async () => {
     context(PLAIN);
     const ca = files['ca.pem']!;

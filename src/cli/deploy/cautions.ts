@@ -1,4 +1,4 @@
-// What would keep printed containers from starting, as far as it can be seen on the host where they are printed.
+// What would keep a printed service from working, as far as it can be seen on the host where it is printed.
 import { statSync } from 'node:fs';
 import { shellWord } from '../../core/base/step-lines.js';
 import { isLoopback } from '../../core/base/loopback.js';
@@ -12,6 +12,17 @@ export function localNodeWarnings({ nodes }: Service): string[] {
   return [
     `a container does not reach ${local.join(', ')}: its loopback and its sockets are its own. ` +
       'Name the nodes by addresses that containers reach',
+  ];
+}
+
+/** A printed service may write only its store, and has none of the operator's variables. */
+export function backupWarnings({ env }: Service): string[] {
+  const target = env['SEQ_BACKUP'];
+  if (target === undefined) return [];
+  return [
+    target.startsWith('s3://')
+      ? `the backup in ${target} needs AWS_REGION and credentials: add them to the service's environment`
+      : `the service may write only its store: give its user a writable mount for the backup in ${target}`,
   ];
 }
 

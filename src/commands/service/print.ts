@@ -5,7 +5,7 @@ import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { runFlagsOf } from '../../cli/compose/run-flags.js';
 import { asText, setting } from '../../cli/config/settings.js';
-import { composeSecretComments, composeSecretWarnings, localNodeWarnings } from '../../cli/deploy/cautions.js';
+import { backupWarnings, composeSecretComments, composeSecretWarnings, localNodeWarnings } from '../../cli/deploy/cautions.js';
 import { composeFile } from '../../cli/deploy/compose.js';
 import { kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
@@ -21,7 +21,7 @@ export default class ServicePrint extends SeqCommand {
   static override summary =
     'Print a systemd unit, a Compose file or Kubernetes manifests for sequencers of this cluster';
   static override description = [
-    'Made from the context in use: nodes, lane, timing, user, HTTP, and where passwords and certificates are.',
+    'Made from the context in use: nodes, lane, timing, keep, backup, user, HTTP, and where the secrets are.',
     'Secrets are named, never printed: systemd loads them as credentials, containers get them as files.',
     'A command after -- is the exec producer, or with --apply the state machine, as in seq run.',
     'The unit is for the host where it is printed. docs/DEPLOYING.md goes through each of the three.',
@@ -116,6 +116,7 @@ export default class ServicePrint extends SeqCommand {
     const warnings = [
       ...(args.kind === 'systemd' || hasOwnNodes ? [] : localNodeWarnings(service)),
       ...(args.kind === 'compose' ? composeSecretWarnings(service) : []),
+      ...backupWarnings(service),
     ];
     return { data: { kind: args.kind, name: service.name, text }, text, asIs: true, warnings };
   }
