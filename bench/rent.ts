@@ -1,4 +1,4 @@
-// What does each shortcut buy (docs/ARCHITECTURE.md, "What cleverness buys")? Both sides of each shortcut, in turns, in
+// What does each shortcut buy (docs/ARCHITECTURE.md, "Shortcuts")? Both sides of each shortcut, in turns, in
 // one run. A ratio is the plain way divided by the shortcut: 1 means that the shortcut buys nothing.
 import type { Shortcut } from '../src/core/base/shortcuts.js';
 import { interleave } from './harness/rounds.js';

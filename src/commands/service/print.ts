@@ -5,7 +5,12 @@ import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { runFlagsOf } from '../../cli/compose/run-flags.js';
 import { asText, setting } from '../../cli/config/settings.js';
-import { backupWarnings, composeSecretComments, composeSecretWarnings, localNodeWarnings } from '../../cli/deploy/cautions.js';
+import {
+  backupWarnings,
+  composeSecretComments,
+  composeSecretWarnings,
+  localNodeWarnings,
+} from '../../cli/deploy/cautions.js';
 import { composeFile } from '../../cli/deploy/compose.js';
 import { kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';

@@ -1,6 +1,5 @@
 // Shortcuts: code that makes seq faster and changes nothing else. The environment variable SEQ_DISABLE switches each
-// one off. So its gain can be measured, and the plain code path can be tested (docs/ARCHITECTURE.md, "What cleverness
-// buys").
+// one off. So its gain can be measured, and the plain code path can be tested (docs/ARCHITECTURE.md, "Shortcuts").
 import { advice } from './steps.js';
 import { EXIT, SeqError } from './errors.js';
 
