@@ -19,8 +19,8 @@ export default class Bench extends SeqCommand {
   static override summary =
     'Measure commits on your own servers against bare SETs, in a lane of its own that is deleted afterwards';
   static override description = [
-    'One write at a time, in turns, no faster than --rate; your own lanes are not touched, but share ' +
-      'the servers. Every node must answer.',
+    'Alternates commits and SETs, one at a time and no faster than --rate. Your own lanes are not touched, but ' +
+'share the servers. Every node must answer.',
     'It writes, so it asks first (--yes in scripts). Ctrl-C stops it and removes the lane.',
   ].join('\n');
   static override examples = [

@@ -22,17 +22,16 @@ export default class Chaos extends SeqCommand {
   static override description = [
     'Starts Redis servers and sequencers of its own in a temporary directory, with a proxy on every ' +
       'link; never touches another lab or cluster.',
-    'Clients submit and readers read all the while. Faults come in rounds; after each everything is ' +
-      'healed and must come together within a bound.',
-    'In the end all that anybody was told is held against the chain: one block per height, items ' +
-      'exactly once where their receipts say and in order, epochs rising, nodes identical, one ' +
-      'append-only log.',
+    'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
+'healed, and the cluster must converge within a time limit.',
+    'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
+'items exactly once where their receipts say and in order, epochs rising, nodes identical, one append-only log.',
     'A seed repeats the faults, not the timing of the machine. On a busy machine give a longer ' +
       '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
     '',
-    'Redis servers lose their memory one after the other: a quorum always keeps it, and a server ' +
-      'counts again only once it was re-admitted. More at once is outside what the protocol promises ' +
-      '(see seq cluster recover).',
+    'Redis servers lose their memory one after the other: a quorum always keeps it, and a server counts again ' +
+'only once it was re-admitted. Losing more at once is outside what the protocol promises (see seq cluster ' +
+'recover).',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),
@@ -50,11 +49,11 @@ export default class Chaos extends SeqCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'A,B',
-      description: 'only these; all of them by default; none: only clients and readers',
+      description: 'the faults to inject (default: all); none runs only clients and readers',
     }),
     nodes: positiveFlag({ description: 'Redis servers (3)' }),
     sequencers: positiveFlag({ description: 'sequencers (3)' }),
-    lanes: positiveFlag({ description: 'every sequencer runs so many lanes, and each lane is checked' }),
+    lanes: positiveFlag({ description: 'number of lanes that every sequencer runs; each lane is checked' }),
     ttl: durationFlag({ description: 'lease (500ms; with --lanes 3s)' }),
     tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
     producer: Flags.option({
@@ -66,7 +65,7 @@ export default class Chaos extends SeqCommand {
       exclusive: ['producer'],
       description: 'a child of each sequencer applies the items; its results and answers are checked, too',
     }),
-    keep: Flags.boolean({ description: 'keep logs, history and stores also when all went well' }),
+    keep: Flags.boolean({ description: 'keep logs, history and stores even if no anomaly was found' }),
   };
   static override deadline = false;
   static override graceMs = 15_000;

@@ -23,10 +23,10 @@ export default class Doctor extends SeqCommand {
     'Check the servers: persistence, eviction, memory, rights, clocks, latency, settings; with the ' +
     'command that fixes each finding';
   static override description =
-    'Reads only. -o wide shows each fix beside its finding, also for INFO. ' +
-    'Rights are tried with ACL DRYRUN (nothing is run). --acl prints the rule that gives ' +
-    'a user exactly what seq needs; it needs no server that runs. In an ACL file, the line begins with user ' +
-    'instead of ACL SETUSER. --lanes adds the findings of many lanes, each kind once.';
+    'Reads only. -o wide shows each fix beside its finding, also for INFO. Rights are tried with ACL DRYRUN ' +
+'(nothing is run). --acl prints the rule that gives a user exactly what seq needs; it needs no running ' +
+'server. In an ACL file, the line begins with user instead of ACL SETUSER. --lanes adds the findings of ' +
+'many lanes, each kind once.';
   static override examples = [
     '<%= config.bin %> doctor -c prod',
     '<%= config.bin %> doctor --exit-code -o json',

@@ -12,11 +12,11 @@ import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js';
 
 export default class Events extends SeqCommand {
-  static override summary = 'One line for each change of leader, node, verdict or membership, for scripts';
+  static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
-    'The first lines tell the present verdict and leader. With --follow, the events of `seq watch` come after them. ' +
-      'An event is a difference between two probes, so a state that is shorter than --interval may be missed. ' +
-      '`seq history` has every term of the past.',
+    'The first lines give the current verdict and leader. With --follow, the events of `seq watch` come after ' +
+'them. An event is a difference between two probes, so a state that is shorter than --interval may be ' +
+'missed. `seq history` has every term of the past.',
     'With --follow it waits for nodes that do not answer. A line has time, lane, kind, level, subject and text, ' +
       'separated by tabs; -o ndjson adds the verdict, leader and epoch after the event.',
   ].join('\n');
@@ -27,7 +27,7 @@ export default class Events extends SeqCommand {
   static override deadline = false;
   static override flags = {
     ...LANES_FLAG,
-    follow: Flags.boolean({ char: 'f', description: 'go on with each change from now on' }),
+    follow: Flags.boolean({ char: 'f', description: 'keep running, and print each new change' }),
     interval: durationFlag({ description: 'pause between two probes (1s; 250ms to 60s)' }),
     count: positiveFlag({ dependsOn: ['follow'], description: 'end after N probes' }),
   };

@@ -8,7 +8,7 @@ import { allCodes, explain, oldCodes } from '../cli/codes/codes.js';
 import { suggest } from '../cli/support/suggest.js';
 
 export default class Explain extends SeqCommand {
-  static override summary = 'Explain an error code, a refusal word, a verdict or the text of a message';
+  static override summary = "Explain an error code, a node's refusal, a verdict or the text of a message";
   static override needsConfig = false;
   static override strict = false;
   static override usage = 'explain [CODE|TEXT]';

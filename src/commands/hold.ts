@@ -8,10 +8,10 @@ import type { Result } from '../cli/present/result.js';
 import { holdPromotion } from '../core/change/operate/hold.js';
 
 export default class Hold extends ChangeCommand {
-  static override summary = 'Let nobody promote for a while (maintenance, flapping)';
+  static override summary = 'Block promotions for a while (maintenance, flapping)';
   static override description =
-    'A leader in office goes on; when it fails, nobody takes over until the hold ends. It ends by ' +
-    'itself after --for, or with seq resume. Repeated, it starts the time anew.';
+    'The current leader continues; when it fails, nobody takes over until the hold ends. The hold ends by ' +
+'itself after --for, or with seq resume. Running the command again restarts the time.';
   static override examples = [
     '<%= config.bin %> hold --for 10m --reason "moving r2"',
     '<%= config.bin %> hold --for 1h --reason "flapping, under investigation" --expect-leader seq-a',
@@ -20,12 +20,12 @@ export default class Hold extends ChangeCommand {
     'dry-run': ACT_FLAGS['dry-run'],
     'expect-leader': ACT_FLAGS['expect-leader'],
     'expect-epoch': ACT_FLAGS['expect-epoch'],
-    for: durationFlag({ required: true, description: 'how long at most' }),
+    for: durationFlag({ required: true, description: 'how long the hold lasts' }),
     reason: Flags.string({
       required: true,
       helpGroup: 'CHANGE',
       helpValue: 'TEXT',
-      description: 'why, for everybody who reads the status',
+      description: 'the reason, which seq status shows',
     }),
   };
   protected readonly kind = 'hold';

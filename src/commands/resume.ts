@@ -7,7 +7,8 @@ import { resumePromotion } from '../core/change/operate/hold.js';
 export default class Resume extends ChangeCommand {
   static override summary = 'End a hold: sequencers may promote again';
   static override description =
-    'Says who held and why. Without a hold there is nothing to do, and that is success. To undo it: seq hold.';
+    'Shows who set the hold, and why. Without a hold there is nothing to do, and the command succeeds. To undo ' +
+'it: seq hold.';
   static override examples = ['<%= config.bin %> resume -c lab'];
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

@@ -34,7 +34,7 @@ export default class Run extends SeqCommand {
     id: Flags.string({ helpValue: 'ID', description: 'name of this sequencer (default: the host name)' }),
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
-      description: 'run every lane of seq lane ls that fits, also later ones (* is any text, ? one character)',
+      description: 'run every lane of seq lane ls that matches, including lanes added later (* is any text, ? one character)',
     }),
     capacity: positiveFlag({ description: 'with --lanes: its share of the lanes, relative to the others (1)' }),
     'drain-timeout': durationFlag({ description: 'with --lanes: how long SIGTERM hands lanes over (10s)' }),
@@ -58,8 +58,8 @@ export default class Run extends SeqCommand {
     'trust-state': Flags.boolean({
       description: "after STATE_DIVERGED without a majority: this child's state is the right one (once)",
     }),
-    ttl: durationFlag({ description: 'lease (3s)' }),
-    'block-time': durationFlag({ description: 'a block at least this often (1s)' }),
+    ttl: durationFlag({ description: 'length of the lease (3s)' }),
+    'block-time': durationFlag({ description: 'make a block at least this often (1s)' }),
     eager: Flags.boolean({ description: 'make a block at once when there is work' }),
     rest: Flags.boolean({
       description: 'no empty blocks: without work only the lease is extended (always with --lanes)',
@@ -88,11 +88,11 @@ export default class Run extends SeqCommand {
       dependsOn: ['http-key'],
       description: 'certificate (PEM) for HTTPS',
     }),
-    'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'its key' }),
+    'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of that certificate' }),
     'http-client-ca': Flags.string({
       helpValue: 'FILE',
       dependsOn: ['http-cert'],
-      description: "authority (PEM) of callers' certificates: --http takes no caller without one (--admin does)",
+      description: 'certificate authority (PEM) of client certificates: --http then requires one (--admin does not)',
     }),
     'http-ca': Flags.string({
       helpValue: 'FILE',
@@ -108,7 +108,7 @@ export default class Run extends SeqCommand {
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
-      description: 'batch: blocks of submitted items; exec: of what the command after -- answers',
+      description: 'batch: blocks of submitted items; exec: blocks made by the command after --',
     }),
     apply: Flags.boolean({
       description: 'the command after -- is a state machine: it applies the items, gives results, answers queries',
@@ -121,7 +121,7 @@ export default class Run extends SeqCommand {
       description: 'the lane takes the producer of this sequencer, when it leads (once)',
     }),
     'listed-addresses': Flags.boolean({
-      description: 'ask each node at its listed address alone, also where the cluster has it at another one',
+      description: 'use only the listed address of each node, even if the cluster has agreed on another one',
     }),
     'no-readmit': Flags.boolean({
       description: 'when leading, leave out nodes that lost their memory instead of re-admitting them',

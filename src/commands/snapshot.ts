@@ -22,7 +22,7 @@ export default class Snapshot extends SeqCommand {
   static override description = [
     'Asks every sequencer of the lane, or those of --http, and waits until each snapshot is on disk. The child must ' +
       'name the feature "snapshot" (docs/EXEC.md). For regular snapshots: seq run --snapshot-every.',
-    'Exit code 1: some took one, and others did not.',
+    'Exit code 1: some sequencers took a snapshot, and others did not.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> snapshot -c prod',
@@ -39,7 +39,7 @@ export default class Snapshot extends SeqCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'every lane that fits, in processes of seq run --lanes',
+      description: 'every lane that matches, in processes of seq run --lanes',
     }),
     ...CALLER_FLAGS,
   };

@@ -24,9 +24,10 @@ export default class Submit extends SeqCommand {
     "Keys are made from the file's content and the line number: the same file submitted again is " +
       'recognised and sequenced once; to sequence it twice on purpose, give another --key-prefix. A ' +
       'pipe has no identity: it is new each time, unless you name it with --key-prefix.',
-    'Survives failovers: what has no receipt is sent again under the same keys. After an ' +
-      'interruption --resume goes on behind the last receipt, also when the file has grown since.',
-    'A line that the producer refuses costs the others nothing. The command names it at its end, and exits with 65.',
+    'Survives failovers: what has no receipt is sent again under the same keys. After an interruption --resume ' +
+'continues after the last receipt, even if the file has grown since.',
+    'A line that the producer refuses does not affect the other lines. The command reports it at the end, and ' +
+'exits with 65.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> submit -c lab access.log',
@@ -40,17 +41,17 @@ export default class Submit extends SeqCommand {
     file: Args.string({
       required: false,
       ignoreStdin: true,
-      description: 'what to submit; stdin without it, or with -',
+      description: 'the file to submit (default, or with -: stdin)',
     }),
   };
   static override flags = {
     binary: Flags.boolean({ description: 'items are frames: 4-byte big-endian length, bytes' }),
     text: Flags.boolean({
       exclusive: ['binary'],
-      description: 'make lines of UTF-8 of the input: from UTF-16, without byte-order mark, CR LF or CR as LF',
+      description: 'convert the input to UTF-8 lines: decode UTF-16, drop a byte-order mark, turn CR LF and CR into LF',
     }),
     results: Flags.boolean({ description: "print the application's result of each line, in place of the summary" }),
-    resume: Flags.boolean({ description: 'go on where an interrupted run ended' }),
+    resume: Flags.boolean({ description: 'continue where an interrupted run ended' }),
     'key-prefix': Flags.string({
       helpValue: 'NAME',
       description: 'keys are NAME:1, NAME:2, … instead of being made from the content',

@@ -22,10 +22,10 @@ const LIMIT_MS = 3000;
 export default class Trace extends SeqCommand {
   static override summary = 'Show what happened to one item: when it came, where it went, in which block it is';
   static override description = [
-    'Every sequencer is asked what it knows of the item: its store, and what came to its port lately. A place in the ' +
-      'chain is known as long as keys are remembered. When the item came and when it was answered is known for the ' +
-      'last thousands of items, until that sequencer is restarted.',
-    'Exit code 0: the item is in the chain. 1: it is not, as far as all sequencers know. 3: nobody can tell.',
+    "Every sequencer looks for the item in its store and among its recent submissions. The item's position in " +
+'the chain is known as long as its key is remembered. The times of arrival and answer are known for the ' +
+'last few thousand items, until that sequencer restarts.',
+    'Exit code 0: the item is in the chain. 1: it is not, as far as all sequencers know. 3: unknown.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> trace -c lab order-17',

@@ -14,14 +14,15 @@ import { EXIT } from '../core/base/errors.js';
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 
 export default class Wait extends SeqCommand {
-  static override summary = 'Wait until the cluster is as wanted';
+  static override summary = 'Wait until the cluster meets a condition';
   static override description = [
     'leader: somebody leads. height=H: H is committed. follower=ID: that sequencer follows, is ready ' +
       'and at most one block behind. healthy: status is OK. restart-safe: the next node may be ' +
       "restarted. epoch>E: the leader's epoch is above E.",
-    'Already true is success. Exits 1 when it is not so at --timeout (10s); nodes that do not answer ' +
-      'are waited for like anything else.',
-    'With --lanes it must be so in every open lane that fits. healthy and restart-safe cover all lanes.',
+    'Succeeds at once if the condition is already met. Exits 1 if it is not met within --timeout (10s); nodes ' +
+'that do not answer count as not met yet.',
+    'With --lanes the condition must hold in every open lane that matches. healthy and restart-safe cover all ' +
+'lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',

@@ -35,7 +35,7 @@ export const DATA = {
     todo: ['restore a backup of the whole chain into a new directory, and downgrade that store'],
   },
   STORE_OVER_BOUND: {
-    meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits go on.',
+    meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [
       'the nodes retain them (--retain-blocks, --retain-bytes)',
       'their keys are remembered (--dedup-window, --dedup-items)',
@@ -49,13 +49,13 @@ export const DATA = {
     causes: ['the sequencers run with --keep, and have no --backup that holds the block'],
     todo: [
       'seq stream tail --backup TARGET reads it from a backup',
-      'or go on at the first block, without the older ones',
+      'or continue at the first block, without the older ones',
     ],
   },
   BACKUP_BEHIND: {
-    meaning: 'A sequencer with --backup has not completed a round for three times --backup-every. Commits go on.',
+    meaning: 'A sequencer with --backup has not completed a round for three times --backup-every. Commits continue.',
     causes: ['the target cannot be written, or belongs to another chain', 'the first backup of a long chain'],
-    todo: ['remove the cause that seq status and the log name: the backup then goes on by itself'],
+    todo: ['remove the cause that seq status and the log name: the backup then continues by itself'],
   },
   BACKUP_DAMAGED: {
     meaning: 'A file of the backup does not match its digest, or a range of blocks is missing.',
@@ -78,7 +78,7 @@ export const DATA = {
   },
   BACKUP_UNREACHABLE: {
     meaning: 'The directory or bucket of a backup could not be read or written.',
-    causes: ['permissions or credentials', 'a full disk', 'a bucket that does not exist, or no way to its server'],
+    causes: ['permissions or credentials', 'a full disk', 'a bucket that does not exist, or an unreachable server'],
     todo: ['remove the cause and run the command again: the files that are there stay valid'],
   },
   STORE_NO_ROOM: {
@@ -92,9 +92,9 @@ export const DATA = {
     todo: ['put the store on a disk of this machine: a new one is filled from nodes and peers'],
   },
   LOG_LINES_LOST: {
-    meaning: 'Nothing took the log for a while. More lines came than wait for a reader, and these were left out.',
-    causes: ['the reader of the pipe stood still', 'a terminal was stopped (Ctrl-S)', 'the disk of the log was full'],
-    todo: ['look at what reads the log', 'the lines behind this one are whole'],
+    meaning: 'Nothing read the log for a while. Its buffer filled up, and further lines were dropped.',
+    causes: ['the reader of the pipe stalled', 'a terminal was stopped (Ctrl-S)', 'the disk of the log was full'],
+    todo: ['look at what reads the log', 'the log is complete again after this line'],
   },
   STORE_NOT_FOUND: {
     meaning: 'There is no store in that folder.',
@@ -138,10 +138,10 @@ export const DATA = {
   },
   CURSOR_LOST: {
     meaning:
-      "The confirmed chain does not have the block of a consumer's cursor. Going on would skip new items and " +
-      'keep lost ones.',
+      "The confirmed chain does not have the block of a consumer's cursor. Continuing would skip new items and " +
+'keep lost ones.',
     causes: ['a recovery or a restore that left out blocks', 'a cursor of another cluster or lane'],
-    todo: ['seq history', 'undo what was made of the lost items, and go on from an older cursor'],
+    todo: ['seq history', 'undo the effects of the lost items, and continue from an older cursor'],
   },
   FEED_BROKEN: {
     meaning: 'A feed of committed blocks ended early.',
@@ -186,8 +186,8 @@ export const DATA = {
   },
   ITEM_SET_ASIDE: {
     meaning:
-      'The exec child failed each time it was offered this item, also when the item was alone. The sequencer offers ' +
-      'it no more, so that the others go on. The message has the reason of the child.',
+      'The exec child failed each time it was offered this item, also when the item was alone. The sequencer no ' +
+"longer offers it, so that other items are not held up. The message has the child's reason.",
     causes: ['an item that the child cannot take', 'a bug of the child'],
     todo: ['change the item', 'fix the child and start the sequencers again: they forget what was set aside'],
   },
@@ -203,11 +203,11 @@ export const DATA = {
   },
   BODY_TOO_LARGE: {
     meaning: 'The request is larger than a sequencer keeps in memory.',
-    causes: ['a large batch', 'a proxy before the sequencers takes less than they do'],
+    causes: ['a large batch', 'a proxy in front of the sequencers has a lower limit'],
     todo: ['send smaller requests', 'raise the limit of the proxy'],
   },
   KEY_CONFLICT: {
-    meaning: 'The key was used before for other bytes. Nothing was taken in.',
+    meaning: 'The key was used before for other bytes. No item was accepted.',
     causes: ['one key for two contents', 'a file changed between two submissions'],
     todo: ['use a new key for new content'],
   },
@@ -218,11 +218,11 @@ export const DATA = {
   },
   FRAME_TRUNCATED: {
     meaning: 'The input ends inside a frame.',
-    causes: ['a cut file'],
+    causes: ['a truncated file'],
     todo: ['give the whole file; --resume goes on from there'],
   },
   NOT_TEXT: {
-    meaning: 'With --text the input was read as UTF-16, as it begins, and it is none.',
+    meaning: 'With --text, the input begins like UTF-16, but is not valid UTF-16.',
     causes: ['a file in another encoding', 'binary data'],
     todo: ['leave out --text: then the bytes are sequenced as they are', 'convert the file to UTF-8 first'],
   },
@@ -242,7 +242,7 @@ export const DATA = {
     todo: ['report it with --trace'],
   },
   OUTCOME_UNKNOWN: {
-    meaning: 'Sent, but whether it took effect is not known.',
+    meaning: 'The request was sent, and it is not known whether it took effect.',
     causes: ['leadership was lost before the commit was established'],
     todo: ['send it again with the same key: it is sequenced once', 'seq submit --resume'],
   },
@@ -297,27 +297,28 @@ export const DATA = {
     todo: ['run with --http-token-file and send the token'],
   },
   DUPLICATE_ID: {
-    meaning: 'Another process runs as a sequencer under the same id. The one that leads goes on, else the older one.',
+    meaning: 'Another process runs as a sequencer under the same id. The one that leads stays; if neither leads, the ' +
+'older one stays.',
     causes: ['two start commands with one --id', 'a cloned machine: the default id is the host name'],
     todo: ['give every sequencer an --id of its own'],
   },
   LEADER_ADDRESS: {
-    meaning: 'Somebody else answers at the address that the leader announces. Nothing was taken in.',
+    meaning: 'Another server answers at the address that the leader announces. No item was accepted.',
     causes: [
       'the leader announces an address that means another machine from here, such as 127.0.0.1',
       'two sequencers announce one address',
-      'a proxy or balancer stands in between',
+      'a proxy or load balancer answers at that address',
     ],
     todo: ['start the leader with --advertise http://HOST:PORT, an address that every sequencer reaches'],
   },
   TOKEN_SCOPE: {
-    meaning: 'The token is known, and not for this route.',
+    meaning: 'The token is known, but its scopes do not cover this route.',
     causes: ['its line in the file of --http-token-file names other scopes'],
     todo: ['send another token', 'add the scope (submit, read or metrics) to its line'],
   },
   HOST_REFUSED: {
-    meaning: 'Without a token, the port answers under the names of loopback only.',
-    causes: ['a web page that gave its name the address 127.0.0.1', 'a proxy that passes its own host name on'],
+    meaning: 'Without a token, the server accepts only requests whose Host header names loopback.',
+    causes: ['a web page whose host name resolves to 127.0.0.1 (DNS rebinding)', 'a proxy that passes its own host name on'],
     todo: ['name 127.0.0.1 or localhost in the request', 'run with --http-token-file and send the token'],
   },
   BAD_REQUEST: {

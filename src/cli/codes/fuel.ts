@@ -146,7 +146,7 @@ export const FUEL = {
   FUEL_TOKEN_MISSING: {
     meaning:
       '"fencing token is not initialized": a block was to be published before a promotion gave the process its epoch.',
-    causes: ['the lease was taken without a promotion', 'leadership was lost in between'],
+    causes: ['the lease was taken without a promotion', 'leadership was lost before the block was published'],
     todo: [STATUS],
   },
   FUEL_LOCK_LOST: {

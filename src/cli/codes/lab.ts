@@ -3,7 +3,7 @@ import type { Code } from './code.js';
 
 export const LAB = {
   NO_LAB: {
-    meaning: 'There is no lab in this home.',
+    meaning: "There is no lab in this user's state directory.",
     causes: ['it was never started', 'another XDG_STATE_HOME'],
     todo: ['seq lab up'],
   },
@@ -89,7 +89,7 @@ export const LAB = {
     todo: ['give a larger file'],
   },
   LAB_UNFINISHED: {
-    meaning: 'An earlier seq lab up was broken off.',
+    meaning: 'An earlier seq lab up was interrupted.',
     causes: ['Ctrl-C'],
     todo: ['seq lab up again, or seq lab down'],
   },

@@ -29,7 +29,8 @@ export const OPERATOR = {
   },
   LANE_LOST: {
     meaning:
-      'The lane was listed, and no node holds anything of it. An empty lane of its name would be a second chain.',
+      'The lane was listed, but no node holds any of its data. An empty lane with the same name would be a ' +
+'second chain.',
     causes: ['the nodes lost their memory, and the recovery was given no store of this lane'],
     todo: [
       'seq cluster recover --store DIR --dry-run, with the store of a process that ran the lane',
@@ -38,8 +39,8 @@ export const OPERATOR = {
   },
   LANES_FORGOTTEN: {
     meaning:
-      'Fewer than a quorum of nodes remember the list of lanes. The lanes go on; the list takes no change, because ' +
-      'nobody knows what it had: which lanes were open, and which names were used.',
+      'Fewer than a quorum of nodes remember the list of lanes. The lanes keep running, but the list cannot be ' +
+'changed, because it is unknown which lanes were open, and which names were used.',
     causes: [
       'nodes lost their memory one after the other, each before it was given the list again',
       'nodes were recovered below a quorum',
@@ -47,10 +48,10 @@ export const OPERATOR = {
     ],
     todo: [
       'bring back nodes that are silent and have kept their memory',
-      'seq cluster recover gives the list back, also from the copy in a store (--store DIR)',
+      'seq cluster recover restores the list, also from the copy in a store (--store DIR)',
       'seq lane ls shows nothing until then; the logs of processes with --lanes name their lanes',
-      'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with the ' +
-        'lanes that are named. Name no lane that was removed: stores may hold its chain',
+      'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with ' +
+'the lanes that are named. Do not name a lane that was removed: stores may hold its chain',
     ],
   },
   LANE_REMOVED: {
@@ -71,7 +72,7 @@ export const OPERATOR = {
   DRAINING: {
     meaning: 'A process of the fleet hands its lanes to the others, and then ends. It takes no new lane.',
     causes: ['seq lane drain', 'SIGTERM', 'a lane that no other process can lead holds the drain up'],
-    todo: ['seq lane drain ID --wait', 'start another process, or take the drain back: seq lane drain ID --undo'],
+    todo: ['seq lane drain ID --wait', 'start another process, or cancel the drain: seq lane drain ID --undo'],
   },
   LANE_IN_USE: {
     meaning:
@@ -80,7 +81,7 @@ export const OPERATOR = {
     todo: ['stop it', 'run the same command again'],
   },
   LANE_MOVED: {
-    meaning: 'This process is being drained, and another one leads the lane now. Nothing of the request was taken in.',
+    meaning: 'This process is being drained, and another one leads the lane now. No item of the request was accepted.',
     causes: ['seq lane drain', 'SIGTERM'],
     todo: ['send the same request to the address in the answer, or to another process'],
   },
@@ -90,13 +91,13 @@ export const OPERATOR = {
     todo: ['pin it to the new process with seq lane pin, or remove the pin with seq lane unpin'],
   },
   LANES_NOT_MOVED: {
-    meaning: 'Some lanes have not reached their new process in time. The fleet goes on by itself.',
+    meaning: 'Some lanes have not reached their new process in time. The fleet continues the moves by itself.',
     causes: [
       'the new process is still catching up, or has gone',
       'the lane is on hold, or a node is being admitted',
-      'the lane rests after it has changed its leader',
+      'the lane is not moved for a while after a change of leader',
     ],
-    todo: ['seq lane ls', 'run the same command again: it goes on waiting'],
+    todo: ['seq lane ls', 'run the same command again: it continues to wait'],
   },
   NODE_MOVED: {
     meaning: 'The command names a node by an old address. The server at that address is not that node any more.',
@@ -133,7 +134,7 @@ export const OPERATOR = {
     ],
   },
   LANES_UNKNOWN: {
-    meaning: 'Fewer than a quorum of nodes told which lanes have keys on them.',
+    meaning: 'Fewer than a quorum of nodes reported which lanes have keys on them.',
     causes: ['nodes do not answer', 'the user lacks the right +scan'],
     todo: ['seq status', 'seq doctor --acl', 'where the servers hold the default lane alone, add --leave-lanes'],
   },
@@ -165,9 +166,9 @@ export const OPERATOR = {
   },
   OLD_SERVER_SILENT: {
     meaning:
-      'A server that counted as a node does not answer, and another one is to take its place. A replacement cannot ' +
-      'retire it. A recovery cannot end its generation, so old servers that are only cut off ' +
-      'would go on with the chain.',
+      'A server that counted as a node does not answer, and another server is to take its place. A replacement ' +
+'cannot retire the silent server, and a recovery cannot end its generation. Old servers that are only cut ' +
+'off would continue the chain.',
     causes: [
       'it is switched off or cut off',
       'the list names an empty server or a copy',
@@ -206,8 +207,8 @@ export const OPERATOR = {
     todo: ['seq stepdown'],
   },
   PARTIAL: {
-    meaning: 'Some nodes took the change and some did not; the output lists each.',
-    causes: ['nodes silent or not admitted', 'leadership moved in between'],
+    meaning: 'Some nodes took the change and some did not; the output lists each node.',
+    causes: ['nodes silent or not admitted', 'leadership moved during the change'],
     todo: ['seq status', 'run it again: it finishes what was begun'],
   },
   OUTCOME_UNKNOWN: {
@@ -228,7 +229,7 @@ export const OPERATOR = {
   UNDER_REPLICATED: {
     meaning: 'A committed block is not on every node that should hold it.',
     causes: ['a node was away or is slow'],
-    todo: ['nothing while a leader runs: it fills the node up', 'seq stream diff --on ID'],
+    todo: ['nothing while a leader runs: it backfills the node', 'seq stream diff --on ID'],
   },
   NOT_COMPARED: {
     meaning: 'It is not known whether the node agrees with the committed chain, or the two nodes with each other.',
@@ -243,7 +244,7 @@ export const OPERATOR = {
   STRAY: {
     meaning:
       'A node holds entries outside its record: above its head, beside it, or at or below its floor. Nobody ' +
-      'reads them as blocks, and the node counts for nothing.',
+'reads them as blocks, and the node has no vote.',
     causes: ['written by hand', 'another program that writes to the same key'],
     todo: ['stop that writer', 'seq stream verify', 'nothing while a leader runs: it re-admits the node'],
   },
@@ -296,7 +297,7 @@ export const OPERATOR = {
     todo: ['seq doctor', 'seq repair plan when it is back'],
   },
   REPAIR_LOST: {
-    meaning: 'The repair could not be promoted: somebody else leads or repairs, or a node moved. No block was written.',
+    meaning: 'The repair could not be promoted: somebody else leads or repairs, or a node changed. No block was written.',
     causes: ['a sequencer took over', 'two operators at once'],
     todo: ['seq repair plan'],
   },

@@ -9,7 +9,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['nothing: it is free after the ttl shown', 'seq status'],
   },
   HELD: {
-    meaning: 'An operator holds promotion: nobody may become leader until the hold ends.',
+    meaning: 'An operator has set a hold: nobody may become leader until the hold ends.',
     causes: ['seq hold'],
     todo: ['seq status shows who and why', 'seq resume'],
   },
@@ -46,7 +46,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   EPOCH_MOVED: {
     meaning: "The node's epoch is not the one the promotion was aimed at, so the promotion does not count there.",
-    causes: ['another sequencer promoted in between', 'a promotion that arrived late'],
+    causes: ['another sequencer was promoted meanwhile', 'a promotion that arrived late'],
     todo: ['nothing: the next attempt reads the epoch anew'],
   },
   FENCING_ERROR: {
@@ -60,14 +60,14 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['nothing if it happens once: the sequencer becomes a follower by itself', 'seq history', 'seq epoch show'],
   },
   HEIGHT_EXISTS: {
-    meaning: 'The node has another block at this height. It is never a vote: it says what is there.',
+    meaning: 'The node has another block at this height. This refusal names that block, and never counts as a vote.',
     causes: ['an earlier leader wrote it there and did not reach a quorum'],
     todo: ['nothing while a leader runs: it settles the height by itself', 'seq stream inspect'],
   },
   GAP: {
-    meaning: "The node's head is more than one below the block, so it lacks blocks in between.",
+    meaning: "The node's head is more than one below the block, so the node lacks the blocks between them.",
     causes: ['the node was unreachable for a while', 'it was slow'],
-    todo: ['nothing: the leader fills it up', 'seq check lag'],
+    todo: ['nothing: the leader backfills the node', 'seq check lag'],
   },
   PARENT_MISMATCH: {
     meaning: "The node's head is not the parent of the block: its head is an orphan.",
@@ -90,7 +90,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['nothing'],
   },
   WOULD_DEPOSE: {
-    meaning: "Raising the epoch there would take leadership from whoever holds the node's lock.",
+    meaning: "Raising the epoch there would take leadership from the holder of the node's lock.",
     causes: ['a leader is alive'],
     todo: ["seq epoch heal raises only to the leader's epoch", 'seq stepdown'],
   },
@@ -152,11 +152,11 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   LOADING: {
     meaning: 'Redis is still loading its data.',
     causes: ['it was just started'],
-    todo: ['wait; then seq status'],
+    todo: ['wait; then run seq status'],
   },
   BUSY: {
-    meaning: "The node runs a script for too long, or the sequencer's inbox is full; nothing was taken in.",
-    causes: ["somebody's long script", 'more submissions than blocks can carry'],
+    meaning: "The node runs a script for too long, or the sequencer's inbox is full; nothing was accepted.",
+    causes: ['a long script of another client', 'more submissions than blocks can carry'],
     todo: ['send again after Retry-After', 'redis-cli slowlog get'],
   },
   READONLY: {

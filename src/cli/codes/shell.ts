@@ -25,7 +25,7 @@ export const SHELL = {
   },
   BAD_LANE: {
     meaning: "A lane's name is 1 to 32 of a-z, 0-9 and -.",
-    causes: ['capitals or other signs'],
+    causes: ['capital letters or other characters'],
     todo: ['choose another name'],
   },
   BAD_CONFIG: {
@@ -75,7 +75,7 @@ export const SHELL = {
     todo: ['seq context ls'],
   },
   NO_CLUSTER: {
-    meaning: 'Nothing says which nodes to ask.',
+    meaning: 'No nodes are configured for this command.',
     causes: ['no --node, no SEQ_NODE, no context in use'],
     todo: ['seq lab up', 'seq context use NAME', '--node redis://HOST:PORT for each node'],
   },
@@ -162,8 +162,8 @@ export const SHELL = {
   },
   SERVER_UNSUPPORTED: {
     meaning:
-      'A server lacks what safety rests on. Every script reads run_id and master_replid from INFO, so that a server ' +
-      'that lost its data loses its vote.',
+      'A server lacks a feature that safety depends on. Every script reads run_id and master_replid from INFO, ' +
+'so that a server that lost its data loses its vote.',
     causes: [
       'a Redis-compatible server whose INFO lacks one of these fields',
       'a managed service that does not allow INFO in scripts',
@@ -175,7 +175,7 @@ export const SHELL = {
     ],
   },
   NODE_DENIED: {
-    meaning: 'A node does not let this command in. The sequencers may still be let in, and commit.',
+    meaning: 'A node denies access to this command. The sequencers may still have access, and may still commit.',
     causes: ['no or a wrong password', 'missing permissions', 'a certificate that one side does not trust'],
     todo: [
       'SEQ_PASSWORD_FILE=FILE, SEQ_USERNAME=USER',
@@ -221,7 +221,7 @@ export const SHELL = {
   BAD_ID: {
     meaning:
       "A sequencer's id is 1 to 64 letters, digits, dots, dashes or underscores, and begins with a letter or digit.",
-    causes: ['another sign in --id', 'a host name with other signs, where no --id is given'],
+    causes: ['another character in --id', 'a host name with other characters, where no --id is given'],
     todo: ['--id NAME'],
   },
   UNREADABLE_FILE: {

@@ -22,12 +22,12 @@ export const TERMS = {
     todo: ['nothing if it happens once', 'seq stream verify'],
   },
   FENCED: {
-    meaning: 'So many nodes refused with FENCING_ERROR that no quorum is left: another term has taken over.',
+    meaning: 'Too many nodes refused with FENCING_ERROR for a quorum to be left: another term has taken over.',
     causes: ['a pause longer than the lease', 'an operator raised the epoch'],
     todo: ['nothing: it is a follower again', 'seq history'],
   },
   LEASE_EXPIRED: {
-    meaning: 'No quorum accepted a write before the lease deadline, so it stepped down by itself.',
+    meaning: 'No quorum accepted a write before the lease deadline, so the leader stepped down.',
     causes: ['slow or silent nodes', 'a pause of the process', 'a slow producer'],
     todo: ['seq check nodes', 'raise --ttl if this repeats'],
   },
@@ -74,24 +74,24 @@ export const TERMS = {
   },
   LINK_TOO_SLOW: {
     meaning:
-      "A follower's link to the nodes carries fewer bytes than the cluster writes, so it falls behind. It could not " +
-      'take over. The message has the rate and the need.',
-    causes: ['a slow or shared line', 'a proxy or a tunnel that limits the rate'],
+      "A follower's link to the nodes carries fewer bytes than the cluster writes, so it falls behind. It could " +
+'not take over. The message gives the measured and the required rate.',
+    causes: ['a slow or shared link', 'a proxy or a tunnel that limits the rate'],
     todo: [
       'seq status -o wide',
-      'give this sequencer a faster way to the nodes',
+      'give this sequencer a faster link to the nodes',
       'send less: seq status shows the size of blocks',
     ],
   },
   READS_CUT: {
     meaning:
-      'Something ends the connection in the middle of an answer of a node. Reads are asked again with fewer blocks, ' +
-      'until they pass. A single block that does not pass cannot be read from this node.',
+      'Something ends the connection in the middle of an answer of a node. Reads are retried with fewer blocks ' +
+'until they succeed. A single block that is still too large cannot be read from this node.',
     causes: ["the client-output-buffer-limit of the node's server", 'a proxy with a limit of its own'],
     todo: [
       'seq doctor',
       "redis-cli config set client-output-buffer-limit 'normal 0 0 0'",
-      'look at the proxy in between',
+      'check the limits of any proxy in front of the node',
     ],
   },
   STORE_STALLED: {
@@ -105,7 +105,7 @@ export const TERMS = {
     meaning:
       'Promotion and claim succeeded, but too few of the claimed nodes hold an undamaged newest block. ' +
       'The block to continue from cannot be determined.',
-    causes: ['the newest entry was changed or damaged on so many nodes that no quorum is left'],
+    causes: ['the newest entry was changed or damaged on too many nodes for a quorum to be left'],
     todo: [
       'seq stream verify',
       'start a sequencer whose store has that block: it does not need to read it from the nodes',

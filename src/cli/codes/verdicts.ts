@@ -3,7 +3,7 @@
 import type { Code } from './code.js';
 
 export const VERDICTS = {
-  OK: { meaning: 'Somebody leads, blocks are committed, every node agrees.', causes: [], todo: ['nothing'] },
+  OK: { meaning: 'A sequencer leads, blocks are being committed, and every node agrees.', causes: [], todo: ['nothing'] },
   WARN: {
     meaning: 'The cluster writes, but something needs attention before the next failure.',
     causes: ['see the reason'],
@@ -66,7 +66,7 @@ export const VERDICTS = {
   NO_LEADER: {
     meaning: 'Nobody leads, so nothing is committed.',
     causes: [
-      'no sequencer runs, or none is let in by the nodes',
+      'no sequencer runs, or the nodes deny access to all of them',
       'promotion is held',
       'a lease is running out',
       'no sequencer is ready',
@@ -109,9 +109,9 @@ export const VERDICTS = {
   },
   NODES_SET_BACK: {
     meaning:
-      'A sequencer has announced a block that a quorum of nodes held, and now no node has it. The nodes forgot it ' +
-      'under their old names. A sequencer whose store has the block leads and writes it back: then nothing is lost. ' +
-      'Whoever lacks the block does not lead while the other one is there.',
+      'A sequencer has announced a block that a quorum of nodes held, and now no node has it. The nodes lost it ' +
+'without a change of their run ids. A sequencer whose store has the block leads and writes it back: then ' +
+'nothing is lost. A sequencer that lacks the block does not lead while one that has it is running.',
     causes: [
       'snapshots of the whole machines of a quorum of nodes were resumed',
       'DEBUG RELOAD, or FLUSHALL with all keys restored from an old copy',
@@ -119,18 +119,18 @@ export const VERDICTS = {
     todo: [
       'nothing, when that sequencer leads a moment later',
       'seq status -o wide says why it does not lead: make it ready',
-      'stop it if its store is lost: the others go on then, without those blocks',
+      'stop it if its store is lost: the others then continue, without those blocks',
     ],
   },
   LOCK_STUCK: {
     meaning:
       'A lock on a node lasts longer than any lease, or never expires. A leader renews its lock with every block, so ' +
       'nobody renews this one, and nobody can take it before it expires.',
-    causes: ["the server's clock stepped back while the lock stood", 'a lock that was written by hand'],
-    todo: ['seq stepdown --revoke frees it, after it has watched that the holder does not write'],
+    causes: ["the server's clock stepped back while the lock was held", 'a lock that was written by hand'],
+    todo: ['seq stepdown --revoke frees it, after checking that the holder does not write'],
   },
   NO_STANDBY: {
-    meaning: 'Somebody leads, and no other sequencer could take over.',
+    meaning: 'A sequencer leads, but no other sequencer could take over.',
     causes: ['the other sequencers died or were stopped', 'they are not ready: their stores are behind'],
     todo: ['start another sequencer: seq run', 'seq status -o wide says why one is not ready'],
   },
@@ -170,7 +170,7 @@ export const VERDICTS = {
   NODE_REFUSED: {
     meaning: 'A node answers and refuses.',
     causes: ['loading, read-only, out of memory, permissions', 'it takes no writes: a full disk, missing replicas'],
-    todo: ['seq explain WORD for the word it says'],
+    todo: ['seq explain CODE, with the code of its refusal'],
   },
   NODE_NOT_ADMITTED: {
     meaning: 'A node does not vote until it is admitted again: it may have lost part of its memory.',
@@ -200,7 +200,7 @@ export const VERDICTS = {
   },
   NODE_LAGGING: {
     meaning: "A node's head is behind the committed height.",
-    causes: ['it was away and is being filled up', 'it is slow'],
+    causes: ['it was away and is being backfilled', 'it is slow'],
     todo: ['seq status --watch', 'seq repair plan'],
   },
   NODE_FENCED: {
@@ -308,7 +308,7 @@ export const VERDICTS = {
     todo: ['submit it again under the same key'],
   },
   ITEM_UNKNOWN: {
-    meaning: 'Nobody who answered has the item in the chain, and not everybody answered.',
+    meaning: 'No sequencer that answered has the item in its chain, but some sequencers did not answer.',
     causes: ['a sequencer is down', 'its address or token is wrong', 'its store is damaged there'],
     todo: ['seq status', 'seq trace with --http URL of the sequencer that is missing'],
   },

@@ -21,13 +21,13 @@ export const WORDS = {
     'seq lane ls',
     'seq node admit',
   ),
-  REFUSED: word('State of a node: its server refuses us, by password or by rights.', 'seq explain NOAUTH'),
+  REFUSED: word('State of a node: its server denies access, because of the password or the ACL.', 'seq explain NOAUTH'),
   FOREIGN: word('State of a node: its server belongs to another cluster, generation or node id. It is never touched.'),
   STRANGER: word(
     'State of a node: the configuration of the cluster does not name it, so it counts for nothing.',
     'seq node list',
   ),
-  ADMITTED: word('The memory of the node is known to be intact. Only admitted nodes count, for anything.'),
+  ADMITTED: word('The memory of the node is known to be intact. Only admitted nodes count towards a quorum.'),
   HOLDER: word('The sequencer whose lease the lock of the node holds.', 'seq check leader'),
   WRITER: word('The sequencer under whose term an entry was written to the nodes.'),
   CLAIMANT: word('The term that last raised the epoch of a node.', 'seq epoch show'),
@@ -56,5 +56,5 @@ export const WORDS = {
     'seq repair plan',
   ),
   FILL: word('Step of a repair: give a node committed blocks that it lacks.', 'seq repair plan'),
-  WITNESS: word('What shows a violation: the node, the height and what is held there.', 'seq stream inspect'),
+  WITNESS: word('The evidence of a violation: the node, the height and what is held there.', 'seq stream inspect'),
 } satisfies Record<string, Code>;

@@ -23,21 +23,21 @@ export const CHECK_FLAGS = {
   output: outputFlag(['nagios', 'prometheus']),
 };
 export const MARGIN_FLAGS = {
-  'margin-warn': countFlag({ description: 'WARNING when fewer nodes than that may still be lost (1)' }),
-  'margin-crit': countFlag({ description: 'CRITICAL when fewer nodes than that may still be lost (0)' }),
+  'margin-warn': countFlag({ description: 'WARNING when fewer than N nodes may still be lost (1)' }),
+  'margin-crit': countFlag({ description: 'CRITICAL when fewer than N nodes may still be lost (0)' }),
 };
 export const LAG_FLAGS = {
-  'lag-warn': positiveFlag({ description: 'WARNING when a node or sequencer is so many blocks behind (10)' }),
-  'lag-crit': positiveFlag({ description: 'CRITICAL when it is so many blocks behind (100)' }),
+  'lag-warn': positiveFlag({ description: 'WARNING when a node or sequencer is N blocks behind (10)' }),
+  'lag-crit': positiveFlag({ description: 'CRITICAL when a node or sequencer is N blocks behind (100)' }),
 };
 export const NODES_FLAGS = {
-  'nodes-warn': positiveFlag({ description: 'WARNING when so many nodes are not in order (1)' }),
+  'nodes-warn': positiveFlag({ description: 'WARNING when N nodes are unhealthy (1)' }),
   'nodes-crit': positiveFlag({
-    description: 'CRITICAL when so many nodes are not in order (only when no quorum is left)',
+    description: 'CRITICAL when N nodes are unhealthy (default: only when no quorum is left)',
   }),
 };
 export const DEPTH_FLAGS = {
-  depth: positiveFlag({ description: 'heights of the streams to check, from the top (20)' }),
+  depth: positiveFlag({ description: 'how many of the newest heights to check (20)' }),
 };
 
 type Given = Partial<

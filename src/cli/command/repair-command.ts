@@ -36,13 +36,13 @@ export const REPAIR_FLAGS = {
   'choose-block': hashFlag({
     multiple: true,
     multipleNonGreedy: true,
-    description: 'where conflicting blocks stand at a height: keep this one (repeat)',
+    description: 'the block to keep when blocks conflict at a height (repeat)',
   }),
   peer: Flags.string({
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'URL',
-    description: 'a sequencer whose store is asked about conflicting blocks (those that announce themselves)',
+    description: 'a sequencer whose store is asked about conflicting blocks (default: all announced ones)',
   }),
   store: Flags.directory({ helpValue: 'DIR', description: 'a store on this machine that is asked, too' }),
   ...CALLER_FLAGS,
@@ -50,7 +50,7 @@ export const REPAIR_FLAGS = {
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'ID',
-    description: 'go on although this store does not answer: you answer for what it holds (repeat)',
+    description: 'continue although this store does not answer; it may hold a conflicting block (repeat)',
   }),
 };
 

@@ -14,7 +14,7 @@ export const CALLER_FLAGS = {
     dependsOn: ['http-key'],
     description: 'certificate (PEM) for sequencers that ask their callers for one',
   }),
-  'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'its key' }),
+  'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of --http-cert' }),
 };
 
 export interface CallerAccess {

@@ -100,8 +100,8 @@ export const GLOBAL_FLAGS = {
     helpValue: 'LANE',
     description: 'which chain of the cluster (a lane is an independent chain on the same servers)',
   }),
-  'node-timeout': durationFlag({ helpGroup: 'CLUSTER', description: 'limit of one call to one node (100ms)' }),
-  timeout: durationFlag({ helpGroup: 'CLUSTER', description: 'limit of the whole command (10s)' }),
+  'node-timeout': durationFlag({ helpGroup: 'CLUSTER', description: 'time limit of one call to one node (100ms)' }),
+  timeout: durationFlag({ helpGroup: 'CLUSTER', description: 'time limit of the whole command (10s)' }),
   output: outputFlag(),
   json: Flags.boolean({ helpGroup: 'OUTPUT', exclusive: ['output'], description: 'same as -o json' }),
   fields: listFlag({ helpGroup: 'OUTPUT', helpValue: 'A,B', description: 'only these fields' }),
@@ -109,10 +109,10 @@ export const GLOBAL_FLAGS = {
     char: 'q',
     helpGroup: 'OUTPUT',
     exclusive: ['verbose', 'trace'],
-    description: 'the answer alone',
+    description: 'print only the answer',
   }),
   verbose: Flags.boolean({ char: 'v', helpGroup: 'OUTPUT', description: 'say on stderr what is being done' }),
-  trace: Flags.boolean({ helpGroup: 'OUTPUT', description: 'every step, and stack traces' }),
+  trace: Flags.boolean({ helpGroup: 'OUTPUT', description: 'print every step, and stack traces' }),
   'no-color': Flags.boolean({ helpGroup: 'OUTPUT', description: 'no colour' }),
   'no-input': Flags.boolean({ helpGroup: 'OUTPUT', description: 'never ask' }),
   // Defined on every command, so that one that cannot take them says why instead of reporting an unknown flag.
@@ -142,7 +142,7 @@ export const LANES_FLAG = {
   lanes: Flags.string({
     helpValue: 'PATTERN[,PATTERN]',
     exclusive: ['lane', 'on', 'from-bundle', 'dialect'],
-    description: 'every lane that fits (* is any text, ? one character)',
+    description: 'every lane that matches (* is any text, ? one character)',
   }),
 };
 
@@ -156,14 +156,14 @@ export const READ_FLAGS = { ...BUNDLE_FLAG, ...WATCH_FLAGS };
 
 /** Commands that change something: `static override flags = { ...ACT_FLAGS, … }`. */
 export const ACT_FLAGS = {
-  'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'everything up to the first write' }),
+  'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'do everything up to the first write, and change nothing' }),
   yes: Flags.boolean({ char: 'y', helpGroup: 'CHANGE', description: 'go ahead without asking (disruptive changes)' }),
   confirm: Flags.string({
     helpGroup: 'CHANGE',
     helpValue: 'DIGEST',
     description: 'go ahead with the plan of this digest',
   }),
-  reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'why, for the audit record' }),
+  reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'the reason, for the audit record' }),
   'expect-leader': Flags.string({ helpGroup: 'CHANGE', helpValue: 'ID', description: 'only if this sequencer leads' }),
   'expect-epoch': epochFlag({ helpGroup: 'CHANGE', description: 'only at this epoch' }),
 };
@@ -172,11 +172,11 @@ export const ACT_FLAGS = {
 export const EVERY_LANE_FLAGS = {
   lanes: Flags.string({
     helpValue: 'PATTERN[,PATTERN]',
-    description: "in every lane that fits ('*': all), then in the default lane once no other lane is left",
+    description: "in every lane that matches ('*': all), then in the default lane once no other lane is left",
     exclusive: ['lane', 'expect-leader', 'expect-epoch'],
   }),
   'leave-lanes': Flags.boolean({
     helpGroup: 'CHANGE',
-    description: 'go on although other lanes are left as they are',
+    description: 'continue although other lanes are left unchanged',
   }),
 };

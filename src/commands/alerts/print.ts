@@ -7,7 +7,8 @@ import type { Result } from '../../cli/present/result.js';
 export default class AlertsPrint extends SeqCommand {
   static override summary = 'Print Prometheus rules: an alert for each code, with its runbook and its next command';
   static override description = [
-    'The rules read the metrics of sequencers that run with --http, and what `seq check stream -o prometheus` says.',
+    'The rules read the metrics of sequencers that run with --http, and the output of `seq check stream -o ' +
+'prometheus`.',
     'Commands in the rules name the context in use.',
   ].join('\n');
   static override examples = [

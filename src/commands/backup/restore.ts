@@ -9,8 +9,8 @@ import { parseCount } from '../../cli/support/units.js';
 export default class BackupRestore extends BackupCommand {
   static override summary = 'Make a new store from a backup';
   static override description = [
-    'Restores every lane, or the one of --lane, with its remembered keys and its settings. A sequencer starts on the ' +
-      'store, and seq cluster recover takes it after the loss of everything.',
+    'Restores every lane, or the one of --lane, with its remembered keys and its settings. A sequencer starts ' +
+'on the store, and seq cluster recover can use it after a total loss.',
     'The directory must hold no store. The store appears only when all of it is proven and written.',
   ].join('\n');
   static override examples = ['<%= config.bin %> backup restore s3://backups/seq --store /var/lib/seq/a'];
@@ -19,7 +19,7 @@ export default class BackupRestore extends BackupCommand {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'directory of the new store' }),
     'from-height': Flags.string({
       helpValue: 'HEIGHT|head',
-      description: 'leave out the blocks below it, except those that the remembered keys need',
+      description: 'leave out the blocks below this height, except those that the remembered keys need',
     }),
     'to-height': heightFlag({ description: 'the last block to restore (of one lane)' }),
   };

@@ -8,7 +8,7 @@ import {
 } from '../../cli/command/check-command.js';
 
 export default class CheckAll extends CheckCommand {
-  static override summary = 'All checks at once; the worst one decides';
+  static override summary = 'Run all checks; the worst result decides';
   static override description =
     "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
     'prometheus text for a collector.';

@@ -1,7 +1,7 @@
 import { CheckCommand, CHECK_FLAGS, LAG_FLAGS } from '../../cli/command/check-command.js';
 
 export default class CheckLag extends CheckCommand {
-  static override summary = 'Is a node or a sequencer behind the committed height';
+  static override summary = 'Check whether a node or a sequencer is behind the committed height';
   static override description =
     "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
     'prometheus text for a collector.';

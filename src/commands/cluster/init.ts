@@ -13,11 +13,12 @@ import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 export default class ClusterInit extends SeqCommand {
   static override summary = 'Make empty Redis servers one cluster';
   static override description = [
-    'Every node must answer and be empty (no key of ours in this lane), or nothing is done. Two ' +
-      'phases under one nonce; broken off, the same command finishes it.',
-    "The de-duplication window, the largest block and the producer are the cluster's from then on: every sequencer " +
-      'takes them, and one that is told others is refused. The first leader decides those that are not named here.',
-    'It asks nothing: on empty nodes there is nothing to lose, and on any other it refuses.',
+    'Every node must answer and be empty (no key of ours in this lane), or nothing is done. If it is ' +
+'interrupted, run the same command again to finish.',
+    "The de-duplication window, the largest block and the producer are the cluster's from then on: every " +
+'sequencer takes them, and a sequencer that is started with other values is refused. The first leader ' +
+'decides those that are not named here.',
+    'It asks for no confirmation: empty nodes have nothing to lose, and other nodes are refused.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster init --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
@@ -34,7 +35,7 @@ export default class ClusterInit extends SeqCommand {
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
-      description: 'who makes its blocks (default: what the first leader is)',
+      description: 'the producer of the blocks (default: that of the first leader)',
     }),
   };
   protected readonly kind = 'cluster.init';

@@ -25,16 +25,16 @@ import { inspectCluster } from '../../core/inspect/view/inspect.js';
 export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Give the cluster a new generation when fewer than a quorum of nodes are admitted';
   static override description = [
-    'After a power cut, or when too many nodes were restarted at once. Gathers what every node and ' +
-      "every reachable sequencer's store holds, shows the longest provable chain and what may be lost, " +
-      "and asks for the plan's digest.",
-    'Where everything shown explains itself one confirmation is enough; otherwise ' +
-      '--accept-possible-loss is needed as well. Broken off anywhere, the same command goes on. ' +
-      'Sequencers that run have to be started again.',
-    'An empty server or a copy at another address than the agreed one needs --old-server-is-gone: old servers that ' +
-      'are only cut off would go on with the chain.',
-    'It covers every lane that the nodes, a given store or a running process knows, under one digest, and gives the ' +
-      'nodes the list of lanes back. --lane and --lanes choose fewer.',
+    'Use it after a power cut, or when too many nodes were restarted at once. Gathers what every node and ' +
+"every reachable sequencer's store holds, shows the longest provable chain and what may be lost, and asks " +
+"for the plan's digest.",
+    'If the evidence rules out the loss of an acknowledged block, one confirmation is enough; otherwise ' +
+'--accept-possible-loss is needed as well. If it is interrupted, run the same command again to continue. ' +
+'Sequencers that run have to be started again.',
+    'An empty server or a copy at another address than the agreed one needs --old-server-is-gone: old servers ' +
+'that are only cut off would continue the chain.',
+    'It covers every lane that the nodes, a given store or a running process knows, under one digest, and ' +
+'restores the list of lanes on the nodes. --lane and --lanes select fewer lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster recover -c prod --dry-run',
@@ -51,7 +51,7 @@ export default class ClusterRecover extends ChangeCommand {
       multipleNonGreedy: true,
       helpGroup: 'CHANGE',
       helpValue: 'ID[,ID]',
-      description: 'no other server runs for this node than the listed one, and none will',
+      description: 'confirm that no server but the listed one runs for this node, now or later',
     }),
     peer: Flags.string({
       multiple: true,
@@ -63,7 +63,7 @@ export default class ClusterRecover extends ChangeCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'DIR',
-      description: "a sequencer's store on this machine, also of one that does not run (repeat)",
+      description: "a sequencer's store on this machine, even if the sequencer is stopped (repeat)",
     }),
     'fence-above': Flags.string({
       helpGroup: 'CHANGE',
@@ -72,7 +72,7 @@ export default class ClusterRecover extends ChangeCommand {
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'go on although the evidence does not rule out that an acknowledged block is lost',
+      description: 'continue although the evidence does not rule out that an acknowledged block is lost',
     }),
   };
   protected kind = 'cluster.recover';

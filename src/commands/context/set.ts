@@ -6,13 +6,13 @@ import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextFromFlags } from '../../cli/config/context-edit.js';
 
 export default class ContextSet extends SeqCommand {
-  static override summary = 'Create a context, or change what is given of it';
+  static override summary = 'Create a context, or change some of its settings';
   static override args = { name: Args.string({ required: true, description: 'context' }) };
   static override flags = {
     use: Flags.boolean({ description: 'also make it the current one' }),
     cluster: Flags.string({
       helpValue: 'ID.GENERATION',
-      description: "cluster identity ID.GENERATION (else, and after '', read from the nodes)",
+      description: "cluster identity ID.GENERATION (if unset or '', it is read from the nodes)",
     }),
     username: Flags.string({ helpValue: 'USER', description: 'Redis ACL user' }),
     'password-file': Flags.string({
@@ -26,9 +26,9 @@ export default class ContextSet extends SeqCommand {
       exclusive: ['password-env'],
     }),
     'password-env': Flags.string({ helpValue: 'NAME', description: 'environment variable that holds the password' }),
-    'tls-ca': Flags.string({ helpValue: 'FILE', description: 'PEM file of the authority' }),
+    'tls-ca': Flags.string({ helpValue: 'FILE', description: 'PEM file of the certificate authority' }),
     'tls-cert': Flags.string({ helpValue: 'FILE', description: 'PEM file of the client certificate' }),
-    'tls-key': Flags.string({ helpValue: 'FILE', description: 'PEM file of its key' }),
+    'tls-key': Flags.string({ helpValue: 'FILE', description: "PEM file of the client certificate's key" }),
     'tls-server-name': Flags.string({ helpValue: 'NAME', description: 'name to expect in the certificate' }),
     sequencer: Flags.string({
       multiple: true,

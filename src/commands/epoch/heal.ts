@@ -8,8 +8,8 @@ import { healEpochs } from '../../core/change/operate/epoch.js';
 export default class EpochHeal extends ChangeCommand {
   static override summary = "Raise nodes whose epoch lags to the leader's (or, without a leader, to the highest)";
   static override description =
-    "An epoch is never lowered. --to goes beyond that; above a leader's epoch it takes leadership " +
-    'away, which needs --depose-leader as well.';
+    "An epoch is never lowered. --to raises it to a given value. A value above the leader's epoch deposes the " +
+'leader, and needs --depose-leader as well.';
   static override examples = [
     '<%= config.bin %> epoch heal --dry-run',
     '<%= config.bin %> epoch heal --confirm 1a2b3c4d',
@@ -19,7 +19,7 @@ export default class EpochHeal extends ChangeCommand {
   static override flags = {
     ...ACT_FLAGS,
     to: epochFlag({ description: 'raise to this epoch' }),
-    'depose-leader': Flags.boolean({ description: 'even above the epoch of a leader in office' }),
+    'depose-leader': Flags.boolean({ description: "allow an epoch above the current leader's, which deposes it" }),
   };
   protected readonly kind = 'epoch.heal';
 

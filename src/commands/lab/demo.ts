@@ -28,7 +28,7 @@ export default class LabDemo extends SeqCommand {
   ];
   static override args = { file: Args.string({ description: 'a text file; by default the system package log' }) };
   static override flags = {
-    lanes: positiveFlag({ description: `so many lanes of seq lab up --lanes (up to ${DEMO_LANES})` }),
+    lanes: positiveFlag({ description: `number of lanes to use, from seq lab up --lanes (up to ${DEMO_LANES})` }),
   };
   static override deadline = false;
   static override graceMs = 500;

@@ -10,7 +10,7 @@ export default class LabDown extends SeqCommand {
   static override summary = 'Stop the lab and remove it, or keep it for the next lab up';
   static override examples = ['<%= config.bin %> lab down', '<%= config.bin %> lab down --keep'];
   static override flags = {
-    keep: Flags.boolean({ description: 'keep data and logs: the next seq lab up goes on with them' }),
+    keep: Flags.boolean({ description: 'keep data and logs: the next seq lab up continues with them' }),
   };
   static override deadline = false;
   static override graceMs = 12_000;

@@ -17,7 +17,7 @@ export default class LabKill extends SeqCommand {
   ];
   static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
   static override flags = {
-    signal: Flags.string({ helpValue: 'SIGNAL', description: 'SIGKILL unless told otherwise' }),
+    signal: Flags.string({ helpValue: 'SIGNAL', description: 'the signal to send (SIGKILL)' }),
   };
   static override deadline = false;
   static override graceMs = 500;

@@ -12,7 +12,7 @@ export default class LabLogs extends SeqCommand {
   static override examples = ['<%= config.bin %> lab logs seq-a', '<%= config.bin %> lab logs r1 --lines 5 --follow'];
   static override args = { name: Args.string({ required: true, description: 'r1, seq-a, …' }) };
   static override flags = {
-    follow: Flags.boolean({ char: 'f', description: 'go on with what comes' }),
+    follow: Flags.boolean({ char: 'f', description: 'keep running, and print new lines' }),
     lines: countFlag({ description: 'how many of the last lines (50)' }),
   };
   static override deadline = false;

@@ -8,7 +8,7 @@ import { labPause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 
 export default class LabPause extends SeqCommand {
-  static override summary = 'Stop a process of the lab where it stands (SIGSTOP): connected and silent';
+  static override summary = 'Pause a process of the lab (SIGSTOP): it stays connected but does not answer';
   static override examples = ['<%= config.bin %> lab pause leader', '<%= config.bin %> lab pause r1'];
   static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
   static override deadline = false;

@@ -8,7 +8,7 @@ import { labUnpause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 
 export default class LabUnpause extends SeqCommand {
-  static override summary = 'Let a paused process of the lab go on (SIGCONT)';
+  static override summary = 'Resume a paused process of the lab (SIGCONT)';
   static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
   static override deadline = false;
   protected readonly kind = 'lab.unpause';

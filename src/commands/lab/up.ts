@@ -16,13 +16,14 @@ import { labUp } from '../../lab/up.js';
 export default class LabUp extends SeqCommand {
   static override summary = 'Start a real cluster on this machine: Redis servers, sequencers, a context named lab';
   static override description = [
-    'Returns after the first commit. Run again, it starts only what never started: what was killed stays dead. ' +
-      'Sequencers that ended because their cluster was recovered come back with the new generation.',
-    'With --lanes it returns when every lane is led. Run again with more --lanes or --sequencers, it adds them.',
-    'A lab that was taken down with --keep comes back with its data as after a power cut: its ' +
-      'servers are started, what nodes and stores hold is shown, and one confirmed recovery goes on ' +
-      'with it. In a script --yes is enough where nothing can be lost; otherwise --confirm and ' +
-      '--accept-possible-loss are needed. Not confirmed, its Redis servers stay up for inspection.',
+    'Returns after the first commit. A second run starts only the processes that never started: killed ' +
+'processes stay dead. Sequencers that ended because their cluster was recovered come back with the new ' +
+'generation.',
+    'With --lanes it returns when every lane is led. A second run with more --lanes or --sequencers adds them.',
+    'A lab that was taken down with --keep comes back with its data as after a power cut: its servers are ' +
+'started, what nodes and stores hold is shown, and one confirmed recovery continues the chain. In a script ' +
+'--yes is enough where nothing can be lost; otherwise --confirm and --accept-possible-loss are needed. ' +
+'Without a confirmation, its Redis servers stay up for inspection.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lab up',
@@ -40,8 +41,8 @@ export default class LabUp extends SeqCommand {
       description: 'what the Redis servers write to disk (none)',
     }),
     ttl: durationFlag({ description: 'lease (3s)' }),
-    'block-time': durationFlag({ description: 'cadence of blocks (1s)' }),
-    eager: Flags.boolean({ allowNo: true, description: 'blocks at once when there is work' }),
+    'block-time': durationFlag({ description: 'interval between blocks (1s)' }),
+    eager: Flags.boolean({ allowNo: true, description: 'make a block at once when there is work' }),
     watch: Flags.boolean({ description: 'watch the cluster afterwards (seq watch)' }),
     tui: Flags.boolean({ description: 'same as --watch' }),
     yes: Flags.boolean({
@@ -58,7 +59,7 @@ export default class LabUp extends SeqCommand {
       helpGroup: 'KEPT LAB',
       description: 'recover although the evidence does not rule out that an acknowledged block is lost',
     }),
-    reason: Flags.string({ helpGroup: 'KEPT LAB', helpValue: 'TEXT', description: 'why, for the audit record' }),
+    reason: Flags.string({ helpGroup: 'KEPT LAB', helpValue: 'TEXT', description: 'the reason, for the audit record' }),
   };
   static override deadline = false;
   static override graceMs = 3000;

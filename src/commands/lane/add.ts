@@ -14,12 +14,13 @@ export default class LaneAdd extends ChangeCommand {
   static override summary = 'Add lanes to the cluster: chains of their own on the same servers';
   static override description = [
     'Makes each lane on the nodes, then lists it on a quorum of them. A silent node is left out where that is safe.',
-    'A lane begins with the agreed settings of ' +
-      'the cluster. One that was made before by the same cluster is listed as it is. Any number in one go; broken ' +
-      'off, the same command goes on.',
-    'A name is used once: one that seq lane rm has removed is refused.',
-    '--list-was-lost goes on where fewer than a quorum of nodes remember the list of lanes (LANES_FORGOTTEN): what ' +
-      'the nodes still list counts from then on, with the lanes that are named. Name none that was removed.',
+    'A lane begins with the agreed settings of the cluster. A lane that the same cluster made earlier is ' +
+'listed unchanged. Any number of lanes can be added at once. If the command is interrupted, run it again ' +
+'to continue.',
+    'A name can be used only once: a name that seq lane rm has removed is refused.',
+    '--list-was-lost continues when fewer than a quorum of nodes remember the list of lanes (LANES_FORGOTTEN): ' +
+'what the nodes still list counts from then on, with the lanes that are named. Do not name a lane that was ' +
+'removed.',
     'A lane that was listed and that the nodes have lost comes back by seq cluster recover --store. If no store has ' +
       'it, --anew begins a new chain under its name, with a cluster id of its own.',
   ].join('\n');
@@ -35,7 +36,7 @@ export default class LaneAdd extends ChangeCommand {
     'from-file': Flags.string({ helpValue: 'FILE', description: 'one name a line (- for stdin); # begins a comment' }),
     'list-was-lost': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'go on with what the nodes still list, where too few remember the list',
+      description: 'continue with the lanes that the nodes still list, when too few nodes remember the list',
     }),
     anew: Flags.boolean({ helpGroup: 'CHANGE', description: 'give up the chain of a lane that the nodes have lost' }),
   };

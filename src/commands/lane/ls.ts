@@ -26,7 +26,7 @@ export default class LaneLs extends SeqCommand {
     sort: Flags.string({
       helpValue: 'name|trouble|rate',
       options: ['name', 'trouble', 'rate'],
-      description: 'order (name)',
+      description: 'sort order (name)',
     }),
     leader: Flags.string({ helpValue: 'ID', description: 'only the rows of lanes that this sequencer leads' }),
   };

@@ -8,9 +8,9 @@ import { placeLanes } from '../../core/change/steer/place-lanes.js';
 export default class LaneUnpin extends SteerCommand {
   static override summary = 'Let the fleet place lanes again that were pinned or moved';
   static override description = [
-    'The lanes go to the process that comes first for them.',
-    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, and' +
-      ' the fleet goes on.',
+    'Each lane goes to the process that placement ranks first for it.',
+    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
+'and the fleet continues the moves.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
   static override usage = 'lane unpin LANE...';

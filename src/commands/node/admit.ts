@@ -16,15 +16,13 @@ import { awaitAdmission } from '../../core/change/operate/await-admission.js';
 export default class NodeAdmit extends ChangeCommand {
   static override summary = 'Wait until nodes that lost their memory are admitted again, or say what stands in the way';
   static override description = [
-    'The leader admits such a node by itself: it sets the old stream aside, fills it again, proves ' +
-      'on a quorum of the others that it still leads, and lets it count from then on. Nothing has to ' +
-      'be asked of it.',
-    'This command follows it to its end (--timeout, 10s) and succeeds when every node named by --on ' +
-      'counts again, in every lane; --lane, --lanes and --leave-lanes choose fewer. It changes nothing, so it asks ' +
-      'nothing.',
-    'A node that `stream verify` finds damaged counts itself intact. --damaged asks the leader to ' +
-      'set its memory aside and to admit it anew, which it does while a quorum of others can do ' +
-      'without it.',
+    'The leader admits such a node by itself: it sets the old stream aside, fills it again, proves on a quorum ' +
+'of the others that it still leads, and lets it count from then on. No request is needed.',
+    'This command waits for the admission (--timeout, 10s) and succeeds when every node named by --on counts ' +
+'again, in every lane; --lane, --lanes and --leave-lanes select fewer lanes. It changes nothing, so it ' +
+'asks for no confirmation.',
+    'A node that `stream verify` finds damaged may not detect the damage itself. --damaged asks the leader to ' +
+'set its memory aside and to admit it anew, which it does as long as the other nodes form a quorum.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node admit --on r2',
@@ -36,7 +34,7 @@ export default class NodeAdmit extends ChangeCommand {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,
     damaged: Flags.boolean({
-      description: 'first have the leader set aside what the nodes of --on hold, although they count',
+      description: 'first ask the leader to set aside the data of the nodes of --on, although they are admitted',
       exclusive: ['lanes'],
     }),
   };

@@ -10,17 +10,16 @@ import { blank, seq } from '../../core/base/steps.js';
 import { replacing } from '../../core/change/members/lane-changes.js';
 
 export default class NodeReplace extends ChangeCommand {
-  static override summary = 'Put another, empty server in the place of a node, and wait until it counts';
+  static override summary = 'Replace the server of a node with an empty one, and wait until it is admitted';
   static override description = [
-    'Checks the new server, also from the leader, and retires the old one for good: two servers must never count ' +
-      'as one node. ' +
-      'The leader notes the new address on a quorum of the other nodes, fills the new server and admits it. ' +
-      'Shows the margin before and after. Running sequencers learn the new ' +
-      'address; give it to each of them before its next start.',
-    'One node at a time; refused when it would leave fewer than a quorum. A broken-off replacement ' +
-      'goes on with the same command. User, password and certificates are those of the old node.',
+    'Checks the new server, also from the leader, and retires the old one for good: two servers must never ' +
+'count as one node. The leader records the new address on a quorum of the other nodes, fills the new ' +
+'server and admits it. Shows the margin before and after. Running sequencers learn the new address; give ' +
+'it to each of them before its next start.',
+    'It replaces one node at a time, and refuses if fewer than a quorum would be left. If it is interrupted, ' +
+'run the same command again to continue. User, password and certificates are those of the old node.',
     'It covers every lane, with one plan and one confirmation; --timeout is for each lane. --lane, --lanes and ' +
-      '--leave-lanes choose fewer. The default lane leaves a server last.',
+'--leave-lanes select fewer lanes. The default lane leaves a server last.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --dry-run',

@@ -7,13 +7,14 @@ import { undoRepair } from '../../core/change/repair/undo.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairUndo extends RepairCommand {
-  static override summary = 'Take back what the last repair decided, as long as nothing stands on it';
+  static override summary = 'Undo the decision of the last repair, as long as nothing depends on it';
   static override description = [
-    'Committed blocks that a repair filled in are never taken away again. Where it settled a head ' +
-      "against another block, that block is in the nodes' orphans and can take its place again: only " +
-      'while nobody leads, every node answers and ends there, and no store holds what was settled.',
-    'All sequencers that announce themselves are asked. A store that does not answer stops it: start that sequencer, ' +
-      'or name the store by --without-store. A stopped sequencer announces nothing: name its store by --store.',
+    'Committed blocks that a repair filled in are never taken away again. Where it settled a head against ' +
+"another block, that block is in the nodes' orphans and can take its place again: only while nobody leads, " +
+'every node answers and has its head at that height, and no store holds the settled block.',
+    'All sequencers that announce themselves are asked. A store that does not answer blocks the undo: start ' +
+'that sequencer, or name the store by --without-store. A stopped sequencer announces nothing: name its ' +
+'store by --store.',
     'It sets a committed block aside, so it needs --replace-committed as well as the digest.',
   ].join('\n');
   static override examples = [
@@ -29,7 +30,7 @@ export default class RepairUndo extends RepairCommand {
     'without-store': REPAIR_FLAGS['without-store'],
     'replace-committed': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'although the block that was settled is committed',
+      description: 'undo although the settled block is committed',
     }),
   };
   protected readonly kind = 'repair.undo';

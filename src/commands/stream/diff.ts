@@ -12,8 +12,9 @@ import { EXIT } from '../../core/base/errors.js';
 export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
-    '--on names one node or two. What differs is read twice, so that a block on its way is no ' +
-    'difference. What one of them has trimmed is not compared. Entries outside a record are named.';
+    '--on names one node or two. Differences are read twice, so that a block that is being written is not ' +
+"reported. Heights that either side has trimmed are not compared. Entries outside the range in a node's " +
+'record are listed.';
   static override examples = [
     '<%= config.bin %> stream diff --on r2',
     '<%= config.bin %> stream diff --on r1,r3 --exit-code',
@@ -24,7 +25,7 @@ export default class StreamDiff extends SeqCommand {
     ...READ_FLAGS,
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
-    limit: positiveFlag({ default: 1000, description: 'differences listed at most' }),
+    limit: positiveFlag({ default: 1000, description: 'maximum number of differences to list' }),
     'exit-code': Flags.boolean({ description: 'exit 1 when they differ' }),
   };
   protected kind = 'stream.diff';

@@ -17,13 +17,14 @@ type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boole
 
 export default class StreamExport extends SeqCommand {
   static override summary =
-    'Write everything that a read verb needs into one file, to be read without the nodes (--from-bundle FILE)';
+    'Write everything that the reading commands need into one file, to be read without the nodes ' +
+'(--from-bundle FILE)';
   static override description = [
-    "Facts of every node, its stream, its orphans, the operators' changes, what sequencers say of " +
-      'themselves, and what `seq doctor` reads. Passwords are taken out.',
-    'Without --from and --to it is all that the nodes retain; the newest 64 heights are in it in any ' +
-      'case. The file holds the items in the blocks, unless --no-payloads: hashes can be proven all ' +
-      'the same.',
+    "The bundle holds each node's state, stream and orphans, the operators' changes, the sequencers' presence " +
+'records, and what `seq doctor` reads. Passwords are removed.',
+    'Without --from and --to it covers all heights that the nodes retain; the newest 64 heights are always ' +
+'included. The file holds the items in the blocks, unless you give --no-payloads; hashes can be proven ' +
+'either way.',
     'With --lanes, --file names a folder, and each lane is written to LANE.bundle in it. Closed lanes are included.',
   ].join('\n');
   static override examples = [
@@ -36,7 +37,7 @@ export default class StreamExport extends SeqCommand {
   static override flags = {
     file: Flags.string({
       helpValue: 'FILE',
-      description: 'where to write it (seq-CLUSTER-TIME.bundle here); never over a file that is there',
+      description: 'where to write it (seq-CLUSTER-TIME.bundle here); an existing file is never overwritten',
     }),
     ...RANGE_FLAGS,
     ...LANES_FLAG,

@@ -13,11 +13,11 @@ import { strayText } from '../../core/read/strays.js';
 import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/read/matrix.js';
 
 export default class StreamInspect extends SeqCommand {
-  static override summary = 'Show which block every node holds at every height, newest first, and what that adds up to';
+  static override summary = 'Show which block every node holds at every height, newest first, and the class of each height';
   static override description = [
     'The same letter in a row is the same block. Classes: committed, pending, undetermined, orphan, ' +
       'conflict, damaged, missing, trimmed (docs/PROTOCOL.md section 9).',
-    '--on shows the columns of some nodes alone; what a height is, is still judged over all of them.',
+    '--on shows only the columns of some nodes; each height is still classified over all nodes.',
     'Any range is read a piece at a time; plain, csv and ndjson are written as they come, a table ' +
       'and JSON hold up to 100,000 heights.',
   ].join('\n');
@@ -31,10 +31,10 @@ export default class StreamInspect extends SeqCommand {
     ...READ_FLAGS,
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
-    height: heightFlag({ exclusive: ['from', 'to'], description: 'this height alone' }),
-    limit: positiveFlag({ description: 'heights at most, from the top (20; all of --from … --to)' }),
-    differing: Flags.boolean({ description: 'only heights at which not all nodes are the same' }),
-    data: Flags.boolean({ description: 'the items in the blocks' }),
+    height: heightFlag({ exclusive: ['from', 'to'], description: 'only this height' }),
+    limit: positiveFlag({ description: 'maximum number of heights, newest first (20; all of --from … --to)' }),
+    differing: Flags.boolean({ description: 'only heights at which the nodes differ' }),
+    data: Flags.boolean({ description: 'show the items in the blocks' }),
   };
   protected kind = 'stream.inspect';
 

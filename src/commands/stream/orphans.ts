@@ -6,8 +6,7 @@ import { readOrphans } from '../../core/read/orphans.js';
 
 export default class StreamOrphans extends SeqCommand {
   static override summary =
-    'List what every node keeps as evidence: entries that another block took the place of, and ' +
-    'streams that were set aside';
+    'List what every node keeps as evidence: entries that another block superseded, and streams that were set aside';
   static override description =
     'A node keeps the newest 100 superseded entries, at most 32 MiB, and for a day the stream that ' +
     'was set aside when it was last admitted again. --on narrows it to some nodes.';
@@ -17,7 +16,7 @@ export default class StreamOrphans extends SeqCommand {
   ];
   static override flags = {
     ...READ_FLAGS,
-    limit: positiveFlag({ default: 100, description: 'entries a node at most, newest first' }),
+    limit: positiveFlag({ default: 100, description: 'maximum number of entries per node, newest first' }),
   };
   protected readonly kind = 'stream.orphans';
 

@@ -16,15 +16,16 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class StreamTail extends SeqCommand {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
-    'Read from the nodes by quorum: nothing is printed before it is committed. Below what the nodes ' +
-      'retain, from --store, --backup, --peer or the feeds that running sequencers announce, once their hash ' +
-      'chain is seen to end in what the nodes prove.',
-    'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, ' +
-      'anything else as base64:…. --raw prints the bytes of each item and a line end. Of an exec block ' +
-      "the child's own data is the one item.",
-    'In JSON each item has a `cursor`. --after goes on behind it, and ends with 76 CURSOR_LOST when a recovery ' +
-      'has left its block out.',
-    'There is no --timeout unless you give one: it may be piped into a pager. Each read is limited all the same.',
+    'Blocks are read from a quorum of nodes: nothing is printed before it is committed. Older blocks than the ' +
+'nodes retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
+'their hash chain is verified up to a block that the nodes prove.',
+    'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, anything else as ' +
+"base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +
+'data.',
+    'In JSON each item has a `cursor`. --after continues after that item, and ends with 76 CURSOR_LOST when a ' +
+'recovery has left its block out.',
+    'There is no --timeout unless you give one: the output may be piped into a pager. Each single read still ' +
+'has a time limit.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream tail -c lab --follow',
@@ -35,14 +36,14 @@ export default class StreamTail extends SeqCommand {
   static override flags = {
     ...BUNDLE_FLAG,
     from: Flags.string({ helpValue: 'HEIGHT|floor|head', default: 'floor', description: 'where to start' }),
-    after: Flags.string({ helpValue: 'CURSOR', description: 'the items behind the one with this cursor' }),
+    after: Flags.string({ helpValue: 'CURSOR', description: 'start after the item with this cursor' }),
     to: heightFlag({ description: 'end after this height' }),
     limit: positiveFlag({ description: 'end after N lines' }),
-    follow: Flags.boolean({ char: 'f', description: 'go on with what is committed from now on' }),
-    items: Flags.boolean({ description: 'the items of the blocks' }),
-    raw: Flags.boolean({ description: 'the bytes of the items alone, each with a line end' }),
-    store: Flags.string({ helpValue: 'DIR', description: "a sequencer's store, for what the nodes no longer keep" }),
-    backup: Flags.string({ helpValue: 'TARGET', description: 'a backup, for the same' }),
+    follow: Flags.boolean({ char: 'f', description: 'keep running, and print new blocks as they are committed' }),
+    items: Flags.boolean({ description: 'print the items of the blocks' }),
+    raw: Flags.boolean({ description: 'print only the bytes of each item, followed by a newline' }),
+    store: Flags.string({ helpValue: 'DIR', description: "a sequencer's store, for blocks that the nodes no longer keep" }),
+    backup: Flags.string({ helpValue: 'TARGET', description: 'a backup, for blocks that the nodes no longer keep' }),
     offline: Flags.boolean({
       exclusive: ['follow', 'peer', 'from-bundle'],
       description: 'read --store or --backup alone, and ask no node (the default where no cluster is named)',
@@ -51,7 +52,7 @@ export default class StreamTail extends SeqCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',
-      description: "a sequencer's HTTP address, for the same (default: the announced ones)",
+      description: "a sequencer's HTTP address, for blocks that the nodes no longer keep (default: the announced ones)",
     }),
     ...CALLER_FLAGS,
   };

@@ -14,9 +14,9 @@ export default class StreamVerify extends SeqCommand {
     "Prove every node's stream: hashes, parent links, contiguity, epochs, times, admission; and that " +
     'no two nodes contradict each other';
   static override description =
-    'Every violation comes with its witness. A node that did not answer is not verified, and that is ' +
-    'said. --on verifies some nodes alone. Exits 1 when there is a violation, 69 when too few nodes could be ' +
-    'read. Changes nothing.';
+    'Every violation comes with its witness. A node that did not answer is reported as not verified. --on ' +
+'verifies only some nodes. Exits 1 when there is a violation, 69 when too few nodes could be read. Changes ' +
+'nothing.';
   static override examples = [
     '<%= config.bin %> stream verify -c lab',
     '<%= config.bin %> stream verify -q && echo sound',
@@ -29,7 +29,7 @@ export default class StreamVerify extends SeqCommand {
     ...RANGE_FLAGS,
     ...LANES_FLAG,
     'exit-code': Flags.boolean({
-      description: 'always so: exit 1 when there is a violation, 69 when too few nodes could be read',
+      description: 'always on: exit 1 when there is a violation, 69 when too few nodes could be read',
     }),
   };
   protected kind = 'stream.verify';
