@@ -1,5 +1,5 @@
-// Checks what a program passes to the client. Types hold nobody who writes plain JavaScript, so every value is checked
-// here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
+// Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
+// checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { createSecureContext } from 'node:tls';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';

@@ -1,5 +1,5 @@
-// What a program is told to do about a failure. The engine advises an operator, in flags of commands; here the same
-// codes get the advice that a caller of the client can follow.
+// Rewrites the advice of an error for callers of the client. The engine's advice is for an operator and names command
+// flags; here the same codes get advice that a program can follow.
 import { advice } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
 import { EXIT, SeqError } from '../core/base/errors.js';

@@ -1,6 +1,6 @@
-// Blocks from whichever sequencer can be read, each height once, linked from the first to the last. A feed that ends or
-// hangs costs nothing but the way to another one: the next feed begins behind the last block, and must link to it. So a
-// sequencer of another chain is found at its first block, and its blocks are handed to nobody.
+// Reads blocks from any reachable sequencer, each height once and each linked to the one before. When a feed ends or
+// hangs, the client opens another one after the last block, and its first block must link to that block. So a sequencer
+// of another chain is detected at its first block, and none of its blocks reaches the caller.
 import { advice } from '../core/base/steps.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { cursorLost } from '../core/format/cursor.js';

@@ -1,4 +1,4 @@
-// What a block holds for a program: its items, or the data of a child process.
+// Decodes a block for a program: its items, or the data of a child process.
 import { advice } from '../core/base/steps.js';
 import { cursorText } from '../core/format/cursor.js';
 import { decodeBlockData, itemDigest } from '../core/format/items.js';

@@ -1,4 +1,4 @@
-// How a call goes on after a failed attempt: a jittered pause that doubles, until the time without progress is over.
+// Retries a call after a jittered pause that doubles, until the limit on time without progress is reached.
 import { backoffMs, jittered } from '../core/base/backoff.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import { pause } from '../core/nodes/pause.js';

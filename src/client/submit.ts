@@ -1,6 +1,6 @@
-// The two ways in which a program submits: a call with its items, and a stream. Both go through one session.
-// A program may use its buffer again as soon as a call returns, so bytes are copied. Beyond a bound they stay with the
-// caller until their turn, and a digest makes sure that what is sent then is what was given.
+// The two ways in which a program submits: a call with its items, and a stream. Both go through one session. A program
+// may use its buffer again as soon as a call returns, so bytes are copied. Above a size limit they are not copied until
+// they are sent, and a digest makes sure that what is sent then is what was given.
 import { isUtf8 } from 'node:buffer';
 import { itemDigest } from '../core/format/items.js';
 import { SeqError } from '../core/base/errors.js';

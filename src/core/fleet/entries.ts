@@ -1,4 +1,4 @@
-// One entry of the lane registry, and what the registries of several nodes say together (docs/decisions/0015). The
+// One entry of the lane registry, and how the registries of several nodes are merged (docs/decisions/0015). The
 // registry says which lanes there are. No rule of safety depends on it. Pure, but for a cache.
 import { quorumOf } from '../base/config.js';
 import { formatNewer } from '../format/newer.js';

@@ -1,5 +1,5 @@
-// Which lanes are meant by `--lanes`? A pattern as in a shell: `*` is any text, `?` one character. Several patterns
-// have commas between them. Pure.
+// Matches lane names against the pattern of `--lanes`, as in a shell: `*` is any text, `?` one character. Several
+// patterns have commas between them. Pure.
 import { advice, seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 

@@ -1,6 +1,7 @@
-// Who should lead a lane, who is next, and when may it be moved (docs/LANES.md)? Every process ranks the others for
-// itself, by weighted rendezvous hashing: no manager, and a process that comes or goes moves its own share alone. Two
-// that disagree about who is there cost a turn, never safety. Pure.
+// Decides which process should lead a lane, which is next, and when the lane may be moved (docs/LANES.md). Every
+// process ranks the others for itself, by weighted rendezvous hashing: there is no coordinator, and a process that
+// joins or leaves moves only its own share. When two processes disagree about who is running, a takeover may wait a
+// turn, but safety is not affected. Pure.
 import { createHash } from 'node:crypto';
 
 export interface Candidate {

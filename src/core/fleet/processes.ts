@@ -1,6 +1,5 @@
-// Which processes has the fleet, and what do operators ask of them (docs/PROTOCOL.md section 2)? Both are presence
-// records of the lane PROCESS_LANE, which has nothing else. The id of an order begins with `!`, as no sequencer's does.
-// Pure.
+// The processes of a fleet, and the operators' orders to them (docs/PROTOCOL.md section 2). Both are presence records
+// of the lane PROCESS_LANE, which has nothing else. The id of an order begins with `!`, as no sequencer's does. Pure.
 import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';

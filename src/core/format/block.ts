@@ -1,5 +1,5 @@
-// What does a block contain, and what is its hash? The hash covers everything in which two blocks can differ
-// (docs/PROTOCOL.md section 2). So everywhere else, "the same hash" means "the same block".
+// The content of a block, and its hash. The hash covers everything in which two blocks can differ (docs/PROTOCOL.md
+// section 2). So everywhere else, "the same hash" means "the same block".
 import crypto, { createHash } from 'node:crypto';
 import type { Block, Hash, Height } from '../protocol/types.js';
 

@@ -1,4 +1,4 @@
-// Who runs what? The release and the format level of each sequencer, by the presence records. Pure.
+// Reads the release and the format level of each sequencer from the presence records. Pure.
 import type { NodeView, Presence } from '../protocol/types.js';
 import { FORMAT_LEVEL, levelKnownBy, releasesFor } from './level.js';
 import { isOrder } from './presence.js';

@@ -1,4 +1,4 @@
-// Which verdicts are reported, and which are normal in the fuel dialect (docs/FUEL.md)? Holes,
+// Separates the verdicts that are reported from those that are normal in the fuel dialect (docs/FUEL.md). Holes,
 // disorder, the same bytes twice, heights that older scripts did not index, and minority orphans below the committed
 // head are normal. Pure.
 import type { Finding } from '../base/verdicts.js';

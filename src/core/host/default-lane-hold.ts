@@ -1,6 +1,6 @@
-// Does a fleet's process hold the default lane? That lane agrees on the nodes of the registry and on whose memory
-// counts, and only its leader brings a node back. So the fleet holds it where nobody runs it for its own sake, unless
-// its blocks are made by a child.
+// Decides whether a fleet's process runs the default lane. That lane's configuration says which nodes hold the registry
+// and which are admitted, and only its leader re-admits a node. So the fleet runs it when no other sequencer does,
+// unless its blocks are made by a child.
 import { factOf, runsManyLanes } from '../format/presence.js';
 import { newest } from '../protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../protocol/producers.js';

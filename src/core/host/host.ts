@@ -1,6 +1,6 @@
 // `seq run`: one process that hosts one lane or many (docs/decisions/0015). It has one start, one store, one HTTP
-// server and one stop, and decides their order. At the stop the locks are released first. Which lanes run is the matter
-// of its source (lane-source.ts).
+// server and one stop, and decides their order. At the stop the locks are released first. Its lane source decides which
+// lanes run (lane-source.ts).
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent, StopCode } from '../base/events.js';
 import { aborted } from '../nodes/pause.js';

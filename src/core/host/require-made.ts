@@ -1,4 +1,4 @@
-// May a lane of the registry be started? Only where a quorum of its members holds it for this cluster.
+// Checks that a lane of the registry may be started: a quorum of its members must hold it for this cluster.
 import { seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { whatLaneShows } from '../change/members/lane-nodes.js';

@@ -1,5 +1,5 @@
-// How long does the store remember keys? As the cluster's configuration says now (docs/PROTOCOL.md section 10). With
-// the window of its start, a sequencer would sequence a key again that the others still know.
+// Keeps the store's de-duplication window equal to that of the current configuration (docs/PROTOCOL.md section 10). A
+// sequencer that kept the window it started with could sequence a key again that the others still remember.
 import type { ChainStore } from '../base/ports.js';
 import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
 import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';

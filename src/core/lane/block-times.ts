@@ -1,5 +1,5 @@
-// When did this process see a block? It remembers the last blocks only, so that a trace of one item can tell when its
-// block was proposed, committed and synced here. It decides nothing.
+// Records when this process saw each block. It remembers the last blocks only, so that a trace of one item can tell
+// when its block was proposed, committed and synced here. It decides nothing.
 import type { BlockTimes } from '../base/ports.js';
 import type { Hash, Height } from '../protocol/types.js';
 

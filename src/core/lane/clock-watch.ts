@@ -1,6 +1,6 @@
-// Which clocks are wrong, as this sequencer sees it: said in the log once, and again only after the clock was right in
-// between. Its own difference also stands in its presence record, for `seq status` and `seq doctor`. A wrong clock
-// decides nothing (docs/PROTOCOL.md section 6); a node's frees its locks too early or too late when it jumps.
+// Watches for wrong clocks. Each is logged once, and again only after it has been right meanwhile. This sequencer's own
+// offset also goes into its presence record, for `seq status` and `seq doctor`. Safety does not depend on clocks
+// (docs/PROTOCOL.md section 6), but a node whose clock jumps frees its locks too early or too late.
 import type { EmitEvent } from '../base/events.js';
 import type { SequencerFacts } from '../format/presence.js';
 import { wrongClockText } from '../nodes/node-clocks.js';

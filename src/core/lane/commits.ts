@@ -1,5 +1,5 @@
-// The way of a committed block through this sequencer, whoever committed it: into the store, and once it is synced, to
-// receipts, readers and the producer (I10).
+// Passes each committed block, whichever sequencer committed it, to the store and, once it is synced, to receipts,
+// readers and the producer (I10).
 import { itemCountOf } from '../format/items.js';
 import { pause } from '../nodes/pause.js';
 import type { CommittedBlock } from '../base/ports.js';

@@ -1,5 +1,5 @@
-// What happens when the nodes contradict each other or this store (docs/PROTOCOL.md section 7)? One read may see a
-// repair half done, and so find an anomaly that is none. Only many reads in a row with an anomaly are believed.
+// Handles nodes that contradict each other or this store (docs/PROTOCOL.md section 7). One read may see a repair half
+// done, and so report a false anomaly. An anomaly counts only when many reads in a row show it.
 import type { LedgerAnomaly } from '../protocol/ledger.js';
 import { whereTheyPart } from '../read/divergence.js';
 import type { Failure } from './fatal-error.js';

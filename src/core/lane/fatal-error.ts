@@ -1,4 +1,4 @@
-// Why can a sequencer not go on by itself? Makes the error that its process ends with.
+// Builds the error with which a sequencer ends when it cannot continue by itself.
 import { advice, seq } from '../base/steps.js';
 import type { ErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError } from '../base/errors.js';

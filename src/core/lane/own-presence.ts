@@ -1,6 +1,5 @@
-// What does this sequencer's presence record say (docs/PROTOCOL.md section 2), besides its id and address? How fast it
-// commits, how large its blocks are, and what the nodes retain. It is for people who read the nodes. No decision
-// depends on it.
+// The statistics in this sequencer's presence record (docs/PROTOCOL.md section 2): how fast it commits, how large its
+// blocks are, and what the nodes retain. It is for people who read the nodes. No decision depends on it.
 import { createHash } from 'node:crypto';
 import type { Limits } from '../base/config.js';
 import type { ChainStore } from '../base/ports.js';

@@ -1,6 +1,6 @@
 // Repairs damaged blocks of the local store while the sequencer runs (docs/PROTOCOL.md section 7). The store gives a
 // damaged block to nobody. Here the right bytes are fetched, first from the nodes, then from the feeds of peers. The
-// store checks them against the hashes that it has, so no source is believed.
+// store checks them against the hashes that it has, so no source has to be trusted.
 import type { ClientTls } from '../base/http-call.js';
 import type { EmitEvent } from '../base/events.js';
 import type { SequencerFacts } from '../format/presence.js';

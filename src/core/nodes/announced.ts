@@ -1,6 +1,6 @@
-// What have the sequencers announced? Each tells every node. So a record counts when q nodes show one that reaches the
-// height, and when it expires as records do. One node's record alone, or one that never expires because it was written
-// by hand, must not keep everybody from leading.
+// Reads the heights that sequencers have announced. A sequencer writes its record to every node. So an announcement
+// counts only when q nodes show a record that reaches the height and has a normal expiry. A record on one node alone,
+// or one that was written by hand and never expires, must not keep every sequencer from leading.
 import { factOf } from '../format/presence.js';
 import type { Height, NodeView, Presence } from '../protocol/types.js';
 

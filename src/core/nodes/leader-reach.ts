@@ -1,5 +1,6 @@
-// Does a leader answer at the address that it announces? Only those who forward to it can know: the machine of an
-// operator may have other routes. An address that has answered once is not asked again, so this costs little.
+// Checks that a leader answers at the address that it announces. Only the sequencers that forward to it can check this,
+// because an operator's machine may have other routes. An address that has answered once is not asked again, so this
+// costs little.
 import type { StatusAnswer } from './sequencer-client.js';
 
 interface Leader {

@@ -1,6 +1,6 @@
-// Which of two servers is the node, when a list and the configuration name two addresses for it (docs/PROTOCOL.md
-// section 8)? The memory decides. Where neither server shows it, the address that has the say decides: the one that a
-// leader gave the node, or else the one of the list. Pure.
+// Decides which of two servers is the node, when a node list and the configuration give different addresses
+// (docs/PROTOCOL.md section 8). The server that holds the node's admitted memory wins. If neither shows it, the address
+// that a leader gave the node is used, or else the listed one. Pure.
 import { familyOf } from '../format/generation.js';
 import type { Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';

@@ -1,8 +1,8 @@
 // Reads committed blocks below the nodes' retained range from another sequencer's feed (docs/PROTOCOL.md section 7).
-// The feed is proven, not believed. Every block's hash is recomputed, and its parent link is followed from a block
+// The feed is verified, never trusted. Every block's hash is recomputed, and its parent link is followed from a block
 // that the caller has (`after`). The caller may know the last block of the range from the nodes (`anchor`). Then no
-// block is handed out before the chain has reached it. Without an end (`to`) the feed is live: it ends when the
-// peer ends it. No hash covers the epoch: that is only the peer's claim.
+// block is handed out before the chain has reached it. Without an end (`to`) the feed is live: it ends when the peer
+// ends it. No hash covers the epoch: that is only the peer's claim.
 import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';

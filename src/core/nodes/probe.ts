@@ -1,4 +1,4 @@
-// A sequencer's probe of all nodes: which nodes answer, which are free, what do they hold? This is the pre-vote of
+// A sequencer's probe of all nodes: which nodes answer, which are free, and what they hold. This is the pre-vote of
 // docs/PROTOCOL.md section 5. Only nodes that *say* that they are admitted and free count. A node without an answer is
 // not "free".
 import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/generation.js';

@@ -1,5 +1,5 @@
-// Asks running sequencers over HTTP: what is the status of each, and which one should a client use? It reports the
-// answers and decides nothing else.
+// Asks running sequencers over HTTP for their status, from which a client picks one. It reports the answers and decides
+// nothing else.
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
 import type { SequencerStatus } from '../base/ports.js';

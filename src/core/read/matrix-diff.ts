@@ -1,6 +1,6 @@
-// Where does a node differ from the committed chain, or two nodes from each other (docs/PROTOCOL.md section 9)? A diff
-// of two nodes compares (height, hash). Streams change while they are read, so a difference is reported only when a
-// second probe shows it, too.
+// Compares a node with the committed chain, or two nodes with each other (docs/PROTOCOL.md section 9). A diff of two
+// nodes compares (height, hash). Streams change while they are read, so a difference is reported only when a second
+// probe shows it, too.
 import { pause } from '../nodes/pause.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { refuseNoAnswer } from '../inspect/view/no-answer.js';

@@ -1,5 +1,5 @@
-// Height × node: which block does every node hold at every height, and what does that add up to (docs/PROTOCOL.md
-// section 9)? Newest first. The same letter is the same block. A is the committed block, or else the one with the most
+// The height × node matrix: the block that each node holds at each height, and each height's verdict (docs/PROTOCOL.md
+// section 9). Newest first. The same letter is the same block. A is the committed block, or else the one with the most
 // copies. Verdicts come from the ledger and are never guesses.
 import { seq } from '../base/steps.js';
 import type { Clock, NodePort } from '../base/ports.js';

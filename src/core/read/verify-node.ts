@@ -1,6 +1,6 @@
-// Does one node's stream keep the promises of docs/PROTOCOL.md section 3: contiguous, parent-linked, one entry for each
-// height, right hashes, epochs and times in order (I3, I5, I6)? It gets entries in ascending order, piece by piece, and
-// keeps only the last one. Pure.
+// Verifies that one node's stream keeps the invariants of docs/PROTOCOL.md section 3: contiguous, parent-linked, one
+// entry for each height, correct hashes, and epochs and times in order (I3, I5, I6). It gets entries in ascending
+// order, piece by piece, and keeps only the last one. Pure.
 import type { DamagedEntry, Entry, Height, NodeView } from '../protocol/types.js';
 
 export type ViolationCode =

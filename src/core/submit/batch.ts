@@ -1,5 +1,5 @@
-// Which items go into the next request, and as which bytes? A batch takes the items of the waiting calls in their
-// order, up to a size that grows while requests succeed, and shrinks when one is too large or the inbox is full.
+// Picks and encodes the items of the next request. A batch takes the items of the waiting calls in their order, up to a
+// size that grows while requests succeed, and shrinks when one is too large or the inbox is full.
 import { isUtf8 } from 'node:buffer';
 import { itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';

@@ -1,4 +1,4 @@
-// One call of a session: its items, how far they have got, and what may be told about them when the call fails.
+// One call of a session: its items, how far they have got, and what is known of their outcome when the call fails.
 // Receipts are handed out in the order of the items, each once.
 import { SeqError } from '../base/errors.js';
 import type { Receipt } from '../base/ports.js';

@@ -1,5 +1,5 @@
-// How far has the submission of a stream got? A checkpoint counts the items with receipts, and hashes the bytes that
-// they were cut from. A later run goes on behind it only if its input still begins with exactly those bytes.
+// Records the progress of a stream's submission. A checkpoint counts the items with receipts, and hashes the bytes that
+// they were cut from. A later run continues after it only if its input still begins with exactly those bytes.
 import { createHash } from 'node:crypto';
 import { advice, seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';

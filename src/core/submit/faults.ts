@@ -1,5 +1,5 @@
 // The failures of a submission, in words. A fault becomes a SeqError once it is known what the failed call has changed:
-// one fault may end many calls, and each has got a different way.
+// one fault may end many calls, and each has made different progress.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
 import { EXIT, type ExitCode, type SeqErrorParts } from '../base/errors.js';

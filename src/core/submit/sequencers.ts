@@ -1,6 +1,6 @@
-// Which sequencers belong to a caller, and which one gets its items? They are those of one cluster and one lane: what
-// the caller named, or what the first answer said. Another generation of the same cluster is another cluster, because
-// a recovery may have left out blocks. Only a recovery that is recorded as lossless is crossed.
+// Tracks a caller's sequencers, and picks the one that gets its items. All must belong to one cluster and one lane:
+// what the caller named, or what the first answer said. Another generation of the same cluster is another cluster,
+// because a recovery may have left out blocks. Only a recovery that is recorded as lossless is crossed.
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';

@@ -1,4 +1,4 @@
-// Which input is this? Its items must have the same keys when it is submitted again. A regular file is known by its
+// Identifies an input. Its items must have the same keys when it is submitted again. A regular file is known by its
 // content: the key prefix is the SHA-256 of its bytes when the run begins. Bytes that are appended later are not part
 // of the run. So the same file sent twice is sequenced once, even after an interruption or from another path. To
 // sequence it twice, give another --key-prefix. A pipe has no identity, so its prefix is random for each run.

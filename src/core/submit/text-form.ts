@@ -1,6 +1,6 @@
-// In what form is a text that is cut into lines? Editors and other systems write UTF-16, a byte-order mark, CRLF or CR.
-// The bytes are sequenced as they are, because an item belongs to whoever sends it. But the form is told before the
-// first item is sent, and `--text` makes lines of UTF-8 of it.
+// Detects the encoding and line ends of a text input. Editors and other systems write UTF-16, a byte-order mark, CRLF
+// or CR. The bytes are sequenced unchanged, because they are the sender's data. But the user is warned before the first
+// item is sent, and `--text` converts the input to UTF-8 lines.
 import { TextDecoder } from 'node:util';
 import { advice, blank, program } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';

@@ -1,5 +1,5 @@
-// What does the answer to a batch say about each item? An item has its receipt, is refused for good, or is to be sent
-// again. Only a sequencer's own JSON counts: whatever a proxy answers decides nothing about an item.
+// Reads the outcome of each item from the answer to a batch. An item has its receipt, is refused for good, or is to be
+// sent again. Only a sequencer's own JSON counts: whatever a proxy answers decides nothing about an item.
 import {
   sequencerErrorOf,
   describeForeignAnswer,

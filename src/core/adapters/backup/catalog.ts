@@ -1,4 +1,4 @@
-// What a backup holds, from the names of its files and from its notes. No segment is read.
+// Lists what a backup holds, from the names of its files and from its notes. No segment is read.
 import {
   BACKUP_FORMAT,
   MOST_FILE_BYTES,

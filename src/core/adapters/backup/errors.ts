@@ -1,4 +1,4 @@
-// What can be wrong with a backup. A backup that is refused is not changed.
+// The errors of backups. A backup that is refused is not changed.
 import { advice, seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';

@@ -1,5 +1,6 @@
-// Adds to a backup what it lacks of a sequencer's chains. Committed blocks never change, so a sequencer may run
-// meanwhile. Segments appear in the order of their heights: an interrupted run leaves a shorter backup, never a gap.
+// Copies the blocks that a backup lacks from a sequencer's chains. Committed blocks never change, so a sequencer may
+// run meanwhile. Segments appear in the order of their heights: an interrupted run leaves a shorter backup, never a
+// gap.
 import type { SeqError } from '../../base/errors.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
 import { BlockTrimmed } from '../../base/trimmed.js';

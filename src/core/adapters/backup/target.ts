@@ -1,4 +1,4 @@
-// Where a backup lies: a directory or a bucket. Names are paths with `/`, relative to the target.
+// The port to the storage of a backup: a directory or a bucket. Names are paths with `/`, relative to the target.
 import { advice } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 

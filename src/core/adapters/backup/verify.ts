@@ -1,4 +1,5 @@
-// Reads every file of a backup, and checks every hash and link. It goes on after a damage, so that all are named.
+// Reads every file of a backup, and checks every hash and link. It continues after a damaged file, so that all damage
+// is reported.
 import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { gapsIn, headOf, neverSaved, noteMissing, type BackedChain, type Catalog } from './catalog.js';

@@ -1,5 +1,5 @@
-// Where log lines go. Nobody has to take them: a pipe that nobody reads, a stopped terminal and a full disk must not
-// stop the process that writes. Lines wait in a bounded buffer. A line that finds no room is left out and counted.
+// Writes log lines without ever blocking. A pipe that nobody reads, a stopped terminal or a full disk must not stop the
+// process. Lines wait in a bounded buffer; when it is full, further lines are dropped and counted.
 import { fstatSync, write } from 'node:fs';
 import type { Writable } from 'node:stream';
 

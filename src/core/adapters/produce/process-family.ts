@@ -1,5 +1,5 @@
-// All processes that come from one exec child. Its own children must not outlive it beside its successor, nor outlive
-// `seq`: two would write to one state. The child leads a process group, and every descendant inherits a mark in its
+// Tracks all descendants of one exec child. They must not survive the child or `seq`, because they would write to the
+// same state as the next child. The child leads a process group, and every descendant inherits a mark in its
 // environment, also one that left the group (setsid). Linux shows the marks in /proc without privileges. A descendant
 // of another user, or one with an empty environment outside of the group, cannot be found: EXEC.md says so.
 import { spawn } from 'node:child_process';

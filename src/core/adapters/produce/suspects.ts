@@ -1,5 +1,5 @@
-// Which items make the child fail? A client sends its item again until it has a receipt, so one item that the child
-// cannot take would end one term after another. Items that were there twice when the child failed are suspects. A
+// Finds the items that make the child fail. A client sends its item again until it has a receipt, so one item that the
+// child cannot take would end one term after another. Items that were there twice when the child failed are suspects. A
 // suspect is offered alone, after a block without it has shown that the child works. If the child fails once more, the
 // item is set aside: it is refused from then on, with the child's reason.
 import { itemDigest } from '../../format/items.js';

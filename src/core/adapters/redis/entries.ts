@@ -1,6 +1,6 @@
-// Turns raw stream entries into entries and damaged entries (docs/PROTOCOL.md sections 2 and 8). Every hash is
-// recomputed when the payload is there. A node cannot check SHA-256 itself, so a flipped byte or a hand-edited entry is
-// found here. Damaged entries are listed, never dropped.
+// Decodes raw stream entries, and sorts them into intact and damaged ones (docs/PROTOCOL.md sections 2 and 8). Every
+// hash is recomputed when the payload is there. A node cannot check SHA-256 itself, so a flipped byte or a hand-edited
+// entry is found here. Damaged entries are listed, never dropped.
 import { blockHash } from '../../format/block.js';
 import { MAX_NUMBER, type DamagedEntry, type EntriesRead, type Entry } from '../../protocol/types.js';
 import { list, text, UnreadableReply } from './replies.js';

@@ -1,5 +1,5 @@
-// Which rights does this Redis user lack, and which command gives exactly them? Inside a script the server does not say
-// which command it denied. Each right is tried by ACL DRYRUN, which runs nothing.
+// Finds the ACL rights that a Redis user lacks, and builds the command that grants exactly those. Inside a script the
+// server does not say which command it denied. Each right is tried by ACL DRYRUN, which runs nothing.
 import { isErrorReply, send } from './connection.js';
 import type { NodeKeys } from './keys.js';
 import { text } from './replies.js';

@@ -1,6 +1,6 @@
-// How many entries does one read of a node ask for? Settings do not know the link. So the size follows what arrives: a
-// read that was cut off, or got no answer, is asked again with half of the entries. A read that takes long is followed
-// by a smaller one, a quick one by a larger one.
+// Adapts the number of entries that one read of a node asks for, because no setting knows the speed of the link. A read
+// that was cut off or got no answer is retried with half as many entries. A slow read is followed by a smaller one, and
+// a fast read by a larger one.
 
 import { backoffMs } from '../../base/backoff.js';
 

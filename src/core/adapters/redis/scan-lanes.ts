@@ -1,5 +1,5 @@
-// Which lanes have keys on a server? The registry knows only those that `seq lane add` listed, and only while a quorum
-// remembers it.
+// Scans a server for the lanes that have keys on it. The registry knows only those that `seq lane add` listed, and only
+// while a quorum remembers it.
 import type { LanesScanned } from '../../base/ports.js';
 import type { NodeReply } from '../../protocol/types.js';
 import { send, type Connection } from './connection.js';

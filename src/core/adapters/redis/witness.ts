@@ -1,5 +1,5 @@
-// Does a server still hold the memory that was admitted, although its data history has another name now
-// (docs/PROTOCOL.md section 8, "Whose memory")? `master_replid` also changes when nothing was forgotten: a first
+// Proves that a server still holds the data that was admitted, although its replication id has changed
+// (docs/PROTOCOL.md section 8, "Whose memory"). `master_replid` also changes when nothing was forgotten: a first
 // replica is attached, a backup asks for a copy, the last replica has been gone for an hour. Three such changes must
 // not make three nodes useless. The proof is a key under WATCH on a connection that stayed open all the time. Whatever
 // replaces the data of a server touches that key. Only a change with this proof is noted in the record.

@@ -1,6 +1,6 @@
-// How many connections does the server keep, and which one goes first? A silent connection costs a descriptor. When all
-// places are taken, the connection that has been idle longest makes room. So health checks and callers get in, however
-// many connections somebody else holds open.
+// Limits the number of open connections, because even a silent one costs a file descriptor. At the limit, the
+// connection that has been idle longest is closed. So health checks and callers get in, however many connections
+// another client holds open.
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';

@@ -1,6 +1,6 @@
 // The files of the HTTP server that are replaced while it runs: tokens, its certificate and key, the authority that
-// signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used
-// changes nothing: what was read last goes on.
+// signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used is
+// ignored, and its last valid content stays in effect.
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { advice } from '../../base/steps.js';

@@ -1,6 +1,6 @@
 // A process that runs many lanes answers for each of them under `/v1/lanes/LANE/…` (docs/HTTP.md). A lane's address is
-// `http://HOST:PORT/lanes/LANE`: whoever appends `/v1/submit` to the address of a sequencer reaches the lane. So
-// clients, other sequencers and feeds need no other code for it.
+// `http://HOST:PORT/lanes/LANE`: a caller appends `/v1/submit` to it, as to the address of any sequencer. So clients,
+// other sequencers and feeds need no other code for it.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';

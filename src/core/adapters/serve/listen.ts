@@ -1,6 +1,6 @@
-// Where may the HTTP server listen? Loopback is open to every program on the machine. A wider address needs a bearer
-// token or TLS, because everybody who reaches the port can put items into the chain. Refused before anything is bound
-// (exit 78).
+// Checks the address on which the HTTP server is to listen. Loopback is open to every program on the machine. A wider
+// address needs a bearer token or TLS, because everybody who reaches the port can put items into the chain. An unsafe
+// address is refused before anything is bound (exit 78).
 import { readFileSync } from 'node:fs';
 import { advice, program } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,4 +1,4 @@
-// What can be read over HTTP: blocks, the confirmed head, and the status.
+// The HTTP routes for reading: blocks, the confirmed head, and the status.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
 import { blockLine, writeFeed } from './feed.js';

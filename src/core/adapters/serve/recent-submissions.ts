@@ -1,5 +1,5 @@
-// What became of the submissions that this port took lately? A trace of one item reads it. Each request is one small
-// record. The oldest ones are dropped, so that the memory has a bound.
+// Remembers the outcomes of this server's recent submissions, for `seq trace`. Each request is one small record. The
+// oldest records are dropped, so that memory stays bounded.
 import type { Item, SubmitOutcome } from '../../base/ports.js';
 import { failureFrom, failureOf } from './envelope.js';
 

@@ -1,6 +1,6 @@
-// Who may call, and what for? A token file has a line for each token: the token, then what it is for. Without a word it
-// is for everything. The file is read again when it changes, so tokens are replaced while the server runs: add the new
-// one below on every sequencer, move it to the top, remove the old one.
+// Bearer tokens and their scopes. A token file has a line for each token: the token, then its scopes. A token without a
+// scope is valid for every route. The file is read again when it changes, so tokens are replaced while the server runs:
+// add the new one below on every sequencer, move it to the top, remove the old one.
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '../../base/step-lines.js';

@@ -1,4 +1,4 @@
-// Is a directory on a disk that other hosts may share? LMDB and locks are made for disks of one machine.
+// Detects a directory on a network disk, which other hosts may share. LMDB and locks are made for disks of one machine.
 import { statfsSync } from 'node:fs';
 
 /** Types of statfs(2) whose files another host can open as well. */

@@ -1,6 +1,6 @@
 // Gives out receipts of remembered keys only when the block of the receipt proves them (docs/PROTOCOL.md section 7). A
-// disk may change a bit of a receipt, or of a key. A receipt that is wrong is put right from its block. Which key is
-// missing is found by the scrub, which goes through the blocks of the window.
+// disk may change a bit of a receipt, or of a key. A wrong receipt is corrected from its block. Missing keys are found
+// by the scrub, which reads the blocks of the de-duplication window.
 import { decodeBlockData, itemDigest } from '../../format/items.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';

@@ -1,6 +1,6 @@
-// Gives out blocks of the file only when their bytes match their hash (docs/PROTOCOL.md section 7). A disk may change
-// a bit and say nothing. Every reader of the store reads here: nodes, feeds, peers and children get a right block or
-// none. A damaged block is known by its height, until the right bytes are in its place.
+// Gives out blocks of the file only when their bytes match their hash (docs/PROTOCOL.md section 7). A disk may flip a
+// bit without reporting an error. Every reader of the store reads here: nodes, feeds, peers and children get a right
+// block or none. The height of a damaged block is remembered until the block is repaired.
 import { blockHash } from '../../format/block.js';
 import type { CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';

@@ -1,6 +1,6 @@
-// Down to which height do the newest blocks fit into a number of blocks and a number of payload bytes? Both limits are
-// exact. It keeps one running range. The range moves up with the head, and in both directions with the limits. So the
-// question after each block costs about one header read, even when the limits differ a little each time
+// Computes the lowest height from which the newest blocks fit within a block limit and a payload byte limit. Both
+// limits are exact. It keeps one running range. The range moves up with the head, and in both directions with the
+// limits. So the question after each block costs about one header read, even when the limits differ a little each time
 // (docs/PROTOCOL.md section 6, retention).
 import type { Height } from '../../protocol/types.js';
 

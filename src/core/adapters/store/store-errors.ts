@@ -1,4 +1,4 @@
-// What can be wrong with a store directory, as errors that an operator can act on. A refused store is not changed.
+// The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';

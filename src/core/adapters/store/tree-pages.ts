@@ -1,7 +1,7 @@
 // Checks the pages of an LMDB file before LMDB walks over them. LMDB trusts what a page says of its own content and of
-// other pages. One changed bit there ends the process (segmentation fault) without a sentence. The levels of every
-// tree are checked from the root down. So a small store is checked as a whole, and of a large one what every read
-// needs. The content of blocks is proven by their hashes (proven.ts).
+// other pages. One changed bit there ends the process (segmentation fault) without an error message. The levels of
+// every tree are checked from the root down. So a small store is checked as a whole, and in a large store the upper
+// levels, which every read needs. The content of blocks is proven by their hashes (proven.ts).
 import { readSync } from 'node:fs';
 
 /** The head of a tree: MDB_db. */

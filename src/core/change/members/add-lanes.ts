@@ -1,6 +1,6 @@
 // Adds lanes to a cluster (`seq lane add`): makes each one on the nodes, then lists them in the registry
-// (docs/decisions/0015). So an open entry names a lane that exists. Many lanes go in pieces. After a break the same
-// command goes on: what is made is found, what is listed is left as it is.
+// (docs/decisions/0015). So an open entry names a lane that exists. Many lanes are added in batches. After an
+// interruption the same command continues: it finds the lanes that were made, and skips those that are listed.
 import { shellLine } from '../../base/steps.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap.js';

@@ -1,5 +1,5 @@
-// Where is the default lane now? A process that runs for months outlives the addresses that it was started with, and
-// the generation. It finds its lanes and reads their list through these nodes.
+// Tracks the current nodes of the default lane. A process that runs for months outlives the addresses that it was
+// started with, and the generation. It finds its lanes and reads their list through these nodes.
 import { familyOf } from '../../format/generation.js';
 import type { NodePort } from '../../base/ports.js';
 import type { RegistryNodes } from '../../fleet/registry.js';

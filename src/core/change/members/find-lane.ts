@@ -1,5 +1,5 @@
-// Who are the members of one lane, and where? Each lane has a configuration of its own (docs/PROTOCOL.md section 8).
-// The nodes of the default lane are only where to begin to look.
+// Finds the members of one lane, and their addresses. Each lane has a configuration of its own (docs/PROTOCOL.md
+// section 8). The nodes of the default lane are only the starting point of the search.
 import { clusterNamed, isOfRemovedLane } from '../../format/generation.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { showsMemory, whichAddress } from '../../nodes/node-address.js';

@@ -1,4 +1,4 @@
-// What do the nodes hold of one lane? The same servers hold many lanes; each lane has its own record there.
+// Reads what the nodes hold of one lane. The same servers hold many lanes; each lane has its own record there.
 import { quorumOf } from '../../base/config.js';
 import { clusterNamed, clusterIdOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
 import { refuseNewerNodes } from '../../format/newer.js';

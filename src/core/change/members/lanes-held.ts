@@ -1,6 +1,6 @@
-// Which lanes stand on these servers, and which of them still count one server? Lanes are found through the nodes of
-// the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given to a second
-// chain. So the default lane leaves a server last (docs/decisions/0015).
+// Finds the lanes on a set of servers, and those that still have a given server as a member. Lanes are found through
+// the nodes of the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given
+// to a second chain. So the default lane leaves a server last (docs/decisions/0015).
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';

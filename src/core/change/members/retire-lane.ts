@@ -1,5 +1,6 @@
-// How do the members of a lane give it up for good (`seq lane rm`)? First a quorum of them is retired, then their keys
-// are deleted. Deleting takes the configuration along, which a second run needs until nobody can lead any more.
+// Retires a lane on its members for good (`seq lane rm`). First a quorum of them is retired, and only then are their
+// keys deleted. Deleting also removes the configuration, which a second run needs for as long as the lane could still
+// be led.
 import { shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,5 +1,6 @@
-// May a lane move so far from the default lane? It is found through the default lane's servers. So every quorum of its
-// members must include one of them: otherwise it could be healthy, and nobody would find it (docs/decisions/0015).
+// Checks that a lane stays reachable after a change of its members. A lane is found through the default lane's servers,
+// so every quorum of its members must include one of them. Otherwise it could be healthy and still not be found
+// (docs/decisions/0015).
 import { advice, seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,6 +1,6 @@
 // Changes the members of a cluster by one, or its agreed settings (docs/PROTOCOL.md section 8): check everything, ask
-// the leader, and wait until the nodes have noted it and a leader counts by it. What was broken off goes on from what
-// the configuration says.
+// the leader, and wait until the nodes have recorded the change and a leader uses it. An interrupted change continues
+// from the state that the configuration shows.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';

@@ -1,6 +1,6 @@
-// Frees locks that no lease explains (docs/PROTOCOL.md section 4, "A stuck lock"). It is an expiry that comes earlier
-// than the server's clock would have it, and no more: locks decide who tries when, epochs decide who counts (I9). Each
-// holder is watched first. A lock that is renewed meanwhile, and a node that is written to, are left alone.
+// Frees locks that no lease explains (docs/PROTOCOL.md section 4, "A stuck lock"). This is safe because it only makes a
+// lock expire early: locks decide who tries when, epochs decide who counts (I9). Each holder is watched first. A lock
+// that is renewed meanwhile, and a node that is written to, are left alone.
 import { seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';

@@ -1,5 +1,5 @@
-// What must hold of a server before it becomes a node, by `node replace` or `cluster resize --add`: it answers, it is
-// empty, no other node is being admitted, and the leader reaches it.
+// Checks a server before it becomes a node, by `node replace` or `cluster resize --add`: it answers, it is empty, no
+// other node is being admitted, and the leader reaches it.
 import { advice, seq } from '../../base/steps.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,4 +1,4 @@
-// What every change by an operator takes, and how it refuses. The steps are always the same: plan (reads only),
+// The options and refusals that all changes by an operator share. The steps are always the same: plan (reads only),
 // confirm, apply, read the effect back, and leave an audit record.
 import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../../base/errors.js';

@@ -1,6 +1,6 @@
-// Asks the leader to set aside the memory of nodes that are damaged and do not know it (docs/PROTOCOL.md section 8). It
-// does so one node at a time, and waits until each counts under a new incarnation. The leader acts only while q other
-// nodes can do without the node, so the request is made only then.
+// Asks the leader to set aside the memory of damaged nodes that cannot detect the damage themselves (docs/PROTOCOL.md
+// section 8). It does so one node at a time, and waits until each counts under a new incarnation. The leader acts only
+// while the other nodes form a quorum, so the request is made only then.
 import { seq } from '../../base/steps.js';
 import { poll } from '../../nodes/pause.js';
 import { EXIT, SeqError } from '../../base/errors.js';

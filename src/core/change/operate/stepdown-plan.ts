@@ -1,6 +1,6 @@
-// May leadership be moved, from whom, and who could take it? This is decided before anything is sent (docs/PROTOCOL.md
-// sections 5 and 6). Pure. A target that is unknown or not ready is refused by name: nothing is released before another
-// sequencer can take over.
+// Decides whether leadership may be moved, from which sequencer, and which one could take over. This is decided before
+// anything is sent (docs/PROTOCOL.md sections 5 and 6). Pure. A target that is unknown or not ready is refused by name:
+// nothing is released before another sequencer can take over.
 import { blank, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';

@@ -1,7 +1,7 @@
-// Watches the committed chain while leadership moves (docs/PROTOCOL.md section 7). When did the last block of the old
-// epoch arrive, and the first one of a higher epoch, both proven by a quorum? The gap is measured with this clock
-// alone, so that no two hosts' clocks matter. If the old leader committed nothing while it was watched (it hangs), the
-// gap comes from the blocks' own timestamps.
+// Watches the committed chain while leadership moves (docs/PROTOCOL.md section 7). It records when the last block of
+// the old epoch and the first block of a higher epoch arrive, both proven by a quorum. The gap is measured with this
+// clock alone, so that no two hosts' clocks matter. If the old leader committed nothing while it was watched (it
+// hangs), the gap comes from the blocks' own timestamps.
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { tailBlocks } from '../../read/tail.js';

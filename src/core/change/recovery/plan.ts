@@ -1,7 +1,7 @@
-// With which chain does a cluster below its quorum go on (docs/PROTOCOL.md section 8)? With the longest chain that any
-// node or store proves. The plan says which node keeps, fills or refills its stream, and lists the doubts. Pure:
-// evidence in, plan out. Invariant: every dropped block that a node or store showed is named. Without doubts, the plan
-// explains everything that was shown.
+// Chooses the chain with which a cluster continues after it has lost its quorum (docs/PROTOCOL.md section 8): the
+// longest chain that any node or store proves. The plan says which node keeps, fills or refills its stream, and lists
+// the doubts. Pure: evidence in, plan out. Invariant: every dropped block that a node or store showed is named. Without
+// doubts, the plan explains everything that was shown.
 import { levelOf } from '../../format/level.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import { createHash } from 'node:crypto';

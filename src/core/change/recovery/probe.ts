@@ -1,5 +1,5 @@
-// Reads what one lane's recovery rests on, and decides (docs/PROTOCOL.md section 8). Nothing is written here. A lane
-// that cannot be recovered is an error that says what is missing.
+// Reads the evidence for one lane's recovery, and makes its plan (docs/PROTOCOL.md section 8). Nothing is written here.
+// A lane that cannot be recovered is an error that says what is missing.
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { LaneAccess, NodeAt } from '../members/find-lane.js';

@@ -1,6 +1,6 @@
-// Is the server that answers for a node the one that counted (docs/PROTOCOL.md section 8)? A recovery ends the old
-// generation by marking a quorum of its servers. A mark on an empty server or on a copy ends nothing: the servers that
-// it stands in for may be cut off, and go on committing. Pure.
+// Checks that the server that answers for a node is the one that was a member (docs/PROTOCOL.md section 8). A recovery
+// ends the old generation by marking a quorum of its servers. A mark on an empty server or on a copy ends nothing: the
+// servers that it stands in for may be cut off, and go on committing. Pure.
 import { memberOf, type Configuration } from '../../protocol/configuration.js';
 import type { NodeView } from '../../protocol/types.js';
 

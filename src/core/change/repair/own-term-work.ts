@@ -1,5 +1,5 @@
-// What a repair by its own term works with (docs/PROTOCOL.md sections 5, 6, 8): the chain it settles on, the chosen
-// block, a lease that covers the work, and the quorum that it asks for its votes. Everything here comes from the
+// The inputs of a repair that runs its own term (docs/PROTOCOL.md sections 5, 6, 8): the chain it settles on, the
+// chosen block, a lease that covers the work, and the quorum that it asks for its votes. Everything here comes from the
 // evidence of the plan. Nothing is written.
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';

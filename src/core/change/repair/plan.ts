@@ -1,7 +1,7 @@
-// What would a repair write on which node, who may write it, and what cannot be decided (docs/PROTOCOL.md section 9)?
-// Pure: evidence in, plan out. A proven block is never given up. Where an invariant is broken, only a person decides,
-// block by block. A node that did not answer stays as it is. A block is written to a free node only when it is proven,
-// or when the next term must adopt it.
+// Plans a repair: what to write on which node, who may write it, and what cannot be decided (docs/PROTOCOL.md section
+// 9). Pure: evidence in, plan out. A proven block is never given up. Where an invariant is broken, only a person
+// decides, block by block. A node that did not answer stays as it is. A block is written to a free node only when it is
+// proven, or when the next term must adopt it.
 import { seq, type NextStep } from '../../base/steps.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { createHash } from 'node:crypto';

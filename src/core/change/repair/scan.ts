@@ -1,6 +1,6 @@
-// What do the streams of all nodes show to a repair (docs/PROTOCOL.md section 9)? The committed chain as hashes, what
-// each node lacks or holds instead, and heights with conflicting blocks. Its input is pieces in ascending order. It
-// keeps 32 bytes a height. Pure.
+// Scans the streams of all nodes for a repair (docs/PROTOCOL.md section 9). It yields the committed chain as hashes,
+// what each node lacks or holds instead, and heights with conflicting blocks. Its input is pieces in ascending order.
+// It keeps 32 bytes a height. Pure.
 import { readLedger, type NodeLedger } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { Chunk } from '../../read/chunks.js';

@@ -1,6 +1,7 @@
-// What do the sequencers' stores hold at a height that a repair decides? What a store holds was acknowledged. A store
-// answers "this block", "my chain ends below that height", or it gives no answer. A store without an answer may hold
-// the block that would be set aside. So it is named, and the operator has to answer for it by name.
+// Asks the sequencers' stores which block they hold at a height that a repair decides. What a store holds was
+// acknowledged. A store answers "this block", "my chain ends below that height", or it gives no answer. A store without
+// an answer may hold the block that would be set aside. So the operator must name that store explicitly to continue
+// without it.
 import { advice, shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Hash, Height } from '../../protocol/types.js';

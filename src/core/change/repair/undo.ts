@@ -2,7 +2,7 @@
 // filled in are never removed again. A repair may have settled a head against another block, which the nodes keep in
 // their orphans. That other block can replace the head only while nothing depends on it: nobody leads, every node
 // answers and ends with one of the two blocks, and no sequencer's store holds the head. A store that does not answer
-// stops it, until the operator names that store. This sets I4 aside, by name.
+// stops it, until the operator names that store. This is an explicit exception to I4.
 import { createHash } from 'node:crypto';
 import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,6 +1,6 @@
 // `seq lane move`, `pin`, `unpin` and `balance` (docs/LANES.md). They move nothing themselves: they write into the
-// registry where a lane belongs, and watch its leader hand it over. So a command that is broken off leaves nothing half
-// done, and two of them cannot pull a lane to and fro.
+// registry where a lane belongs, and watch its leader hand it over. So a command that is interrupted leaves nothing
+// half done, and two of them cannot pull a lane to and fro.
 import { seq, shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';

@@ -1,5 +1,6 @@
-// May a process leave the fleet? Only while its lanes have another process that stays. Invariant: of drains that are
-// asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and then reads one.
+// Decides whether a process may leave the fleet: each of its lanes needs another process that stays. Invariant: of
+// drains that are asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and
+// then reads a quorum.
 import { advice, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';

@@ -1,5 +1,5 @@
-// The timers that the lanes of a process share. A period is cut into ticks, and each lane has one of them as its
-// beat. The lanes of a tick act together, so their calls go as one. The ticks spread the leases of a process over the
+// The timers that the lanes of a process share. A period is cut into ticks, and each lane is assigned one tick, its
+// beat. The lanes of a tick act together, so their calls are batched. The ticks spread the leases of a process over the
 // period, so they do not all end at one moment when it dies.
 import type { Timing } from '../../base/config.js';
 import type { Clock } from '../../base/ports.js';

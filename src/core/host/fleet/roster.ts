@@ -1,5 +1,5 @@
-// What one process knows of the fleet: who lives, where operators have placed lanes, and the order that follows for
-// each lane. Pure: the caller gives the time.
+// What one process knows of the fleet: which processes are alive, where operators have placed lanes, and the order that
+// follows for each lane. Pure: the caller gives the time.
 import { createHash } from 'node:crypto';
 import { factOf } from '../../format/presence.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';

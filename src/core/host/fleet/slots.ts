@@ -1,5 +1,6 @@
-// How many lanes of one process do the same thing at once? When a process or a server fails, all lanes want to act at
-// one moment. A few at a time get there, each quickly. All at once would be in each other's way and miss their leases.
+// Limits how many lanes of one process do the same work at once. When a process or a server fails, all lanes want to
+// act at the same moment. A few at a time each finish quickly; all at once would slow each other down and miss their
+// leases.
 import type { Clock } from '../../base/ports.js';
 
 type Run = (done: () => void) => void;

@@ -1,5 +1,5 @@
-// When has a process that joins a fleet caught up? Each of its lanes is ready long before all of them are. A lane that
-// was handed to it meanwhile would wait behind the others, without a leader, for a second and more.
+// Detects when a process that joins a fleet has caught up on all its lanes. A single lane is ready much earlier, but a
+// lane that is handed over then would queue behind the others and have no leader for a second or more.
 import type { MoverOptions } from './mover.js';
 
 export interface StartOptions extends Pick<MoverOptions, 'clock' | 'timing' | 'lanes'> {

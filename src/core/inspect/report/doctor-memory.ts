@@ -1,6 +1,6 @@
-// How much memory will each node need once the retained range is full, and when will it be full? The answer comes from
-// what the leader says about its blocks (docs/PROTOCOL.md sections 6 and 8). It is a forecast from the newest blocks,
-// not a promise. There is no forecast where nobody leads. Pure.
+// Forecasts how much memory each node will need once the retained range is full, and when that will be. The answer
+// comes from what the leader says about its blocks (docs/PROTOCOL.md sections 6 and 8). It is a forecast from the
+// newest blocks, not a promise. There is no forecast where nobody leads. Pure.
 import { advice, redisAdmin } from '../../base/steps.js';
 import { duration } from '../../base/duration.js';
 import { factOf } from '../../format/presence.js';

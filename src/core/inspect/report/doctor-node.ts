@@ -1,5 +1,5 @@
-// What is wrong with one server of a cluster, or will be? Pure: its readings in, findings out. Each function answers
-// one question. The findings are in the order of the questions.
+// Finds present and foreseeable problems of one server. Pure: its readings in, findings out. Each function answers one
+// question. The findings are in the order of the questions.
 import { advice, redisAdmin, seq, type NextStep } from '../../base/steps.js';
 import type { NodeCheckup } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';

@@ -1,6 +1,6 @@
-// What is wrong with the servers of a cluster, or will be? Each finding has its severity and the command that repairs
-// it. Pure: readings in, findings out (docs/PROTOCOL.md sections 8 and 10, docs/PERSISTENCE.md). What could not be read
-// is reported. It never counts as healthy.
+// Finds present and foreseeable problems of a cluster's servers. Each finding has its severity and the command that
+// repairs it. Pure: readings in, findings out (docs/PROTOCOL.md sections 8 and 10, docs/PERSISTENCE.md). What could not
+// be read is reported. It never counts as healthy.
 import { advice } from '../../base/steps.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { MAX_EPOCH_LEAP } from '../../protocol/types.js';

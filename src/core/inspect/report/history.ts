@@ -1,7 +1,7 @@
-// Who led when? The terms come from the retained blocks, and the operators' changes from the nodes' records
-// (docs/PROTOCOL.md section 2). A block that a later leader had to propose again counts for the term that committed it.
-// Who led is read from what only a leader writes (terms.ts).
-// What nobody recorded is not guessed.
+// Lists the terms of a lane and the operators' changes. The terms come from the retained blocks, and the operators'
+// changes from the nodes' records (docs/PROTOCOL.md section 2). A block that a later leader had to propose again counts
+// for the term that committed it. Who led is read from what only a leader writes (terms.ts). What nobody recorded is
+// not guessed.
 import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';

@@ -1,6 +1,7 @@
-// Who led under which epoch? A copy that a later leader filled in bears the original epoch and the copier's owner. So
-// an owner token alone proves nothing. One token is one term, and a term has one epoch: the highest that the token ever
-// appears with, on an entry or as a node's claimant. Only what a token wrote under that epoch is its own. Pure.
+// Determines which sequencer led under each epoch. A copy that a later leader filled in bears the original epoch and
+// the copier's owner. So an owner token alone proves nothing. One token is one term, and a term has one epoch: the
+// highest that the token ever appears with, on an entry or as a node's claimant. Only what a token wrote under that
+// epoch is its own. Pure.
 import { quorumOf } from '../../protocol/quorum.js';
 import { sequencerOf, type Entry, type Epoch, type Owner } from '../../protocol/types.js';
 import type { NodeProbe } from '../view/cluster-view.js';

@@ -1,6 +1,6 @@
-// What happened to one item? Asks every sequencer what it knows of it (`GET /v1/trace`) and puts the answers into one
-// order of time. Each sequencer tells by its own clock. A clock that differs from this machine's is corrected by what
-// the exchange of the answer shows, and the difference is told.
+// Traces one item. It asks every sequencer (`GET /v1/trace`) and merges the answers into one timeline. Each sequencer
+// reports times by its own clock. The offset from this machine's clock is estimated from the request's round trip,
+// corrected for, and reported.
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';

@@ -1,5 +1,5 @@
-// Which servers hang? A reader of a thousand lanes must not wait out its limit for each of them. A server that has let
-// two limits pass, one after the other, is not waited for until it answers again.
+// Tracks the servers that hang, so that a reader of a thousand lanes does not wait for a timeout in each lane. After
+// two timeouts in a row, a server is not waited for until it answers again.
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeCall, NodeReply } from '../../protocol/types.js';
 import { isLate } from '../view/inspect.js';

@@ -1,4 +1,5 @@
-// What do the verdicts of many lanes add up to? The worst one decides, and lanes with one trouble are told once. Pure.
+// Combines the verdicts of many lanes. The worst one decides, and lanes with the same problem are reported together.
+// Pure.
 import { inLane, seq } from '../../base/steps.js';
 import type { SeqError } from '../../base/errors.js';
 import { type Verdict, VERDICT_RANK, isWorse, ok, type Judgement } from '../../base/verdicts.js';

@@ -1,5 +1,5 @@
-// Whose nodes are these? The cluster is the one that most answers name. When nobody named the cluster beforehand, this
-// file also marks the answers of other clusters. Pure.
+// Determines which cluster a set of nodes belongs to. The cluster is the one that most answers name. When nobody named
+// the cluster beforehand, this file also marks the answers of other clusters. Pure.
 import { quorumOf } from '../../base/config.js';
 import { clusterNamed, familyOf, generationOf } from '../../format/generation.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';

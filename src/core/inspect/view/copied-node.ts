@@ -1,5 +1,5 @@
-// Does a server hold a copy of another node? Somebody made it a replica of that node's server, or copied its files. It
-// names the other node then, and nobody counts it. It has nothing of its own that could be lost. Pure.
+// Detects a server that holds a copy of another node, because it was made a replica of that node's server or got its
+// files. Its record names the other node, so it is never counted. It has no data of its own that could be lost. Pure.
 import { serverOf } from '../../protocol/types.js';
 import type { NodeProbe } from './cluster-view.js';
 

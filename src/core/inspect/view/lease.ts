@@ -1,7 +1,8 @@
-// Which locks can be running leases, and is the leader's lease being renewed? Decided from what one probe shows: how
-// long each lock still has, how long a lease is, and who announces itself (docs/PROTOCOL.md sections 4 and 9). A lock
-// that no lease explains is stuck: its expiry was lengthened (a server's clock stepped back), or somebody wrote it by
-// hand. A living leader renews its locks with every block, so a stuck lock is nobody's. Pure.
+// Decides which locks can be live leases, and whether the leader's lease is being renewed. It uses what one probe
+// shows: the remaining time of each lock, how long a lease is, and who announces itself (docs/PROTOCOL.md sections 4
+// and 9). A lock that no lease explains is stuck: its expiry was lengthened (a server's clock stepped back), or
+// somebody wrote it by hand. A living leader renews its locks with every block, so a stuck lock belongs to no live
+// leader. Pure.
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import { duration } from '../../base/duration.js';
 import type { SequencerRow } from './presence.js';

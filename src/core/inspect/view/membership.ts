@@ -1,6 +1,6 @@
-// Which nodes count? The members of the newest configuration that this cluster's nodes know (docs/PROTOCOL.md section
-// 8, I13), whichever nodes were named by hand. A named node that is no member is a stranger: it is shown but never
-// counted. A member that nobody named counts as a node without an answer. Pure.
+// Determines the nodes that count: the members of the newest configuration that this cluster's nodes know
+// (docs/PROTOCOL.md section 8, I13), whichever nodes were named by hand. A named node that is no member is a stranger:
+// it is shown but never counted. A member that nobody named counts as a node without an answer. Pure.
 import { clusterNamed, familyOf } from '../../format/generation.js';
 import {
   configurationText,

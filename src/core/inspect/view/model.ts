@@ -1,7 +1,7 @@
-// What do the answers of all nodes add up to: who leads, what is committed, how many more nodes may fail, what to do
-// next? Pure: the same answers give the same view for `seq status`, `watch`, `check` and `wait`. All counts are over
-// the members of the cluster's configuration (membership.ts). A node without an answer has a row and counts as lost. It
-// never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
+// Computes the cluster view from the answers of all nodes: who leads, what is committed, how many more nodes may fail,
+// and what to do next. Pure: the same answers give the same view for `seq status`, `watch`, `check` and `wait`. All
+// counts are over the members of the cluster's configuration (membership.ts). A node without an answer has a row and
+// counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { levelOf } from '../../format/level.js';
 import { releasesOf } from '../../format/skew.js';
 import { quorumOf } from '../../base/config.js';

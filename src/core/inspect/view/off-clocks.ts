@@ -1,5 +1,5 @@
-// Which clocks differ from the median of the nodes' clocks? For nodes, the answers just now tell. For sequencers, their
-// own statements in their presence records tell (docs/PROTOCOL.md section 6). Pure.
+// Finds the clocks that differ from the median of the nodes' clocks. A node's time comes from the latest probe, and a
+// sequencer's offset from its presence record (docs/PROTOCOL.md section 6). Pure.
 import { factOf } from '../../format/presence.js';
 import { medianClock, readingOf, wrongBy } from '../../nodes/node-clocks.js';
 import type { NodeProbe } from './cluster-view.js';

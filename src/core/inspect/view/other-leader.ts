@@ -1,6 +1,6 @@
-// Does a second holder lead nodes of this same cluster? Two operators may have said of two lists that each is complete
-// (`seq run --adopt-nodes`), or somebody wrote a configuration by hand. Then a stranger of this cluster may count for
-// another leader, by another configuration. Pure.
+// Detects a second leader on nodes of the same cluster. Two operators may each have declared a different node list
+// complete (`seq run --adopt-nodes`), or somebody wrote a configuration by hand. Then a node that is no member here may
+// vote for another leader, under another configuration. Pure.
 import { memberOf, parseConfiguration, quorumFor } from '../../protocol/configuration.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import type { NodeProbe } from './cluster-view.js';

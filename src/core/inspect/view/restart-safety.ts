@@ -1,6 +1,6 @@
-// May a node be restarted now, in a rolling restart (docs/PERSISTENCE.md)? A restarted node counts only after the
-// leader has admitted it again. So there must be a leader and a margin, and no other node may still be on its way back.
-// Pure. An unknown state means no.
+// Decides whether the next node may be restarted in a rolling restart (docs/PERSISTENCE.md). A restarted node counts
+// only after the leader has admitted it again. So there must be a leader and a margin, and no other node may still be
+// on its way back. Pure. An unknown state means no.
 import type { ClusterView } from './cluster-view.js';
 
 export interface RestartSafety {

@@ -1,5 +1,5 @@
-// Why is nothing committed, and why does that not end by itself? Every verb that judges says it, whatever its own
-// question is: a stream, an epoch or a plan that is in order is no good news while nobody can lead. Pure.
+// Explains why nothing is committed, when that will not end by itself. Every command that gives a verdict reports this,
+// whatever it checks: a healthy stream, epoch or plan is misleading while no sequencer can lead. Pure.
 import type { ClusterView, Finding, ReasonCode } from './cluster-view.js';
 import { canLead } from './why-unable.js';
 import { canVote } from './write-refusal.js';

@@ -1,4 +1,4 @@
-// Why can a sequencer not lead, in words, and what helps? It knows only what sequencers announce on the nodes. Pure.
+// Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { isTlsFailure } from '../../base/tls-causes.js';
 import { inWords } from './lease.js';

@@ -1,5 +1,5 @@
-// Does a server that answers every question take writes, too? One whose disk is full, or whose replicas are missing,
-// shows all that it holds and votes for nothing. `inspect` finds that out (docs/PROTOCOL.md section 9). Pure.
+// Reports a server that answers reads but refuses writes. A server whose disk is full, or whose replicas are missing,
+// shows all its data but cannot vote. The script `inspect` detects this (docs/PROTOCOL.md section 9). Pure.
 import { advice, redis, redisAdmin, type NextStep } from '../../base/steps.js';
 import { isNearEnd } from '../../protocol/types.js';
 import type { NodeRow } from './cluster-view.js';

@@ -1,5 +1,5 @@
-// What has this sequencer last seen of the nodes, and who leads? Keeps the last answer of each node, logs each change
-// once, and keeps the leader that q locks show.
+// This sequencer's latest view of the nodes and the leader. Keeps the last answer of each node, logs each change once,
+// and keeps the leader that q locks show.
 import type { EmitEvent } from '../../base/events.js';
 import type { NodePort, SeenNodeState, SequencerStatus } from '../../base/ports.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';

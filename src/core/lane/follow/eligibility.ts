@@ -1,5 +1,6 @@
-// Could this follower lead, by its last probe, and if not, why (docs/PROTOCOL.md section 5)? It needs enough nodes that
-// count, a store near their heads and inside their retained range, a ready producer, and no retry back-off.
+// Decides from the last probe whether this follower could lead, and if not, why (docs/PROTOCOL.md section 5). It needs
+// enough nodes that count, a store near their heads and inside their retained range, a ready producer, and no retry
+// back-off.
 import type { EmitEvent } from '../../base/events.js';
 import type { Producer } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';

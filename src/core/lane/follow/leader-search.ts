@@ -1,5 +1,5 @@
 // Finds the next leader for submissions that wait here. Its first block may reach this follower late, so the follower
-// probes for it: soon at first, then ever more rarely, until the polls are as good.
+// probes for it: soon at first, then ever more rarely, until the regular polls are just as frequent.
 import type { Clock } from '../../base/ports.js';
 import { TIMES } from '../../base/times.js';
 

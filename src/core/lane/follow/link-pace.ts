@@ -1,5 +1,5 @@
-// Can this follower's link to the nodes carry what the cluster writes? The rate is that of its own reads, the need is
-// what the leader says of its newest blocks. It says so, and decides nothing.
+// Checks whether this follower's link to the nodes can carry what the cluster writes. It compares the rate of its own
+// reads with the rate that the leader announces for its newest blocks. It only reports; no decision depends on it.
 import type { NodeReading } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';

@@ -1,6 +1,6 @@
-// What do the nodes' hints say about the lock (docs/PROTOCOL.md section 7)? A leader that gives its lock up reports it
-// on every node. Once all have reported it, another probe could show nothing more, so a promotion need not wait for one
-// more round trip. A hint proves nothing: if it misleads, `promote_leader` refuses.
+// Collects the nodes' hints that the lock was released (docs/PROTOCOL.md section 7). A leader that gives its lock up
+// reports it on every node. Once all have reported it, another probe could show nothing more, so a promotion need not
+// wait for one more round trip. A hint proves nothing: if it misleads, `promote_leader` refuses.
 import { admittedViews, leaderOf, type ProbeResult } from '../../nodes/probe.js';
 import type { Clock } from '../../base/ports.js';
 import type { Epoch, NodeView } from '../../protocol/types.js';

@@ -1,6 +1,6 @@
-// Which nodes does a follower read payloads from (docs/PROTOCOL.md section 7)? Near the head: all, because copies on q
-// nodes prove the newest block. Far behind: one, because each block below the newest is proved by its successor. The
-// others would bring the same bytes over a link that may be shared.
+// Chooses the nodes from which a follower reads payloads (docs/PROTOCOL.md section 7). Near the head it reads all,
+// because copies on q nodes prove the newest block. Far behind it reads one, because each block below the newest is
+// proved by its successor. The others would bring the same bytes over a link that may be shared.
 import type { Height } from '../../protocol/types.js';
 
 /** From this lag in blocks on, payloads are read from one node only, until the lag has fallen to NEAR. */

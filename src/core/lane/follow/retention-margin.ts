@@ -1,6 +1,6 @@
-// Is a follower still inside the range that the nodes retain (docs/PROTOCOL.md section 7)? Below that range only a peer
-// has the blocks that it needs. The warning comes while there is still time, once an episode. It ends only with room to
-// spare, so that a follower at the edge does not warn again and again.
+// Warns when a follower is about to fall out of the range that the nodes retain (docs/PROTOCOL.md section 7). Below
+// that range only a peer has the blocks that it needs. The warning comes while there is still time, once an episode. It
+// ends only with room to spare, so that a follower at the edge does not warn again and again.
 import type { Height } from '../../protocol/types.js';
 
 export type RetentionMargin = 'inside' | 'falling' | 'outside';

@@ -1,6 +1,6 @@
-// Were the nodes set back in time (docs/PERSISTENCE.md)? A snapshot of a whole machine that is resumed keeps every name
-// and every epoch, and has forgotten what it acknowledged. A sequencer announces only blocks that are committed and on
-// its disk, so q nodes held them then. A later probe of q nodes must show one that has them.
+// Detects nodes that were rolled back to an earlier state (docs/PERSISTENCE.md). A snapshot of a whole machine that is
+// resumed keeps its run id and its epoch, but has forgotten what it acknowledged. A sequencer announces only blocks
+// that are committed and on its disk, so q nodes held them then. A later probe of q nodes must show one that has them.
 import type { Height } from '../../protocol/types.js';
 import { highestAnnounced, type Announced } from '../../nodes/announced.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';

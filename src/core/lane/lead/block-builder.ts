@@ -1,7 +1,7 @@
-// When does a leader ask its producer for a block, and what happens to the answer (docs/PROTOCOL.md sections 6.1, 6.8)?
-// It builds one block each blockTime, empty ones too, because work is the heartbeat (I8). A lane that may rest makes no
-// empty blocks: while it has no work, its lease is extended instead. With `eager` it builds at
-// once when there is work that the producer takes. It builds one block at a time.
+// Decides when a leader asks its producer for a block, and handles the answer (docs/PROTOCOL.md sections 6.1, 6.8). It
+// builds one block each blockTime, empty ones too, because work is the heartbeat (I8). A lane that may rest makes no
+// empty blocks: while it has no work, its lease is extended instead. With `eager` it builds at once when there is work
+// that the producer takes. It builds one block at a time.
 import { makeBlock } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock, Produced, Producer } from '../../base/ports.js';

@@ -1,4 +1,4 @@
-// What timestamp does a block get (docs/PROTOCOL.md section 6)? The median of the nodes' own TIME, continued by this
+// Gives each block its timestamp (docs/PROTOCOL.md section 6): the median of the nodes' own TIME, continued by this
 // process's monotonic clock. No wall clock of a sequencer is used, because block times never fall. A wall clock that
 // was a day ahead for two seconds would end every de-duplication window for good. Pure: the caller passes the time of
 // the monotonic clock.

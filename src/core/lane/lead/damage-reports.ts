@@ -1,6 +1,6 @@
-// Damage that no server can see in itself (docs/PROTOCOL.md section 8). What does this sequencer know of it, from its
-// own reading and from its terms, and whom does it tell? A follower tells the leader until the repair is done. A leader
-// sets the node aside and fills it anew once q other nodes can do without it.
+// Collects damage that a server cannot detect itself, as found by this sequencer's reads and terms (docs/PROTOCOL.md
+// section 8). A follower reports it to the leader until it is repaired. A leader sets the node aside and refills it,
+// once the other nodes form a quorum without it.
 import type { EmitEvent } from '../../base/events.js';
 import type { Clock, NodePort, Random, SequencerStatus } from '../../base/ports.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';

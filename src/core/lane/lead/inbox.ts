@@ -1,5 +1,5 @@
-// Holds submitted items on their way into a block: bounded, de-duplicated, each answered exactly once. It decides what
-// a submitter may be told and when (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced
+// Holds submitted items on their way into a block: bounded, de-duplicated, each answered exactly once. It decides which
+// answer a submitter gets, and when (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced
 // (I10). `refused`: the item can be in no block. `unknown`: everything else. Every wait has a bound.
 import { encodedItemSize, itemDigest, keyProblem } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';

@@ -1,6 +1,7 @@
-// Does this sequencer make the blocks that its lane has agreed on (docs/PROTOCOL.md section 10)? A lane agrees on one
-// producer and its format. Where it has not yet, because an older version made it or because nobody said, its blocks
-// say. Then the first leader lets the nodes note it, like any other change of the agreed settings.
+// Checks that this sequencer's producer is the one that its lane has agreed on (docs/PROTOCOL.md section 10). A lane
+// agrees on one producer and its format. If it has not yet, because an older version made it or none was named, its
+// existing blocks decide. The first leader then records the producer on the nodes, like any other change of the agreed
+// settings.
 import type { ChainStore } from '../../base/ports.js';
 import { decodeBlockData } from '../../format/items.js';
 import type { Configuration } from '../../protocol/configuration.js';

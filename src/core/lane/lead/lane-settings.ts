@@ -1,6 +1,6 @@
-// What does this sequencer add to the agreed settings of its lane, and when does it contradict them (docs/PROTOCOL.md
-// section 10)? The first leader lets the nodes note what nobody has decided: the producer, the open settings, and a
-// format level that was raised while nobody led. All of it goes into one change, so it costs one renewal of the term.
+// Completes the agreed settings of a lane, and detects when this sequencer contradicts them (docs/PROTOCOL.md section
+// 10). The first leader records on the nodes what is still undecided: the producer, the open settings, and a format
+// level that was raised while nobody led. All of it goes into one change, so it costs one renewal of the term.
 import { COUNT_SETTINGS, type Configuration, type CountSetting } from '../../protocol/configuration.js';
 import { closing, isOpen, type ChosenSettings } from '../../protocol/open-settings.js';
 import type { LaneProducer } from './lane-producer.js';

@@ -1,6 +1,6 @@
-// Which nodes belong to the cluster, as far as this sequencer knows (docs/PROTOCOL.md section 8, I13)? It learns the
-// configuration from the records of the nodes, whatever list it was started with. Each term counts by the configuration
-// that was known when the term began. After a replacement, the node is asked at its new address.
+// Tracks the members of the cluster, as far as this sequencer knows them (docs/PROTOCOL.md section 8, I13). It learns
+// the configuration from the records of the nodes, whatever list it was started with. Each term counts by the
+// configuration that was known when the term began. After a replacement, the node is asked at its new address.
 import { clusterNamed, isRetired } from '../../format/generation.js';
 import type { NodePort } from '../../base/ports.js';
 import {

@@ -1,6 +1,6 @@
-// Where is each node asked, while its listed address and the agreed one differ? An address is a hint. A list may be
-// older than the cluster, and an agreed address may not be reached from here. So both are asked from time to time, and
-// the port moves to the server that is the node (nodes/node-address.ts).
+// Chooses the address of a node whose listed and agreed addresses differ. An address is a hint. A list may be older
+// than the cluster, and an agreed address may not be reached from here. So both are asked from time to time, and the
+// port moves to the server that is the node (nodes/node-address.ts).
 import type { EmitEvent } from '../../base/events.js';
 import { showsMemory, whichAddress } from '../../nodes/node-address.js';
 import type { NodePort } from '../../base/ports.js';

@@ -1,5 +1,5 @@
-// What did a node hold when WATCH began, and what will its answers be after the next block? Decides the one question of
-// the fast append: would write_block append this block, with nothing else to write (lua/write_block.lua)?
+// Tracks what a node held when WATCH began, and predicts its answers after the next block. From that it decides whether
+// the fast append applies: write_block must append this block and have nothing else to write (lua/write_block.lua).
 import { FORMAT_LEVEL } from '../../../format/level.js';
 import { readNodeField } from '../../../format/node-record.js';
 import type { Block, NodeCall } from '../../../protocol/types.js';

@@ -1,6 +1,6 @@
 // The witness (../witness.ts) for all lanes on one shared connection. It watches a key of its own, which nothing but a
-// replacement of the server's data touches. So it knows the former names of the memory that the server still has. A
-// lane whose record bears such a name has forgotten nothing (docs/PROTOCOL.md section 8, "Whose memory").
+// replacement of the server's data touches. So it knows the earlier replication ids of the data that the server still
+// holds. A lane whose record has such an id has lost nothing (docs/PROTOCOL.md section 8, "Whose memory").
 import { send, type Connection } from '../connection.js';
 import { WITNESS_KEY, type NodeKeys } from '../keys.js';
 import { list, text } from '../replies.js';

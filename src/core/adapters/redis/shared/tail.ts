@@ -1,7 +1,7 @@
-// The tails of many lanes: one XREAD for the streams of busy lanes, and one for those that have long been quiet. An
-// XREAD costs by the streams that it names and ends with the first entry, so a busy lane must not share it with a
-// thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next one. No rule of safety
-// depends on when a follower reads.
+// The tails of many lanes: one XREAD for the streams of busy lanes, and one for those that have long been quiet. The
+// cost of an XREAD grows with the number of its streams, and it ends with the first entry, so a busy lane must not
+// share it with a thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next one. No rule
+// of safety depends on when a follower reads.
 import { isCut, send, unknown, type Answer, type Connection } from '../connection.js';
 import { list, text } from '../replies.js';
 

@@ -1,4 +1,4 @@
-// The numbers of a process that runs many lanes: how many lanes are in which state. Only the busiest lanes are a label,
+// The metrics of a process that runs many lanes: how many lanes are in which state. Only the busiest lanes are a label,
 // because a thousand lanes would be a thousand series of everything.
 import type { SeqEvent } from '../../../base/events.js';
 import type { LaneDirectory } from '../../../host/directory.js';

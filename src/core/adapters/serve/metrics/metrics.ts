@@ -1,4 +1,4 @@
-// The numbers of a sequencer that runs one lane: its role, its lease, its heights.
+// The metrics of a sequencer that runs one lane: its role, its lease, its heights.
 import type { SeqEvent } from '../../../base/events.js';
 import type { SequencerApi } from '../../../base/ports.js';
 import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';

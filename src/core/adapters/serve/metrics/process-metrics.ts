@@ -1,4 +1,4 @@
-// The numbers that every `seq run` has, whether it runs one lane or many: what its events count and time, its HTTP
+// The metrics that every `seq run` has, whether it runs one lane or many: what its events count and time, its HTTP
 // traffic, the process itself. Prefix `seq_`, in a registry of its own. With many lanes they are totals.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { printableLines } from '../../../base/printable.js';

@@ -1,4 +1,4 @@
-// Is this one cluster with one chain, and can a quorum of its nodes vote? Pure.
+// Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';

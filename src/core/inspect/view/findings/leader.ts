@@ -1,4 +1,4 @@
-// Who leads, does it do its work, and who would take over? Pure.
+// Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { seq, type NextStep } from '../../../base/steps.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';

@@ -1,4 +1,4 @@
-// What is wrong with each node, and which command helps? Pure.
+// Findings about single nodes, each with the command that helps. Pure.
 import { redis, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';

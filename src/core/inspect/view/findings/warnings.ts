@@ -1,4 +1,4 @@
-// What does not stop the cluster and still needs an operator? Pure.
+// Findings that do not stop the cluster but still need an operator. Pure.
 import { advice, redisAdmin, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
