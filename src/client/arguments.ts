@@ -21,7 +21,7 @@ export interface Settings {
   giveUpMs: number;
 }
 
-/** What to read: the blocks behind `after`, whose hash is null when it is not known. */
+/** What to read: the blocks that follow `after`, whose hash is null when it is not known. */
 export interface Range {
   after: { height: Height; hash: Hash | null };
   /** The highest block that the caller says it has seen. 0 for none. */
@@ -36,7 +36,7 @@ export interface Range {
 
 const GIVE_UP_MS = 60_000;
 const IDLE_MS = 30_000;
-/** Node runs a longer timer at once, and prints a warning. */
+/** Node fires a timer that is longer than this at once, and prints a warning. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const URLS = "urls: ['http://HOST:PORT']";
 
@@ -73,7 +73,7 @@ export function onReceiptOf(options: unknown): ((receipt: ItemReceipt) => unknow
   return (receipt) => handler.call(options, receipt) as unknown;
 }
 
-/** What a call of `submit` wants beside receipts. */
+/** What a call of `submit` asks for besides receipts. */
 export interface Wishes {
   wantsResults: boolean;
   onRefused: ((refusal: { key: string; reason: string }) => unknown) | undefined;
@@ -104,7 +104,7 @@ export function queryOf(query: unknown, options: unknown): { json: string; after
   if (json === undefined) throw usage(`the query is ${kindOf(query)}, and no JSON value`, example);
   const after = fieldsOf(options, '{ after: receipt }')['after'] ?? undefined;
   if (after === undefined) return { json, after };
-  // The height of an item does not say of which chain it is. Its cursor does.
+  // An item's height does not identify its chain, but its cursor does.
   const place = typeof after === 'object' ? ((after as Fields)['cursor'] ?? (after as Fields)['height']) : after;
   if (isWhole(place, 0)) return { json, after: String(place) };
   if (typeof place === 'string' && typeof parseCursor(place) !== 'string') return { json, after: place.trim() };
@@ -117,7 +117,7 @@ export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIt
   return typeof sync === 'function' || typeof async === 'function';
 }
 
-/** Its bytes are still those of the caller. `number` counts from 1. */
+/** The returned item shares its bytes with the caller. `number` counts from 1. */
 export function itemOf(item: unknown, number: number): Outgoing {
   if (typeof item !== 'object' || item === null)
     throw usage(`item ${number} is ${kindOf(item)}`, "pass each item as { key: 'order-1', data: 'three apples' }");
@@ -247,7 +247,7 @@ function fieldsOf(value: unknown, example: string): Fields {
   throw usage(`an object is needed, and this is ${kindOf(value)}`, example);
 }
 
-/** By its form, because a signal may come from another realm, as it does in test runners. */
+/** Checks the shape instead of the class, because a signal may come from another realm, as it does in test runners. */
 function isSignal(value: unknown): value is AbortSignal {
   const { aborted, addEventListener, removeEventListener } = (value ?? {}) as Fields;
   return (

@@ -19,7 +19,7 @@ import {
   wishesOf,
   type Range,
 } from './arguments.js';
-import { forPrograms, told, usage } from './errors.js';
+import { forPrograms, withClientAdvice, usage } from './errors.js';
 import { followBlocks } from './follow.js';
 import { Heads } from './head.js';
 import { itemsOf } from './items.js';
@@ -59,7 +59,7 @@ export class SequencerClient {
   /** The calls that `close` ends, besides those of the session. */
   readonly #running = new Set<AbortController>();
 
-  /** Throws SeqError USAGE for options that cannot work. It asks nobody yet. */
+  /** Throws SeqError USAGE for options that cannot work. It opens no connection yet. */
   constructor(options: ClientOptions) {
     const { urls, giveUpMs, token, tls, wanted } = settingsOf(options);
     this.#urls = urls;
@@ -125,14 +125,14 @@ export class SequencerClient {
       const { height, answer } = await this.#closable(options, (signal) => this.#querier.query({ ...request, signal }));
       return { height, answer };
     } catch (error) {
-      throw told(error);
+      throw withClientAdvice(error);
     }
   }
 
   /**
    * Committed blocks in the order of their heights, each height once, live. It changes to another sequencer when one
-   * ends or hangs, and goes on behind the last block. The hash of every block is computed again, and its parent must be
-   * the block before it: a block of another chain is never handed out.
+   * ends or hangs, and continues after the last block. The hash of every block is computed again, and its parent must
+   * be the block before it: a block of another chain is never handed out.
    *
    * Rejects with CHAIN_MISMATCH (a sequencer has another chain), PEER_LACKS_BLOCKS (no sequencer has the block any
    * more), NO_BLOCK (the position is above the head), NO_SEQUENCER (nobody could be read for `giveUpMs`),
@@ -167,7 +167,7 @@ export class SequencerClient {
   async head(options?: CallOptions): Promise<ConfirmedHead> {
     return this.#closable(options, (signal) =>
       this.#heads.confirmed(signal).catch((error: unknown) => {
-        throw told(error);
+        throw withClientAdvice(error);
       }),
     );
   }

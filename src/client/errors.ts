@@ -29,7 +29,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
 };
 
 /** The same failure with advice for a program. Anything else is passed on as it is. */
-export function told(error: unknown): unknown {
+export function withClientAdvice(error: unknown): unknown {
   if (!(error instanceof SeqError)) return error;
   const next = NEXT[error.code]?.map(advice);
   if (next === undefined) return error;

@@ -15,15 +15,15 @@ import type { Height } from '../core/protocol/types.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers } from '../core/submit/sequencers.js';
 import type { Range } from './arguments.js';
-import { told } from './errors.js';
+import { withClientAdvice } from './errors.js';
 import type { Heads } from './head.js';
 import { Patience, noSequencer } from './retry.js';
 
-/** A feed that fails sooner was refused, not idle. */
+/** A feed that fails within this time was refused, not idle. */
 const OPEN_MS = 1000;
-/** Another feed of the same sequencer, or another sequencer, may do better. */
+/** Transient errors: another feed of the same sequencer, or another sequencer, may succeed. */
 const PASSING = new Set(['PEER_UNREACHABLE', 'PEER_SPOKE_GARBAGE']);
-/** Nobody means to wait for a block that is further above the head than this. */
+/** A start that is further above the head than this is taken for a mistake, and is not waited for. */
 const MOST_AHEAD = 10_000;
 
 type Up = Extract<StatusAnswer, { answered: true }>;
@@ -41,7 +41,7 @@ export async function* followBlocks(sources: Sources, range: Range): AsyncGenera
   try {
     yield* readFeeds(sources, range, stop.signal);
   } catch (error) {
-    if (!stop.signal.aborted) throw told(error);
+    if (!stop.signal.aborted) throw withClientAdvice(error);
   } finally {
     unwatch?.();
   }
@@ -73,7 +73,8 @@ async function* readFeeds(
     const head = (mayBeAhead ? (await heads.once(signal))?.head?.height : undefined) ?? Infinity;
     const isAhead = head < needed;
     if (isAhead && range.cursor) {
-      // A reader of the nodes sees a block before its leader does, so one block is no proof until it is missed twice.
+      // A reader of the nodes sees a block before its leader does, so a cursor one block above the head counts as lost
+      // only the second time.
       if (wasAhead || head < needed - 1) throw cursorLost(range.cursor, { head });
       wasAhead = true;
       await patience.wait();
@@ -101,7 +102,7 @@ async function* readFeeds(
           at = { height: block.height, hash: block.hash };
           yield block;
           if (signal.aborted) return;
-          // The time that the caller has spent on the block is no time without progress.
+          // The time that the caller has spent on the block does not count as time without progress.
           patience.progress();
           if (lacking.size > 0) lacking.clear();
         }
@@ -109,12 +110,12 @@ async function* readFeeds(
       } catch (error) {
         if (signal.aborted || !(error instanceof SeqError)) throw error;
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
-        // After a block of this feed, an error is one of the sequencer's moment: its next feed may go on.
+        // An error after this feed has delivered a block is transient: the sequencer's next feed may continue.
         if (error.code === 'PEER_LACKS_BLOCKS' || error instanceof BlockTrimmed) {
           if (at.height === height) lacking.set(url, error);
         } else if (!PASSING.has(error.code)) throw error;
         if (isAhead && patience.isOver) continue;
-        // A lane without work makes no blocks. To wait at its head while somebody leads it is no failure.
+        // A lane without work makes no blocks. Waiting at its head is not a failure while it has a leader.
         const stayedOpen = performance.now() - openedAt >= Math.min(OPEN_MS, idleMs / 2);
         if (stayedOpen && !isAhead && isLedAt(source, at.height)) patience.progress();
         failed = url;
@@ -136,7 +137,7 @@ function isLedAt({ status }: Up, height: Height): boolean {
   return status.height <= height && (status.role === 'leader' || status.leader !== null);
 }
 
-/** The leader, or else the sequencer with the highest block, among those that may have the one behind `height`. */
+/** The leader, or else the sequencer with the highest block, among those that may have the block after `height`. */
 function sourceOf(
   answers: readonly StatusAnswer[],
   height: Height,

@@ -15,7 +15,7 @@ export class Patience {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** Something was achieved: the time begins again. */
+  /** Records progress, which restarts the time limit. */
   progress(): void {
     this.#progressAt = systemClock.now();
     this.#failures = 0;

@@ -9,7 +9,7 @@ import type { Caller, Outgoing, Progress, Sequenced } from '../core/submit/call.
 import { submitStream } from '../core/submit/item-stream.js';
 import type { Session } from '../core/submit/session.js';
 import { itemOf, type Wishes } from './arguments.js';
-import { told } from './errors.js';
+import { withClientAdvice } from './errors.js';
 import type { ItemReceipt, SubmitResult } from './types.js';
 
 const MOST_COPIED_BYTES = 32 * 1024 * 1024;
@@ -50,7 +50,7 @@ export class Submitter {
         },
       });
     } catch (error) {
-      throw told(error);
+      throw withClientAdvice(error);
     }
   }
 }
@@ -108,7 +108,7 @@ class Submission implements Caller {
 
   onFailure(error: unknown): void {
     this.copies.bytes -= this.#copied;
-    this.promise.reject(told(error));
+    this.promise.reject(withClientAdvice(error));
   }
 }
 

@@ -99,8 +99,8 @@ export interface FollowItemsOptions extends CallOptions {
   /** The first height that is wanted, from 1. Default 1. */
   from?: Height;
   /**
-   * The `cursor` of the last item that the caller has processed. The items behind it follow. It replaces `from`. A bare
-   * position is taken too, but cannot tell that a recovery has given its place to another item.
+   * The `cursor` of the last item that the caller has processed. Reading starts with the next item. It replaces `from`.
+   * A bare position is taken too, but cannot tell that a recovery has given its place to another item.
    */
   after?: string | { height: Height; index: number };
   /** The last height that is wanted. */

@@ -20,7 +20,7 @@ export default class Bench extends SeqCommand {
     'Measure commits on your own servers against bare SETs, in a lane of its own that is deleted afterwards';
   static override description = [
     'Alternates commits and SETs, one at a time and no faster than --rate. Your own lanes are not touched, but ' +
-'share the servers. Every node must answer.',
+      'share the servers. Every node must answer.',
     'It writes, so it asks first (--yes in scripts). Ctrl-C stops it and removes the lane.',
   ].join('\n');
   static override examples = [

@@ -23,15 +23,15 @@ export default class Chaos extends SeqCommand {
     'Starts Redis servers and sequencers of its own in a temporary directory, with a proxy on every ' +
       'link; never touches another lab or cluster.',
     'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
-'healed, and the cluster must converge within a time limit.',
+      'healed, and the cluster must converge within a time limit.',
     'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
-'items exactly once where their receipts say and in order, epochs rising, nodes identical, one append-only log.',
+      'items exactly once where their receipts say and in order, epochs rising, nodes identical, one append-only log.',
     'A seed repeats the faults, not the timing of the machine. On a busy machine give a longer ' +
       '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
     '',
     'Redis servers lose their memory one after the other: a quorum always keeps it, and a server counts again ' +
-'only once it was re-admitted. Losing more at once is outside what the protocol promises (see seq cluster ' +
-'recover).',
+      'only once it was re-admitted. Losing more at once is outside what the protocol promises (see seq cluster ' +
+      'recover).',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),

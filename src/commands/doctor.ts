@@ -24,9 +24,9 @@ export default class Doctor extends SeqCommand {
     'command that fixes each finding';
   static override description =
     'Reads only. -o wide shows each fix beside its finding, also for INFO. Rights are tried with ACL DRYRUN ' +
-'(nothing is run). --acl prints the rule that gives a user exactly what seq needs; it needs no running ' +
-'server. In an ACL file, the line begins with user instead of ACL SETUSER. --lanes adds the findings of ' +
-'many lanes, each kind once.';
+    '(nothing is run). --acl prints the rule that gives a user exactly what seq needs; it needs no running ' +
+    'server. In an ACL file, the line begins with user instead of ACL SETUSER. --lanes adds the findings of ' +
+    'many lanes, each kind once.';
   static override examples = [
     '<%= config.bin %> doctor -c prod',
     '<%= config.bin %> doctor --exit-code -o json',

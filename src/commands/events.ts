@@ -15,8 +15,8 @@ export default class Events extends SeqCommand {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
     'The first lines give the current verdict and leader. With --follow, the events of `seq watch` come after ' +
-'them. An event is a difference between two probes, so a state that is shorter than --interval may be ' +
-'missed. `seq history` has every term of the past.',
+      'them. An event is a difference between two probes, so a state that is shorter than --interval may be ' +
+      'missed. `seq history` has every term of the past.',
     'With --follow it waits for nodes that do not answer. A line has time, lane, kind, level, subject and text, ' +
       'separated by tabs; -o ndjson adds the verdict, leader and epoch after the event.',
   ].join('\n');

@@ -13,9 +13,9 @@ export default class HistoryCommand extends SeqCommand {
     'Show who led when: epoch, heights, duration, gap before it, why it ended; and what operators changed';
   static override description =
     "Terms come from the blocks that the nodes retain, and older ones from the sequencers' stores, over HTTP. " +
-"Changes come from the nodes' audit records. Values that were not recorded are marked: ? means unknown, " +
-'and ≤ and ≥ are bounds. Blocks that every node got by a re-admission are copies, and do not say who led. ' +
-'--lanes shows the newest terms and changes of many lanes together.';
+    "Changes come from the nodes' audit records. Values that were not recorded are marked: ? means unknown, " +
+    'and ≤ and ≥ are bounds. Blocks that every node got by a re-admission are copies, and do not say who led. ' +
+    '--lanes shows the newest terms and changes of many lanes together.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {

@@ -11,7 +11,7 @@ export default class Hold extends ChangeCommand {
   static override summary = 'Block promotions for a while (maintenance, flapping)';
   static override description =
     'The current leader continues; when it fails, nobody takes over until the hold ends. The hold ends by ' +
-'itself after --for, or with seq resume. Running the command again restarts the time.';
+    'itself after --for, or with seq resume. Running the command again restarts the time.';
   static override examples = [
     '<%= config.bin %> hold --for 10m --reason "moving r2"',
     '<%= config.bin %> hold --for 1h --reason "flapping, under investigation" --expect-leader seq-a',

@@ -8,7 +8,7 @@ export default class Resume extends ChangeCommand {
   static override summary = 'End a hold: sequencers may promote again';
   static override description =
     'Shows who set the hold, and why. Without a hold there is nothing to do, and the command succeeds. To undo ' +
-'it: seq hold.';
+    'it: seq hold.';
   static override examples = ['<%= config.bin %> resume -c lab'];
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

@@ -34,7 +34,8 @@ export default class Run extends SeqCommand {
     id: Flags.string({ helpValue: 'ID', description: 'name of this sequencer (default: the host name)' }),
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
-      description: 'run every lane of seq lane ls that matches, including lanes added later (* is any text, ? one character)',
+      description:
+        'run every lane of seq lane ls that matches, including lanes added later (* is any text, ? one character)',
     }),
     capacity: positiveFlag({ description: 'with --lanes: its share of the lanes, relative to the others (1)' }),
     'drain-timeout': durationFlag({ description: 'with --lanes: how long SIGTERM hands lanes over (10s)' }),
@@ -88,7 +89,11 @@ export default class Run extends SeqCommand {
       dependsOn: ['http-key'],
       description: 'certificate (PEM) for HTTPS',
     }),
-    'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of that certificate' }),
+    'http-key': Flags.string({
+      helpValue: 'FILE',
+      dependsOn: ['http-cert'],
+      description: 'private key of that certificate',
+    }),
     'http-client-ca': Flags.string({
       helpValue: 'FILE',
       dependsOn: ['http-cert'],

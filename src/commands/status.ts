@@ -13,12 +13,12 @@ export default class Status extends SeqCommand {
   static override summary = 'Show who leads, what is committed, how many nodes may still be lost, and what to do next';
   static override description = [
     'Asks every node once, in parallel; a node that does not answer still gets a row, and costs --node-timeout ' +
-'at most.',
+      'at most.',
     '--on shows only the rows of some nodes; the verdict is that of the whole cluster.',
     '--lanes judges many lanes: one verdict for all of them, the worst first, and who leads how many. Without it ' +
       'the default lane is shown; the verdict is OK only if every other lane can commit, too.',
     'Exits 0 whenever there is something to report, however bad: without a quorum the verdict is CRIT. It ' +
-'exits 69 only when no node answered, or none could be asked.',
+      'exits 69 only when no node answered, or none could be asked.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> status -c lab',

@@ -12,11 +12,11 @@ export default class Stepdown extends ChangeCommand {
   static override summary = 'Hand leadership over: ask the leader to step down, wait until a successor has committed';
   static override description = [
     'Refuses a target that is unknown or not ready. Succeeds only when a successor has committed the next ' +
-'height under a higher epoch, read by quorum; the gap is measured.',
+      'height under a higher epoch, read by quorum; the gap is measured.',
     '--timeout (10s) is for the hand-over itself; the time at the confirmation prompt does not count.',
     'With --revoke the leader is not asked: its lock is deleted, but only if the leader does not write and the ' +
-'lock still belongs to that term. Locks that no lease explains (LOCK_STUCK) are freed first, regardless of ' +
-'their holder, even when nobody leads.',
+      'lock still belongs to that term. Locks that no lease explains (LOCK_STUCK) are freed first, regardless of ' +
+      'their holder, even when nobody leads.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stepdown -c lab',
@@ -26,7 +26,10 @@ export default class Stepdown extends ChangeCommand {
   static override ownsTimeout = true;
   static override flags = {
     ...ACT_FLAGS,
-    to: Flags.string({ helpValue: 'ID', description: 'the sequencer to hand over to (default: the one best able to take over)' }),
+    to: Flags.string({
+      helpValue: 'ID',
+      description: 'the sequencer to hand over to (default: the one best able to take over)',
+    }),
     revoke: Flags.boolean({ description: 'delete the lock of a leader that does not answer' }),
   };
   protected kind = 'stepdown';

@@ -25,9 +25,9 @@ export default class Submit extends SeqCommand {
       'recognised and sequenced once; to sequence it twice on purpose, give another --key-prefix. A ' +
       'pipe has no identity: it is new each time, unless you name it with --key-prefix.',
     'Survives failovers: what has no receipt is sent again under the same keys. After an interruption --resume ' +
-'continues after the last receipt, even if the file has grown since.',
+      'continues after the last receipt, even if the file has grown since.',
     'A line that the producer refuses does not affect the other lines. The command reports it at the end, and ' +
-'exits with 65.',
+      'exits with 65.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> submit -c lab access.log',

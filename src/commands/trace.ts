@@ -23,8 +23,8 @@ export default class Trace extends SeqCommand {
   static override summary = 'Show what happened to one item: when it came, where it went, in which block it is';
   static override description = [
     "Every sequencer looks for the item in its store and among its recent submissions. The item's position in " +
-'the chain is known as long as its key is remembered. The times of arrival and answer are known for the ' +
-'last few thousand items, until that sequencer restarts.',
+      'the chain is known as long as its key is remembered. The times of arrival and answer are known for the ' +
+      'last few thousand items, until that sequencer restarts.',
     'Exit code 0: the item is in the chain. 1: it is not, as far as all sequencers know. 3: unknown.',
   ].join('\n');
   static override examples = [

@@ -20,9 +20,9 @@ export default class Wait extends SeqCommand {
       'and at most one block behind. healthy: status is OK. restart-safe: the next node may be ' +
       "restarted. epoch>E: the leader's epoch is above E.",
     'Succeeds at once if the condition is already met. Exits 1 if it is not met within --timeout (10s); nodes ' +
-'that do not answer count as not met yet.',
+      'that do not answer count as not met yet.',
     'With --lanes the condition must hold in every open lane that matches. healthy and restart-safe cover all ' +
-'lanes.',
+      'lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',

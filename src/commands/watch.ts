@@ -32,7 +32,7 @@ export default class Watch extends SeqCommand {
     'The cluster on one screen, live: is it writing, who leads, how many nodes may be lost, what to do next';
   static override description = [
     'Shows what `seq status` shows, and refreshes it continuously. No key changes the cluster; y copies the ' +
-'suggested command.',
+      'suggested command.',
     'Without a terminal on stdin and stdout it is `seq status --watch -o ndjson`. --once prints one frame as text.',
     '--lanes shows a fleet: a map of all lanes, who leads how many, and the worst lanes. Enter opens one lane.',
   ].join('\n');

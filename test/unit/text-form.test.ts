@@ -1,6 +1,6 @@
 // What form a text has, and the lines of UTF-8 that --text makes of it, however the bytes arrive.
 import { describe, expect, test } from 'vitest';
-import { asLines, describeForm, textForms, told, type TextForm } from '../../src/core/submit/text-form.js';
+import { asLines, describeForm, textForms, reportingForms, type TextForm } from '../../src/core/submit/text-form.js';
 
 const LE = Buffer.from('\ufeffeins\r\nzwei 😀\r\n', 'utf16le');
 const BE = Buffer.from(LE).swap16();
@@ -39,7 +39,7 @@ const ROWS: [name: string, bytes: Buffer, forms: TextForm[], lines: Buffer][] = 
 describe.each([1, 2, 3, 7, 10_000])('text: in parts of %i bytes', (size) => {
   test.each(ROWS)('%s', async (_name, bytes, forms, lines) => {
     const seen: TextForm[] = [];
-    expect(await all(told(parts(bytes, size), (form) => seen.push(form)))).toEqual(bytes);
+    expect(await all(reportingForms(parts(bytes, size), (form) => seen.push(form)))).toEqual(bytes);
     expect(seen).toEqual(forms);
     expect(await all(asLines(parts(bytes, size)))).toEqual(lines);
   });
@@ -47,7 +47,8 @@ describe.each([1, 2, 3, 7, 10_000])('text: in parts of %i bytes', (size) => {
 
 test('text: each form is described, before the first byte is passed on', async () => {
   const order: string[] = [];
-  for await (const chunk of told(parts(LE, 4), (form) => order.push(describeForm(form)))) order.push(`${chunk.length}`);
+  for await (const chunk of reportingForms(parts(LE, 4), (form) => order.push(describeForm(form))))
+    order.push(`${chunk.length}`);
   expect(order[0]).toContain('UTF-16');
   expect(textForms(MARK).map(describeForm)[0]).toContain('byte-order mark');
 });

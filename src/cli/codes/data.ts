@@ -139,7 +139,7 @@ export const DATA = {
   CURSOR_LOST: {
     meaning:
       "The confirmed chain does not have the block of a consumer's cursor. Continuing would skip new items and " +
-'keep lost ones.',
+      'keep lost ones.',
     causes: ['a recovery or a restore that left out blocks', 'a cursor of another cluster or lane'],
     todo: ['seq history', 'undo the effects of the lost items, and continue from an older cursor'],
   },
@@ -187,7 +187,7 @@ export const DATA = {
   ITEM_SET_ASIDE: {
     meaning:
       'The exec child failed each time it was offered this item, also when the item was alone. The sequencer no ' +
-"longer offers it, so that other items are not held up. The message has the child's reason.",
+      "longer offers it, so that other items are not held up. The message has the child's reason.",
     causes: ['an item that the child cannot take', 'a bug of the child'],
     todo: ['change the item', 'fix the child and start the sequencers again: they forget what was set aside'],
   },
@@ -297,8 +297,9 @@ export const DATA = {
     todo: ['run with --http-token-file and send the token'],
   },
   DUPLICATE_ID: {
-    meaning: 'Another process runs as a sequencer under the same id. The one that leads stays; if neither leads, the ' +
-'older one stays.',
+    meaning:
+      'Another process runs as a sequencer under the same id. The one that leads stays; if neither leads, the ' +
+      'older one stays.',
     causes: ['two start commands with one --id', 'a cloned machine: the default id is the host name'],
     todo: ['give every sequencer an --id of its own'],
   },
@@ -318,7 +319,10 @@ export const DATA = {
   },
   HOST_REFUSED: {
     meaning: 'Without a token, the server accepts only requests whose Host header names loopback.',
-    causes: ['a web page whose host name resolves to 127.0.0.1 (DNS rebinding)', 'a proxy that passes its own host name on'],
+    causes: [
+      'a web page whose host name resolves to 127.0.0.1 (DNS rebinding)',
+      'a proxy that passes its own host name on',
+    ],
     todo: ['name 127.0.0.1 or localhost in the request', 'run with --http-token-file and send the token'],
   },
   BAD_REQUEST: {

@@ -30,7 +30,7 @@ export const OPERATOR = {
   LANE_LOST: {
     meaning:
       'The lane was listed, but no node holds any of its data. An empty lane with the same name would be a ' +
-'second chain.',
+      'second chain.',
     causes: ['the nodes lost their memory, and the recovery was given no store of this lane'],
     todo: [
       'seq cluster recover --store DIR --dry-run, with the store of a process that ran the lane',
@@ -40,7 +40,7 @@ export const OPERATOR = {
   LANES_FORGOTTEN: {
     meaning:
       'Fewer than a quorum of nodes remember the list of lanes. The lanes keep running, but the list cannot be ' +
-'changed, because it is unknown which lanes were open, and which names were used.',
+      'changed, because it is unknown which lanes were open, and which names were used.',
     causes: [
       'nodes lost their memory one after the other, each before it was given the list again',
       'nodes were recovered below a quorum',
@@ -51,7 +51,7 @@ export const OPERATOR = {
       'seq cluster recover restores the list, also from the copy in a store (--store DIR)',
       'seq lane ls shows nothing until then; the logs of processes with --lanes name their lanes',
       'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with ' +
-'the lanes that are named. Do not name a lane that was removed: stores may hold its chain',
+        'the lanes that are named. Do not name a lane that was removed: stores may hold its chain',
     ],
   },
   LANE_REMOVED: {
@@ -167,8 +167,8 @@ export const OPERATOR = {
   OLD_SERVER_SILENT: {
     meaning:
       'A server that counted as a node does not answer, and another server is to take its place. A replacement ' +
-'cannot retire the silent server, and a recovery cannot end its generation. Old servers that are only cut ' +
-'off would continue the chain.',
+      'cannot retire the silent server, and a recovery cannot end its generation. Old servers that are only cut ' +
+      'off would continue the chain.',
     causes: [
       'it is switched off or cut off',
       'the list names an empty server or a copy',
@@ -244,7 +244,7 @@ export const OPERATOR = {
   STRAY: {
     meaning:
       'A node holds entries outside its record: above its head, beside it, or at or below its floor. Nobody ' +
-'reads them as blocks, and the node has no vote.',
+      'reads them as blocks, and the node has no vote.',
     causes: ['written by hand', 'another program that writes to the same key'],
     todo: ['stop that writer', 'seq stream verify', 'nothing while a leader runs: it re-admits the node'],
   },
@@ -297,7 +297,8 @@ export const OPERATOR = {
     todo: ['seq doctor', 'seq repair plan when it is back'],
   },
   REPAIR_LOST: {
-    meaning: 'The repair could not be promoted: somebody else leads or repairs, or a node changed. No block was written.',
+    meaning:
+      'The repair could not be promoted: somebody else leads or repairs, or a node changed. No block was written.',
     causes: ['a sequencer took over', 'two operators at once'],
     todo: ['seq repair plan'],
   },

@@ -163,7 +163,7 @@ export const SHELL = {
   SERVER_UNSUPPORTED: {
     meaning:
       'A server lacks a feature that safety depends on. Every script reads run_id and master_replid from INFO, ' +
-'so that a server that lost its data loses its vote.',
+      'so that a server that lost its data loses its vote.',
     causes: [
       'a Redis-compatible server whose INFO lacks one of these fields',
       'a managed service that does not allow INFO in scripts',

@@ -75,7 +75,7 @@ export const TERMS = {
   LINK_TOO_SLOW: {
     meaning:
       "A follower's link to the nodes carries fewer bytes than the cluster writes, so it falls behind. It could " +
-'not take over. The message gives the measured and the required rate.',
+      'not take over. The message gives the measured and the required rate.',
     causes: ['a slow or shared link', 'a proxy or a tunnel that limits the rate'],
     todo: [
       'seq status -o wide',
@@ -86,7 +86,7 @@ export const TERMS = {
   READS_CUT: {
     meaning:
       'Something ends the connection in the middle of an answer of a node. Reads are retried with fewer blocks ' +
-'until they succeed. A single block that is still too large cannot be read from this node.',
+      'until they succeed. A single block that is still too large cannot be read from this node.',
     causes: ["the client-output-buffer-limit of the node's server", 'a proxy with a limit of its own'],
     todo: [
       'seq doctor',

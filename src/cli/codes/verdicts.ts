@@ -3,7 +3,11 @@
 import type { Code } from './code.js';
 
 export const VERDICTS = {
-  OK: { meaning: 'A sequencer leads, blocks are being committed, and every node agrees.', causes: [], todo: ['nothing'] },
+  OK: {
+    meaning: 'A sequencer leads, blocks are being committed, and every node agrees.',
+    causes: [],
+    todo: ['nothing'],
+  },
   WARN: {
     meaning: 'The cluster writes, but something needs attention before the next failure.',
     causes: ['see the reason'],
@@ -110,8 +114,8 @@ export const VERDICTS = {
   NODES_SET_BACK: {
     meaning:
       'A sequencer has announced a block that a quorum of nodes held, and now no node has it. The nodes lost it ' +
-'without a change of their run ids. A sequencer whose store has the block leads and writes it back: then ' +
-'nothing is lost. A sequencer that lacks the block does not lead while one that has it is running.',
+      'without a change of their run ids. A sequencer whose store has the block leads and writes it back: then ' +
+      'nothing is lost. A sequencer that lacks the block does not lead while one that has it is running.',
     causes: [
       'snapshots of the whole machines of a quorum of nodes were resumed',
       'DEBUG RELOAD, or FLUSHALL with all keys restored from an old copy',

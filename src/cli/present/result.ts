@@ -15,7 +15,7 @@ export interface Column {
   align?: 'left' | 'right';
   /** Left out of a table that is too wide for the terminal otherwise: the column with the lowest number first. */
   spare?: number;
-  /** Words, no name: a word may be broken where there is no room. */
+  /** Prose, not a name: a word may be broken where there is no room. */
   prose?: boolean;
 }
 

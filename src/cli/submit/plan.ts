@@ -7,7 +7,7 @@ import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/c
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';
 import { prepareState, readState, statePath, writeState, type ResumeState } from '../../core/submit/state-files.js';
-import { asLines, cautionOf, told } from '../../core/submit/text-form.js';
+import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
 import { usageError } from '../support/failure.js';
 import { earlierRun } from './earlier-run.js';
 
@@ -130,7 +130,7 @@ async function chunksOf(source: SourceIdentity, input: SubmitInput): Promise<Asy
     return input.text ? asLines(chunks) : chunks;
   };
   if (input.binary) return read();
-  const examined = told(read(), (form) => input.caution(cautionOf(form)));
+  const examined = reportingForms(read(), (form) => input.caution(cautionOf(form)));
   if (source.size === null) return examined;
   for await (const _ of examined) if (input.signal.aborted) break;
   return read();

@@ -156,7 +156,11 @@ export const READ_FLAGS = { ...BUNDLE_FLAG, ...WATCH_FLAGS };
 
 /** Commands that change something: `static override flags = { ...ACT_FLAGS, … }`. */
 export const ACT_FLAGS = {
-  'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'do everything up to the first write, and change nothing' }),
+  'dry-run': Flags.boolean({
+    char: 'n',
+    helpGroup: 'CHANGE',
+    description: 'do everything up to the first write, and change nothing',
+  }),
   yes: Flags.boolean({ char: 'y', helpGroup: 'CHANGE', description: 'go ahead without asking (disruptive changes)' }),
   confirm: Flags.string({
     helpGroup: 'CHANGE',

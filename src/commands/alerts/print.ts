@@ -8,7 +8,7 @@ export default class AlertsPrint extends SeqCommand {
   static override summary = 'Print Prometheus rules: an alert for each code, with its runbook and its next command';
   static override description = [
     'The rules read the metrics of sequencers that run with --http, and the output of `seq check stream -o ' +
-'prometheus`.',
+      'prometheus`.',
     'Commands in the rules name the context in use.',
   ].join('\n');
   static override examples = [

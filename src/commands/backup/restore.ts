@@ -10,7 +10,7 @@ export default class BackupRestore extends BackupCommand {
   static override summary = 'Make a new store from a backup';
   static override description = [
     'Restores every lane, or the one of --lane, with its remembered keys and its settings. A sequencer starts ' +
-'on the store, and seq cluster recover can use it after a total loss.',
+      'on the store, and seq cluster recover can use it after a total loss.',
     'The directory must hold no store. The store appears only when all of it is proven and written.',
   ].join('\n');
   static override examples = ['<%= config.bin %> backup restore s3://backups/seq --store /var/lib/seq/a'];

@@ -14,10 +14,10 @@ export default class ClusterInit extends SeqCommand {
   static override summary = 'Make empty Redis servers one cluster';
   static override description = [
     'Every node must answer and be empty (no key of ours in this lane), or nothing is done. If it is ' +
-'interrupted, run the same command again to finish.',
+      'interrupted, run the same command again to finish.',
     "The de-duplication window, the largest block and the producer are the cluster's from then on: every " +
-'sequencer takes them, and a sequencer that is started with other values is refused. The first leader ' +
-'decides those that are not named here.',
+      'sequencer takes them, and a sequencer that is started with other values is refused. The first leader ' +
+      'decides those that are not named here.',
     'It asks for no confirmation: empty nodes have nothing to lose, and other nodes are refused.',
   ].join('\n');
   static override examples = [

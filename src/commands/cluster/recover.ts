@@ -26,15 +26,15 @@ export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Give the cluster a new generation when fewer than a quorum of nodes are admitted';
   static override description = [
     'Use it after a power cut, or when too many nodes were restarted at once. Gathers what every node and ' +
-"every reachable sequencer's store holds, shows the longest provable chain and what may be lost, and asks " +
-"for the plan's digest.",
+      "every reachable sequencer's store holds, shows the longest provable chain and what may be lost, and asks " +
+      "for the plan's digest.",
     'If the evidence rules out the loss of an acknowledged block, one confirmation is enough; otherwise ' +
-'--accept-possible-loss is needed as well. If it is interrupted, run the same command again to continue. ' +
-'Sequencers that run have to be started again.',
+      '--accept-possible-loss is needed as well. If it is interrupted, run the same command again to continue. ' +
+      'Sequencers that run have to be started again.',
     'An empty server or a copy at another address than the agreed one needs --old-server-is-gone: old servers ' +
-'that are only cut off would continue the chain.',
+      'that are only cut off would continue the chain.',
     'It covers every lane that the nodes, a given store or a running process knows, under one digest, and ' +
-'restores the list of lanes on the nodes. --lane and --lanes select fewer lanes.',
+      'restores the list of lanes on the nodes. --lane and --lanes select fewer lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster recover -c prod --dry-run',

@@ -13,13 +13,13 @@ export default class ClusterResize extends ChangeCommand {
   static override summary = 'Add one node to the cluster, or remove one, while it runs';
   static override description = [
     'A new server is filled and admitted first, and has no vote until then. Then a quorum of the present ' +
-'members and a quorum of the next members record the change, between two blocks. Sequencers that run ' +
-'follow by themselves. A removed server is retired.',
+      'members and a quorum of the next members record the change, between two blocks. Sequencers that run ' +
+      'follow by themselves. A removed server is retired.',
     'It changes one node at a time, and refuses a change that would leave fewer than a quorum. If it is ' +
-'interrupted, run the same command again to continue. User, password and certificates of a new server are ' +
-'those of the others.',
+      'interrupted, run the same command again to continue. User, password and certificates of a new server are ' +
+      'those of the others.',
     'It covers every lane, with one plan and one confirmation; --timeout is for each lane. --lane, --lanes and ' +
-'--leave-lanes select fewer lanes. The default lane leaves a server last.',
+      '--leave-lanes select fewer lanes. The default lane leaves a server last.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster resize --add r4=redis://10.0.0.4:6379 --dry-run',

@@ -13,11 +13,11 @@ export default class ClusterUpgrade extends ChangeCommand {
   static override summary = 'Raise the format level, once every sequencer runs this release';
   static override description = [
     'Until the level is raised, sequencers of the previous release and of this one can both lead. Afterwards ' +
-'older releases are locked out for good, sequencers and commands alike, and features that need the new ' +
-'level work.',
+      'older releases are locked out for good, sequencers and commands alike, and features that need the new ' +
+      'level work.',
     'It shows the release of each sequencer, and refuses while an older sequencer runs. It covers every lane ' +
-'on the servers; with --lane, only that one. Commits continue meanwhile. If it is interrupted, run the ' +
-'same command again to continue.',
+      'on the servers; with --lane, only that one. Commits continue meanwhile. If it is interrupted, run the ' +
+      'same command again to continue.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster upgrade --dry-run', '<%= config.bin %> cluster upgrade --yes'];
   static override ownsTimeout = true;

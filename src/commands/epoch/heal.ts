@@ -9,7 +9,7 @@ export default class EpochHeal extends ChangeCommand {
   static override summary = "Raise nodes whose epoch lags to the leader's (or, without a leader, to the highest)";
   static override description =
     "An epoch is never lowered. --to raises it to a given value. A value above the leader's epoch deposes the " +
-'leader, and needs --depose-leader as well.';
+    'leader, and needs --depose-leader as well.';
   static override examples = [
     '<%= config.bin %> epoch heal --dry-run',
     '<%= config.bin %> epoch heal --confirm 1a2b3c4d',

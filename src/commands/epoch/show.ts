@@ -6,7 +6,8 @@ import { askOptions } from '../../cli/compose/target.js';
 import { readEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochShow extends SeqCommand {
-  static override summary = "Show the fencing epoch of every node, who claimed it, and how it compares with the leader's";
+  static override summary =
+    "Show the fencing epoch of every node, who claimed it, and how it compares with the leader's";
   static override examples = [
     '<%= config.bin %> epoch show -c lab',
     '<%= config.bin %> epoch show -o json --fields nodes.id,nodes.epoch',

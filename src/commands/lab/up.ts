@@ -17,13 +17,13 @@ export default class LabUp extends SeqCommand {
   static override summary = 'Start a real cluster on this machine: Redis servers, sequencers, a context named lab';
   static override description = [
     'Returns after the first commit. A second run starts only the processes that never started: killed ' +
-'processes stay dead. Sequencers that ended because their cluster was recovered come back with the new ' +
-'generation.',
+      'processes stay dead. Sequencers that ended because their cluster was recovered come back with the new ' +
+      'generation.',
     'With --lanes it returns when every lane is led. A second run with more --lanes or --sequencers adds them.',
     'A lab that was taken down with --keep comes back with its data as after a power cut: its servers are ' +
-'started, what nodes and stores hold is shown, and one confirmed recovery continues the chain. In a script ' +
-'--yes is enough where nothing can be lost; otherwise --confirm and --accept-possible-loss are needed. ' +
-'Without a confirmation, its Redis servers stay up for inspection.',
+      'started, what nodes and stores hold is shown, and one confirmed recovery continues the chain. In a script ' +
+      '--yes is enough where nothing can be lost; otherwise --confirm and --accept-possible-loss are needed. ' +
+      'Without a confirmation, its Redis servers stay up for inspection.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lab up',

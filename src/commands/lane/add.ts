@@ -15,12 +15,12 @@ export default class LaneAdd extends ChangeCommand {
   static override description = [
     'Makes each lane on the nodes, then lists it on a quorum of them. A silent node is left out where that is safe.',
     'A lane begins with the agreed settings of the cluster. A lane that the same cluster made earlier is ' +
-'listed unchanged. Any number of lanes can be added at once. If the command is interrupted, run it again ' +
-'to continue.',
+      'listed unchanged. Any number of lanes can be added at once. If the command is interrupted, run it again ' +
+      'to continue.',
     'A name can be used only once: a name that seq lane rm has removed is refused.',
     '--list-was-lost continues when fewer than a quorum of nodes remember the list of lanes (LANES_FORGOTTEN): ' +
-'what the nodes still list counts from then on, with the lanes that are named. Do not name a lane that was ' +
-'removed.',
+      'what the nodes still list counts from then on, with the lanes that are named. Do not name a lane that was ' +
+      'removed.',
     'A lane that was listed and that the nodes have lost comes back by seq cluster recover --store. If no store has ' +
       'it, --anew begins a new chain under its name, with a cluster id of its own.',
   ].join('\n');

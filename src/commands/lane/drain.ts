@@ -9,11 +9,11 @@ export default class LaneDrain extends SteerCommand {
   static override summary = 'Hand all lanes of a process to the others, and let it end';
   static override description = [
     'The process hands its lanes over, pinned ones too, and tells readers and submitters where the lanes are ' +
-'now. When no lane, submission or reader remains, it ends with exit code 0. It keeps a lane for as long as ' +
-'nobody else could lead it.',
+      'now. When no lane, submission or reader remains, it ends with exit code 0. It keeps a lane for as long as ' +
+      'nobody else could lead it.',
     'Refuses the only process that runs a lane, and the last one that is ready. After --timeout (60s) the ' +
-'command ends and names the lanes that hold the drain up. The drain continues until it is complete, or ' +
-'until --undo cancels it.',
+      'command ends and names the lanes that hold the drain up. The drain continues until it is complete, or ' +
+      'until --undo cancels it.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane drain seq-a --dry-run',

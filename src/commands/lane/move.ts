@@ -10,9 +10,9 @@ export default class LaneMove extends SteerCommand {
   static override summary = 'Move lanes to another process of the fleet';
   static override description = [
     'Records on the nodes that the lanes belong to that process, and their leaders hand them over. They stay ' +
-'there until seq lane balance or seq lane unpin. A pinned lane is refused.',
+      'there until seq lane balance or seq lane unpin. A pinned lane is refused.',
     'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-'and the fleet continues the moves.',
+      'and the fleet continues the moves.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane move tile-7 --to seq-b',

@@ -10,9 +10,9 @@ export default class LanePin extends SteerCommand {
   static override summary = 'Keep lanes on one process of the fleet whenever it runs';
   static override description = [
     'Works like seq lane move, but seq lane balance leaves the lanes there. While that process is down or ' +
-'drained, another one leads them, and they go back when it returns.',
+      'drained, another one leads them, and they go back when it returns.',
     'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-'and the fleet continues the moves.',
+      'and the fleet continues the moves.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane pin tile-7 --to seq-b --reason "close to its players"'];
   static override usage = 'lane pin LANE... --to ID';

@@ -10,8 +10,8 @@ export default class LaneRm extends ChangeCommand {
   static override summary = 'Remove lanes from the cluster, with their blocks on the nodes';
   static override description = [
     'Closes the lanes, waits until no sequencer announces itself in them (at most --timeout, 30s), retires ' +
-'them on the nodes so that nobody can lead them any more, and deletes what the nodes hold of them. If it ' +
-'is interrupted, run the same command again to continue.',
+      'them on the nodes so that nobody can lead them any more, and deletes what the nodes hold of them. If it ' +
+      'is interrupted, run the same command again to continue.',
     'The blocks on the nodes are gone afterwards: seq stream export keeps them in a file. The stores of ' +
       'sequencers are not touched. A name cannot be used again.',
   ].join('\n');

@@ -10,7 +10,7 @@ export default class LaneUnpin extends SteerCommand {
   static override description = [
     'Each lane goes to the process that placement ranks first for it.',
     'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-'and the fleet continues the moves.',
+      'and the fleet continues the moves.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
   static override usage = 'lane unpin LANE...';

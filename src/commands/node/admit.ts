@@ -17,12 +17,12 @@ export default class NodeAdmit extends ChangeCommand {
   static override summary = 'Wait until nodes that lost their memory are admitted again, or say what stands in the way';
   static override description = [
     'The leader admits such a node by itself: it sets the old stream aside, fills it again, proves on a quorum ' +
-'of the others that it still leads, and lets it count from then on. No request is needed.',
+      'of the others that it still leads, and lets it count from then on. No request is needed.',
     'This command waits for the admission (--timeout, 10s) and succeeds when every node named by --on counts ' +
-'again, in every lane; --lane, --lanes and --leave-lanes select fewer lanes. It changes nothing, so it ' +
-'asks for no confirmation.',
+      'again, in every lane; --lane, --lanes and --leave-lanes select fewer lanes. It changes nothing, so it ' +
+      'asks for no confirmation.',
     'A node that `stream verify` finds damaged may not detect the damage itself. --damaged asks the leader to ' +
-'set its memory aside and to admit it anew, which it does as long as the other nodes form a quorum.',
+      'set its memory aside and to admit it anew, which it does as long as the other nodes form a quorum.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node admit --on r2',

@@ -13,13 +13,13 @@ export default class NodeReplace extends ChangeCommand {
   static override summary = 'Replace the server of a node with an empty one, and wait until it is admitted';
   static override description = [
     'Checks the new server, also from the leader, and retires the old one for good: two servers must never ' +
-'count as one node. The leader records the new address on a quorum of the other nodes, fills the new ' +
-'server and admits it. Shows the margin before and after. Running sequencers learn the new address; give ' +
-'it to each of them before its next start.',
+      'count as one node. The leader records the new address on a quorum of the other nodes, fills the new ' +
+      'server and admits it. Shows the margin before and after. Running sequencers learn the new address; give ' +
+      'it to each of them before its next start.',
     'It replaces one node at a time, and refuses if fewer than a quorum would be left. If it is interrupted, ' +
-'run the same command again to continue. User, password and certificates are those of the old node.',
+      'run the same command again to continue. User, password and certificates are those of the old node.',
     'It covers every lane, with one plan and one confirmation; --timeout is for each lane. --lane, --lanes and ' +
-'--leave-lanes select fewer lanes. The default lane leaves a server last.',
+      '--leave-lanes select fewer lanes. The default lane leaves a server last.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --dry-run',

@@ -9,8 +9,8 @@ export default class RepairApply extends RepairCommand {
       "leader the leader's term carries it out (--timeout, 60s); without one this command promotes " +
       'itself for it.',
     'After an interruption (Ctrl-C, kill -9, a lost node), `seq repair plan` shows what is left and the next ' +
-'run finishes it. If two blocks of one epoch conflict, --choose-block names the one that stays; the other ' +
-"is kept in the node's orphans.",
+      'run finishes it. If two blocks of one epoch conflict, --choose-block names the one that stays; the other ' +
+      "is kept in the node's orphans.",
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair apply --confirm 1a2b3c4d',

@@ -10,11 +10,11 @@ export default class RepairUndo extends RepairCommand {
   static override summary = 'Undo the decision of the last repair, as long as nothing depends on it';
   static override description = [
     'Committed blocks that a repair filled in are never taken away again. Where it settled a head against ' +
-"another block, that block is in the nodes' orphans and can take its place again: only while nobody leads, " +
-'every node answers and has its head at that height, and no store holds the settled block.',
+      "another block, that block is in the nodes' orphans and can take its place again: only while nobody leads, " +
+      'every node answers and has its head at that height, and no store holds the settled block.',
     'All sequencers that announce themselves are asked. A store that does not answer blocks the undo: start ' +
-'that sequencer, or name the store by --without-store. A stopped sequencer announces nothing: name its ' +
-'store by --store.',
+      'that sequencer, or name the store by --without-store. A stopped sequencer announces nothing: name its ' +
+      'store by --store.',
     'It sets a committed block aside, so it needs --replace-committed as well as the digest.',
   ].join('\n');
   static override examples = [

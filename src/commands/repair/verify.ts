@@ -10,7 +10,7 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class RepairVerify extends RepairCommand {
   static override summary =
     'Prove that nothing is left to repair: every node is healthy, and all streams are intact and identical; ' +
-'exit 1 otherwise';
+    'exit 1 otherwise';
   static override description = 'A node that did not answer is not proven, so the answer is no. Changes nothing.';
   static override examples = [
     '<%= config.bin %> repair verify -c lab',

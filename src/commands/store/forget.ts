@@ -13,8 +13,8 @@ export default class StoreForget extends ChangeCommand {
   static override summary = 'Take a store that is gone for good off the roster of automatic recovery';
   static override description = [
     'An automatic recovery waits for every store of the roster, and a new store leads only after one of them ' +
-'has noted it. With this command you confirm that a store will never lead again. If that is false, the ' +
-'chain can fork.',
+      'has noted it. With this command you confirm that a store will never lead again. If that is false, the ' +
+      'chain can fork.',
     "STORE is a store's identity, or the id of its sequencer: then it means the stores of that id that do not run. " +
       '--dry-run without STORE shows the roster. A process that seq lane drain ends leaves the roster by itself.',
   ].join('\n');

@@ -13,8 +13,8 @@ export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
     '--on names one node or two. Differences are read twice, so that a block that is being written is not ' +
-"reported. Heights that either side has trimmed are not compared. Entries outside the range in a node's " +
-'record are listed.';
+    "reported. Heights that either side has trimmed are not compared. Entries outside the range in a node's " +
+    'record are listed.';
   static override examples = [
     '<%= config.bin %> stream diff --on r2',
     '<%= config.bin %> stream diff --on r1,r3 --exit-code',

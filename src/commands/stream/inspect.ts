@@ -13,7 +13,8 @@ import { strayText } from '../../core/read/strays.js';
 import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/read/matrix.js';
 
 export default class StreamInspect extends SeqCommand {
-  static override summary = 'Show which block every node holds at every height, newest first, and the class of each height';
+  static override summary =
+    'Show which block every node holds at every height, newest first, and the class of each height';
   static override description = [
     'The same letter in a row is the same block. Classes: committed, pending, undetermined, orphan, ' +
       'conflict, damaged, missing, trimmed (docs/PROTOCOL.md section 9).',

@@ -17,15 +17,15 @@ export default class StreamTail extends SeqCommand {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
     'Blocks are read from a quorum of nodes: nothing is printed before it is committed. Older blocks than the ' +
-'nodes retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
-'their hash chain is verified up to a block that the nodes prove.',
+      'nodes retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
+      'their hash chain is verified up to a block that the nodes prove.',
     'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, anything else as ' +
-"base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +
-'data.',
+      "base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +
+      'data.',
     'In JSON each item has a `cursor`. --after continues after that item, and ends with 76 CURSOR_LOST when a ' +
-'recovery has left its block out.',
+      'recovery has left its block out.',
     'There is no --timeout unless you give one: the output may be piped into a pager. Each single read still ' +
-'has a time limit.',
+      'has a time limit.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream tail -c lab --follow',
@@ -42,7 +42,10 @@ export default class StreamTail extends SeqCommand {
     follow: Flags.boolean({ char: 'f', description: 'keep running, and print new blocks as they are committed' }),
     items: Flags.boolean({ description: 'print the items of the blocks' }),
     raw: Flags.boolean({ description: 'print only the bytes of each item, followed by a newline' }),
-    store: Flags.string({ helpValue: 'DIR', description: "a sequencer's store, for blocks that the nodes no longer keep" }),
+    store: Flags.string({
+      helpValue: 'DIR',
+      description: "a sequencer's store, for blocks that the nodes no longer keep",
+    }),
     backup: Flags.string({ helpValue: 'TARGET', description: 'a backup, for blocks that the nodes no longer keep' }),
     offline: Flags.boolean({
       exclusive: ['follow', 'peer', 'from-bundle'],

@@ -15,8 +15,8 @@ export default class StreamVerify extends SeqCommand {
     'no two nodes contradict each other';
   static override description =
     'Every violation comes with its witness. A node that did not answer is reported as not verified. --on ' +
-'verifies only some nodes. Exits 1 when there is a violation, 69 when too few nodes could be read. Changes ' +
-'nothing.';
+    'verifies only some nodes. Exits 1 when there is a violation, 69 when too few nodes could be read. Changes ' +
+    'nothing.';
   static override examples = [
     '<%= config.bin %> stream verify -c lab',
     '<%= config.bin %> stream verify -q && echo sound',

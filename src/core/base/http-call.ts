@@ -46,7 +46,7 @@ export type HttpAnswer =
   | { outcome: 'not-sent'; why: string }
   | { outcome: 'unknown'; why: string };
 
-/** Nobody whom this process trusts has signed the certificate. Waiting does not change that. */
+/** No trusted authority has signed the certificate. Waiting does not change that. */
 const UNTRUSTED = new Set([
   'SELF_SIGNED_CERT_IN_CHAIN',
   'DEPTH_ZERO_SELF_SIGNED_CERT',

@@ -58,7 +58,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
 
 /**
  * An entry that cannot be read keeps its version, where it begins with one. Like any entry it counts only on a quorum:
- * on fewer nodes it was written by hand, or its change was broken off.
+ * on fewer nodes it was written by hand, or its change was interrupted.
  */
 function newerEntry({ name, text }: LaneText): LaneEntry | null {
   if (!NAME.test(name)) return null;
@@ -138,8 +138,8 @@ export interface Judged {
 }
 
 /**
- * What the nodes that remember the registry say together. A change that only one node has does not count.
- * It was broken off, or written by hand.
+ * What the nodes that remember the registry say together. A change that only one node has does not count. It was
+ * interrupted, or written by hand.
  */
 export function judgeLanes(registries: readonly Lanes[], members: number): Judged {
   const quorum = quorumOf(members);
@@ -152,7 +152,7 @@ export function judgeLanes(registries: readonly Lanes[], members: number): Judge
   for (const name of new Set(registries.flatMap((one) => [...one.keys()]))) {
     const told = registries.flatMap((one) => one.get(name) ?? []).sort((a, b) => (isNewer(a, b) ? -1 : 1));
     highest.set(name, told[0]!);
-    // A node that has a later change has passed this one.
+    // A node that has a later change counts for this one too.
     const maybe = told[Math.max(0, quorum - silent - 1)];
     // A lane is made before it is listed. So a first entry that may have counted names a lane, and hides none.
     const counted = told[quorum - 1] ?? (maybe?.state === 'removed' ? undefined : maybe);
@@ -163,8 +163,8 @@ export function judgeLanes(registries: readonly Lanes[], members: number): Judge
 }
 
 /**
- * The version of the next change. One that was written by hand near the end of the numbers is not counted on from: a
- * quorum passes it by.
+ * The version of the next change. A version at the largest number can only have been written by hand. Then the count
+ * continues from the version that a quorum has.
  */
 export function nextVersion({ lanes, highest }: Judged, name: string): number {
   const greatest = highest.get(name)?.version ?? 0;

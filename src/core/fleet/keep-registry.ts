@@ -16,8 +16,8 @@ export interface Kept {
 export async function keepRegistry(at: RegistryNodes, own: Lanes = new Map()): Promise<Kept> {
   const first = await readRegistry(at);
   if (allRemember(first)) return { registry: first, written: await give(at, first, first, own) };
-  // A memory that had forgotten is filled with what a quorum says after that was seen. What counted before it was lost
-  // is read from the others. What counts after it was lost is stored by a quorum of others.
+  // A member that lost the registry is filled from a quorum read made after the loss was seen. That read has every
+  // change from before the loss, and every later change is stored by a quorum of the other members.
   const registry = await readRegistry(at);
   const written = await give(at, first, registry, own);
   return { registry: allRemember(registry) ? registry : await readRegistry(at), written };

@@ -14,7 +14,10 @@ export interface Candidate {
   runs(lane: string): boolean;
 }
 
-/** Those that run the lane and stay, in the order in which they should lead it. `placedOn`: an operator's choice. */
+/**
+ * The processes that run the lane and are not leaving, in the order in which they should lead it. `placedOn`: an
+ * operator's choice.
+ */
 export function placementOrder<C extends Candidate>(lane: string, all: readonly C[], placedOn?: string): C[] {
   return all
     .filter((one) => !one.draining && one.runs(lane))
@@ -23,7 +26,10 @@ export function placementOrder<C extends Candidate>(lane: string, all: readonly 
     .map(({ one }) => one);
 }
 
-/** Exponential, with the capacity as its rate. So each has the least draw in proportion to its capacity. */
+/**
+ * The draw is exponential, with the capacity as its rate. So a process's chance of the lowest draw is in proportion to
+ * its capacity.
+ */
 function drawOf(lane: string, { id, capacity }: Candidate): number {
   const hash = createHash('sha256').update(`seq/placement/1\0${lane}\0${id}`).digest();
   return -Math.log1p(-hash.readUIntBE(0, 6) / 2 ** 48) / capacity;
@@ -49,7 +55,7 @@ export interface Misplaced {
 const REST_LEASES = 3;
 const MOST_DOUBLINGS = 6;
 
-/** Whether the leader hands the lane over now. A lane that keeps coming back rests twice as long each time. */
+/** Whether the leader hands the lane over now. For a lane that keeps coming back, the wait doubles each time. */
 export function isDue({ agreed, ordered, starting, steadyMs, ledMs, returns }: Misplaced, ttlMs: number): boolean {
   if (!agreed) return false;
   const steady = !starting && steadyMs >= ttlMs;

@@ -23,7 +23,7 @@ export interface FleetMember extends Candidate {
   pattern: string;
   /** Digest of the processes and places that it ranks by. */
   ranksBy: string;
-  /** It has had no time to spare since it began to follow its lanes. */
+  /** It is still catching up: its event loop has been busy ever since it began to follow its lanes. */
   starting: boolean;
   remaining: Remaining;
   record: Presence;
@@ -33,7 +33,7 @@ type Views = readonly Pick<NodeView, 'sequencers'>[];
 
 /** The order to read the registry now. Its token is new each time. */
 export const REREAD = '!lanes';
-/** The order to drain. Its token is the instance that is meant, so the next process of that id is not. */
+/** The order to drain. Its token names one instance, so it does not apply to a later process with that id. */
 export const drainOrder = (id: string): string => `!drain:${id}`;
 /** The token of the same order that takes the drain back. */
 export const undoToken = (instance: string): string => `undo:${instance}`;

@@ -45,7 +45,7 @@ interface NodeLanes {
 
 /** `lanes`, `possible` and `highest` are what the members say that remember the registry. */
 export interface Registry extends Judged {
-  /** Of the configuration by which it was counted. '' when there is none. */
+  /** The version of the configuration whose members were counted. '' when there is none. */
   version: string;
   members: number;
   answers: ReadonlyMap<string, NodeLanes>;
@@ -57,7 +57,7 @@ type Reply = NodeReply<CallResult['read_lanes']>;
 
 /** Entries that one call carries (lua/note_lanes.lua). */
 const BATCH = 128;
-/** Nobody waits for these calls: a registry of 10,000 lanes is about 1 MB. */
+/** These calls run in the background, and get a long limit: a registry of 10,000 lanes is about 1 MB. */
 const LARGE_LIMIT_MS = 1000;
 /** A member that was just found may know a later configuration. */
 const MEMBER_ROUNDS = 3;
@@ -130,7 +130,7 @@ async function otherPorts(
 
 type Accepted = Extract<Reply, { outcome: 'accepted' }>;
 
-/** Why what a node said does not count. '' when it does. */
+/** Why a node's answer does not count. '' when it does. */
 function whySilent(id: string, reply: Reply, configuration: Configuration | null): string {
   if (reply.outcome !== 'accepted') return describeReply(reply);
   const { config, epoch } = reply.value;

@@ -73,7 +73,7 @@ export class FleetLanes implements LaneSource {
     return this.home.now.nodes;
   }
 
-  /** A lane says itself who its members are, to which generation it belongs, and which settings it has. */
+  /** A lane's members, generation and settings come from its own records on the nodes. */
   async seat(lane: string): Promise<LaneSeat> {
     const { cluster } = this.host.ports;
     const found = await findLane(this.home.now, lane);
@@ -138,7 +138,7 @@ export class FleetLanes implements LaneSource {
     wantListed(this.host.lanes, listed, (lane) => (lane === '' ? holdsDefault : this.fits(lane)));
   }
 
-  /** The lane's own lines tell of a hand-over that went well. */
+  /** A successful hand-over is already in the lane's own log lines. */
   private tellHanded(lane: string, result: HandOver): void {
     const { log } = this.host.ports;
     const fields = { event: 'hand-over', lane, ...result };

@@ -44,7 +44,7 @@ export interface HostedLaneOptions {
   seat: LaneSeat;
   store: ChainStore;
   emit: EmitEvent;
-  /** Of the process. Absent: two processes of one id are not told apart. */
+  /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
   roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings): string } | undefined;
 }

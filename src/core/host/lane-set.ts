@@ -10,7 +10,10 @@ export interface RunningLane {
   /** Resolves when the lane cannot go on. */
   readonly failure: Promise<SeqError>;
   stop(code: StopCode, reason: string): Promise<void>;
-  /** After the stop of a lane that ends alone. It is not started again before: its chain is never open twice. */
+  /**
+   * Called after a single lane has stopped. The lane is not restarted until this resolves, so its chain is never open
+   * twice.
+   */
   close(): Promise<void>;
 }
 
@@ -123,7 +126,7 @@ export class LaneSet<L extends RunningLane> {
         this.starting.delete(start);
         slot.busy = null;
         const { running } = slot;
-        // Listened to only now: a lane that failed during its start would find its slot busy.
+        // The failure is awaited only now: a lane that failed during its start would find its slot busy.
         if (running !== null) void running.failure.then((error) => this.fellOut(name, slot, running, error));
         this.startMore();
       });

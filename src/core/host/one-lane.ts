@@ -46,7 +46,7 @@ export class OneLane implements LaneSource {
     this.host.ports.log.event(event);
   }
 
-  /** A sequencer keeps the connections of a node that was removed. Such a node is nobody's concern. */
+  /** A sequencer keeps the connections of a node that was removed. Such a node is left out here. */
   members(): readonly NodePort[] {
     const counted = this.status()?.nodes ?? [];
     return this.now.nodes.filter((node) => counted.some(({ id }) => id === node.id));

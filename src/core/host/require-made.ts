@@ -4,7 +4,7 @@ import { EXIT, SeqError } from '../base/errors.js';
 import { whatLaneShows } from '../change/members/lane-nodes.js';
 import { memberViews, type FoundLane } from '../change/members/find-lane.js';
 
-/** Throws why it may not. `cluster`: the one that the lane should belong to. */
+/** Throws when the lane may not be started. `cluster`: the one that the lane should belong to. */
 export function requireMade(found: FoundLane, cluster: string): void {
   const shows = whatLaneShows(found, cluster);
   if (shows === 'made') return;

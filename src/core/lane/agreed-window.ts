@@ -27,7 +27,10 @@ export class AgreedWindow {
     this.keep(workingSettings(configuration.settings, this.chosen));
   }
 
-  /** What one node shows. Blocks of a new term may come before the next probe, so it may lengthen the window. */
+  /**
+   * Takes the configuration that one node shows. Blocks of a new term may come before the next probe, so it may
+   * lengthen the window.
+   */
   shown(configuration: Configuration | null): void {
     if (configuration === null || this.known === null) return;
     if (compareVersions(configuration.version, this.known.version) <= 0) return;

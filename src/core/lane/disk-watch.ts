@@ -13,7 +13,7 @@ export interface DiskWatchOptions {
   check?: () => Promise<void>;
   /** The sequencer has stopped: the disk, or a store that is closed, is not asked any more. */
   over(): boolean;
-  /** It stalls, or it is well again. Called once for each change. */
+  /** Called once when the disk stalls, and once when it recovers. */
   changed(): void;
 }
 
@@ -34,7 +34,7 @@ export class DiskWatch {
     return this.stalls;
   }
 
-  /** What the disk does not do; '' while it syncs in time. */
+  /** Describes the stall; '' while it syncs in time. */
   get why(): string {
     if (!this.stalls) return '';
     const first = this.waiting[0];
@@ -77,7 +77,8 @@ export class DiskWatch {
   private judge(since: number): void {
     const { clock, boundMs } = this.options;
     const now = clock.now();
-    // Of several blocks that one sync wrote, each has waited for all of it. A queue that moves is no stall.
+    // Time is counted from the last completed sync at the earliest, so that a queue that moves is not taken for a
+    // stall.
     const tookMs = now - Math.max(since, this.lastDone);
     this.lastDone = now;
     if (tookMs > boundMs) this.late = { tookMs };
@@ -86,7 +87,7 @@ export class DiskWatch {
     if (this.late) void this.check();
   }
 
-  /** Since when nothing was synced although a block waits, ms. */
+  /** How long a block has waited without any sync completing, in ms. */
   private stillMs(): number {
     const first = this.waiting[0];
     return first === undefined ? 0 : this.options.clock.now() - Math.max(first.since, this.lastDone);
@@ -110,7 +111,7 @@ export class DiskWatch {
     this.options.changed();
   }
 
-  /** While nobody leads there may be nothing to sync. So the disk is asked. */
+  /** While nobody leads there may be nothing to sync. So the disk is tested with a write that changes nothing. */
   private async check(): Promise<void> {
     const { clock, boundMs, check, over } = this.options;
     if (this.checking) return;

@@ -68,7 +68,7 @@ async function nextWriter(
   const { clock, membership } = members;
   const { ttlMs } = old.settings;
   const startedAt = clock.now();
-  // Reads before the successor's first block would only be in its way.
+  // Reads before the successor's first block would only slow it down.
   for (let pauseMs: number = TIMES.takeoverMs; clock.now() - startedAt < ttlMs; pauseMs = TIMES.turnMs) {
     await pause(clock, Math.max(pauseMs, (clock.now() - startedAt) / 4));
     if (stopping.aborted) break;

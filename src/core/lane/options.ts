@@ -26,7 +26,7 @@ export interface SequencerOptions {
   adoptNodes?: boolean;
   /**
    * Its producer, as lanes agree on it. `adopts`: an operator says that it becomes the producer of the lane. Absent:
-   * nobody compares.
+   * the producer is not checked.
    */
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
@@ -35,7 +35,7 @@ export interface SequencerOptions {
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
   /** The agreed setting of this name, as it was at the start. */
   lossless?: string | undefined;
-  /** The settings that it was started with, for a person's recovery while the nodes show it none. */
+  /** The settings that it was started with, for a manual recovery when the nodes show no settings. */
   rememberedConfig?: string;
   identity: ClusterIdentity;
   store: ChainStore;

@@ -7,9 +7,9 @@ import type { SequencerFacts } from '../format/presence.js';
 import type { RetentionMargin } from './follow/retention-margin.js';
 
 /** A leader's record summarises the latency of this many commits. */
-const COMMITS_TOLD = 16;
+const SUMMARISED_COMMITS = 16;
 /** A leader's record summarises the size and pace of this many blocks. */
-const BLOCKS_TOLD = 32;
+const SUMMARISED_BLOCKS = 32;
 
 export class OwnPresence {
   /** Commit latencies of the newest blocks of this term, ms. */
@@ -27,7 +27,7 @@ export class OwnPresence {
   }
 
   committed(commitMs: number): void {
-    this.commits = [...this.commits.slice(1 - COMMITS_TOLD), commitMs];
+    this.commits = [...this.commits.slice(1 - SUMMARISED_COMMITS), commitMs];
   }
 
   /** What the nodes retain, where that is too little or soon will be for this store. Also a leader's own figures. */
@@ -56,7 +56,7 @@ export class OwnPresence {
   private newestBlocks(): SequencerFacts {
     const { store } = this;
     const { height } = store.head();
-    const [first, last] = [store.header(Math.max(store.first(), height - BLOCKS_TOLD + 1)), store.header(height)];
+    const [first, last] = [store.header(Math.max(store.first(), height - SUMMARISED_BLOCKS + 1)), store.header(height)];
     if (!first || !last || last.height === first.height) return {};
     const count = last.height - first.height;
     const { from, sizes: known } = this.told;

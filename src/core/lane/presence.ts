@@ -43,7 +43,9 @@ export class Presences {
   private written = { news: [] as readonly unknown[], at: -Infinity };
   /** Announcements in a row that some node did not take. */
   private misses = 0;
-  /** Until then an older record may arrive and replace a newer one: after a miss, and from a former process. */
+  /**
+   * Until this time, a delayed older record may replace a newer one: after a missed write, or from a former process.
+   */
   private doubtUntil = 0;
   private queued = false;
   private idle = false;

@@ -125,7 +125,7 @@ export class ProbeReview {
     return moved.length > 0;
   }
 
-  /** True when the lane that this sequencer was started in is no more: it was recovered or removed. */
+  /** True when the lane that this sequencer was started in no longer exists: it was recovered or removed. */
   private endsWithLane(seen: ProbeResult): boolean {
     const { nodes, identity } = this.options;
     const { membership, failure } = this.parts;

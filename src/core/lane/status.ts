@@ -83,7 +83,8 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
     version,
     url,
     pid,
-    // The nodes that count now: a change of the members reaches those who run, whatever list they were started with.
+    // The nodes that count now: a change of the members reaches running sequencers, whatever list they were started
+    // with.
     configDigest: nodeListDigest(parts.membership.nodes),
     facts: {
       ...hostFacts,

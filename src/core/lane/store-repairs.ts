@@ -13,7 +13,7 @@ import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 
 /** How many damaged heights a presence record names. */
-const TOLD = 3;
+const MOST_ANNOUNCED = 3;
 
 export interface StoreRepairsOptions {
   random: Pick<Random, 'unit'>;
@@ -67,8 +67,8 @@ export class StoreRepairs {
   facts(): SequencerFacts {
     const heights = [...(this.options.store.damaged?.keys() ?? [])].sort((a, b) => a - b);
     if (heights.length === 0) return {};
-    const more = heights.length > TOLD ? ` and ${heights.length - TOLD} more` : '';
-    return { storeDamaged: `${heights.slice(0, TOLD).join(', ')}${more}` };
+    const more = heights.length > MOST_ANNOUNCED ? ` and ${heights.length - MOST_ANNOUNCED} more` : '';
+    return { storeDamaged: `${heights.slice(0, MOST_ANNOUNCED).join(', ')}${more}` };
   }
 
   /** Ends early when a key is in doubt, and when the sequencer stops. */

@@ -35,7 +35,7 @@ export function movedTo(from: string, { code, facts: { url } }: SequencerError):
   return typeof targetOf(url, '') === 'string' || isLessPrivate(from, url) ? null : url;
 }
 
-/** Nobody on the network reads a token that is sent there. Loopback may be the near end of a tunnel. */
+/** Whether a token sent to this URL is safe from eavesdropping. Loopback may be the near end of a tunnel. */
 function isPrivate(url: string): boolean {
   if (!URL.canParse(url)) return false;
   const { protocol, hostname } = new URL(url);

@@ -19,7 +19,10 @@ export class LeaderReach {
 
   constructor(private readonly ask: (url: string) => Promise<StatusAnswer>) {}
 
-  /** Those that failed in this round and in the one before. A single miss may be a leader that has just ended. */
+  /**
+   * Returns the leaders that failed in this round and in the one before. A single miss may be a leader that has just
+   * ended.
+   */
   async round(leaders: readonly Leader[]): Promise<Unreached[]> {
     // One lane stands for all that a process leads.
     const each = [...new Map(leaders.map((one) => [one.id, one])).values()];

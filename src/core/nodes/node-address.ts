@@ -5,7 +5,7 @@ import { familyOf } from '../format/generation.js';
 import type { Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
 
-/** What a server is good for as this node. A higher one is better. */
+/** How well a server matches this node. A higher value is better. */
 type Fitness = 0 | 1 | 2 | 3 | 4;
 
 export type WhichAddress = 'listed' | 'agreed';

@@ -34,8 +34,8 @@ export interface PeerRange {
   idleMs?: number;
   /** Payload bytes kept while proving. A longer range is fetched a second time and compared with the proven hashes. */
   keepBytes?: number;
-  /** Hears the peer's own words when it refuses or ends the feed, before the error is thrown. */
-  onRefusal?(word: SequencerError): void;
+  /** Called with the peer's error when it refuses or ends the feed, before the error is thrown. */
+  onRefusal?(error: SequencerError): void;
 }
 
 const MAX_OTHER_BYTES = 64 * 1024;
@@ -232,7 +232,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     const parts: Buffer[] = [];
     let size = 0;
     let lines = 0;
-    /** Every line of a feed is an object. A page of somebody else is not read line by line. */
+    /** Every line of a feed is an object. A page from a proxy or another server is not read line by line. */
     let isFeed = response.statusCode === 200;
     for (;;) {
       expect();

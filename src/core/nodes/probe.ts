@@ -246,7 +246,7 @@ export function leaderOf(
 /** The later generation that a quorum shows (`seq cluster recover`). null: this generation continues. */
 export function recoveredTo(seen: ProbeResult, quorum: number, cluster: string): string | null {
   const later = seen.replies.flatMap((reply) => {
-    // A mark alone may come from a recovery that was broken off. Until a recovery is finished, it may still ask this
+    // A mark alone may come from a recovery that was interrupted. Until a recovery is finished, it may still ask this
     // sequencer's store.
     if (reply?.outcome !== 'accepted' || reply.value.pending !== '') return [];
     // A node that left the cluster since was a node of the later generation, too.

@@ -56,7 +56,7 @@ export interface TermEnd {
   learnt?: Configuration;
 }
 
-/** What a term warns of. A refusal that must not happen is a warning under its own word. */
+/** What a term warns of. A refusal that must not happen is a warning under its own code. */
 export type TermAlarmCode =
   'AHEAD_OF_LEADER' | 'DAMAGED_ENTRY' | 'EPOCH_ABOVE_FENCE' | 'FLOOR_MISMATCH' | 'STORE_AHEAD' | RefusalReason;
 

@@ -22,7 +22,9 @@ const MOST_MOVES = 3;
 export function peerArchive(id: string, url: string, access: PeerAccess): Archive {
   const { token, tls, limitMs } = access;
   const secrets = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
-  /** Goes on behind the last block where a drained process says that the lane is now. Later reads begin there. */
+  /**
+   * Continues after the last block, at the lane's new address as a drained process gives it. Later reads begin there.
+   */
   async function* feed(range: Omit<PeerRange, 'url'>): AsyncGenerator<CommittedBlock> {
     let { after } = range;
     for (let moves = 0; ; moves += 1) {

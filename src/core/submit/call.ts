@@ -50,7 +50,7 @@ export interface CallOptions {
   wantsResults?: boolean | undefined;
   /** What it throws ends this call, and no other. */
   onReceipts?(progress: Progress): void;
-  /** With it, the call goes on behind an item that the producer has refused. `at`: its index in the call. */
+  /** With it, the call continues after an item that the producer has refused. `at`: its index in the call. */
   onRefused?: ((at: number, reason: string) => void) | undefined;
   /** Hears of every attempt that failed. */
   onSetback?(problem: string): void;
@@ -68,7 +68,7 @@ export class Call {
   sent = 0;
   retries = 0;
   isOver = false;
-  /** An item behind one without a receipt is in the chain. */
+  /** Whether a later item is in the chain while an earlier one has no receipt. */
   hasLaterReceipt = false;
   /** The items from `done` to this index may be in the chain, and why that is not known. */
   #doubtUpTo = 0;

@@ -35,7 +35,7 @@ export class Checkpoints {
 
   constructor(private readonly binary: boolean) {}
 
-  /** The input behind `from`. Throws INPUT_CHANGED. `onResumed` is called once the beginning is checked. */
+  /** The input after `from`. Throws INPUT_CHANGED. `onResumed` is called once the beginning is checked. */
   async *skip(input: AsyncIterable<Buffer>, from: Checkpoint, onResumed: () => void): AsyncGenerator<Buffer> {
     let left = from.bytes;
     const adopt = (): void => {

@@ -117,7 +117,7 @@ export function itemChangedFault(name: string): Fault {
   };
 }
 
-/** A refusal that has no words of its own here. `steps` are those that the sequencer has named. */
+/** A refusal for which this file has no specific message. `steps` are those that the sequencer has named. */
 export function refusedFault(url: string, name: string, code: string, why: string, steps: unknown): Fault {
   const named = Array.isArray(steps) ? steps.filter((step) => typeof step === 'string').slice(0, 4) : [];
   return {

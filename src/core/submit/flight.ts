@@ -66,7 +66,10 @@ export class Flight {
     this.#stop.abort(why);
   }
 
-  /** `leads`: the sequencer was the leader. A follower is not left for its role: it forwards again by itself. */
+  /**
+   * `leads`: the sequencer was the leader. A follower is not abandoned for not leading, because it forwards again by
+   * itself.
+   */
   async answer(leads: boolean): Promise<HttpAnswer> {
     const { url, access, timing } = this.options;
     let asking: AbortController | undefined;

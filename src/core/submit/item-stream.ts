@@ -17,7 +17,7 @@ export interface StreamOptions<Item> extends Omit<CallOptions, 'onReceipts' | 'o
   onSending?(): void;
   /** `items` are those that have the receipts. */
   onReceipts(items: readonly Item[], progress: Progress): void;
-  /** With it, the stream goes on behind an item that the producer has refused. */
+  /** With it, the stream continues after an item that the producer has refused. */
   onRefused?: ((item: Item, reason: string) => void) | undefined;
 }
 

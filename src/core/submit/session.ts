@@ -32,7 +32,7 @@ export interface SessionOptions {
 
 /** The sequencer that gets the batches. */
 interface Link extends Target {
-  /** It answered for itself last time. Otherwise it forwards. */
+  /** Whether it answered as the leader last time. Otherwise it forwards. */
   leads: boolean;
   /** It takes a batch while earlier ones are in flight. */
   overlaps: boolean;

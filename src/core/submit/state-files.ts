@@ -34,7 +34,7 @@ export interface StateFile {
   path: string;
   state?: ResumeState;
   problem?: 'newer' | 'damaged';
-  /** Of which input on which chain it speaks, where that can be read. */
+  /** The input and the chain that the file is about, where that can be read. */
   names?: Pick<Run, 'cluster' | 'lane' | 'path'>;
 }
 

@@ -51,7 +51,9 @@ export interface SubmitOptions extends SequencersOptions, SessionOptions {
   /** Called with every item that has its receipt now, in order, each once. */
   onReceipts?(items: readonly RawItem[], receipts: readonly Receipt[]): void;
   wantsResults?: boolean;
-  /** Hears of receipts, with their results, and of refused items. With it, the run goes on behind a refused item. */
+  /**
+   * Called with receipts and their results, and with refused items. With it, the run continues after a refused item.
+   */
   onSettled?(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
   /** Awaited before more items go out, and at the end. */
   between?(): Promise<unknown>;

@@ -68,8 +68,11 @@ export function describeForm(form: TextForm): string {
   }
 }
 
-/** Passes everything on. It tells each form once, before the bytes that show it. */
-export async function* told(chunks: AsyncIterable<Buffer>, tell: (form: TextForm) => void): AsyncGenerator<Buffer> {
+/** Passes the input through unchanged. It reports each form once, before the bytes that show it. */
+export async function* reportingForms(
+  chunks: AsyncIterable<Buffer>,
+  tell: (form: TextForm) => void,
+): AsyncGenerator<Buffer> {
   let seen: Set<TextForm> | undefined;
   /** What stands for the text so far. The input begins as if a line had just ended. */
   let before = '\n';

@@ -54,7 +54,7 @@ export function verdictsOf(answer: HttpAnswer, count: number): Verdict[] {
   const lines = answer.body.toString('utf8').split('\n');
   if (lines.at(-1) === '') lines.pop();
   const verdicts: Verdict[] = [];
-  // Whatever the content type says: lines are receipts by what they hold.
+  // A line is recognised as a receipt by its content, whatever the content type says.
   for (const line of lines) {
     const value = verdicts.length < count ? parseObject(line) : undefined;
     const verdict = receiptOf(value, line) ?? missOf(sequencerErrorOf(value));

@@ -210,7 +210,7 @@ export class Client {
   }
 }
 
-/** Nothing was taken in. A process of many lanes says so, too, of a lane that it has not started yet or handed on. */
+/** Nothing was accepted. A process of many lanes says so, too, of a lane that it has not started yet or handed on. */
 function isRefusal({ status, body }: Extract<HttpAnswer, { outcome: 'answered' }>): boolean {
   return status === 503 || /"code":"LANE_(NOT_FOUND|MOVED)"/.test(body.toString('utf8'));
 }

@@ -32,7 +32,7 @@ export interface ItemFate {
   sentAt: number;
   answeredAt: number | null;
   /**
-   * `refused`: every answer said that nothing was taken in. `unknown`: at least one attempt has no answer, and no
+   * `refused`: every answer said that nothing was accepted. `unknown`: at least one attempt has no answer, and no
    * answer said committed.
    */
   outcome: 'committed' | 'refused' | 'unknown';

@@ -254,7 +254,8 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: str
 
 /** Exit code 0 when nothing is left to repair, 1 otherwise. */
 export function provenResult(plan: RepairPlan, violations: { total: number; first: string }): Result {
-  // Whether the streams are repaired is one question, and the exit code answers it. The verdict is that of all verbs.
+  // Whether the streams are repaired is one question, and the exit code answers it. The verdict is the same as in every
+  // other command.
   const planned = streamsVerdict(plan);
   const proven =
     planned.verdict === 'OK' && violations.total > 0

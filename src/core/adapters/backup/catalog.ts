@@ -92,7 +92,7 @@ export function isBehind(note: ChainNote, other: ChainNote | undefined): boolean
   return theirs ? !own || compareVersions(own.version, theirs.version) < 0 : false;
 }
 
-/** As `readCatalog`, for those who need a backup, or one lane of it. Throws BACKUP_NOT_FOUND (66). */
+/** As `readCatalog`, for callers that require the backup, or one lane of it, to exist. Throws BACKUP_NOT_FOUND (66). */
 export async function requireCatalog(target: BackupTarget, only?: string): Promise<Catalog> {
   const { chains, registry, damagedNotes } = await readCatalog(target);
   if (chains.length === 0) throw backupNotFound(target.name);

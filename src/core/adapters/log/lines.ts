@@ -18,7 +18,9 @@ const WANTED = /^(OK|SIGTERM|SIGINT|SIGHUP|STEPDOWN|REQUESTED|HANDOVER|STOPPED)$
 
 /** What a node says to a sequencer that loses an election, or wins it before this node has answered. */
 const ELECTION = /^(LOCK_HELD\b|its promotion was acknowledged after )/;
-/** Of a term or a re-admission. A thousand lanes that say the same of one node each have their own. */
+/**
+ * The nonce of a term or a re-admission. It differs between lanes whose lines about one node are otherwise the same.
+ */
 const NONCE = /\b[0-9a-f]{16}(?:-\d+)?\b/g;
 
 /** Their lines are debug. */

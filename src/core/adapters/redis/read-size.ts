@@ -22,7 +22,7 @@ export class ReadSize {
     return this.rate;
   }
 
-  /** What prevents whole reads; '' while they pass. */
+  /** What prevents whole reads; '' while reads succeed. */
   get trouble(): string {
     if (this.cutAt === 0) return '';
     return (
@@ -57,7 +57,7 @@ export class ReadSize {
     if (asked > 1 || bytes >= TELLING_BYTES)
       this.rate = this.rate === null ? rate : this.rate + NEWEST * (rate - this.rate);
     if (tookMs > TARGET_MS) this.most = Math.max(1, Math.floor((asked * TARGET_MS) / tookMs));
-    // What was cut is not asked for again at once: the cause may be a limit.
+    // A size that was cut off is not tried again at once: the cause may be a limit.
     else if (tookMs < TARGET_MS / 2) this.most = Math.min(MOST, this.cutAt > 1 ? this.cutAt - 1 : MOST, asked * 2);
   }
 }

@@ -6,7 +6,7 @@ import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { envelope, HttpError, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 
-/** What needs the leader, or would keep this process waiting. */
+/** The routes that need the leader, or would keep this process waiting. */
 const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|query|sync)(?:\?.*)?)$/;
 
 /** Null while the lane is led here, or by nobody that this process knows. `path`: below `/v1` of the lane. */

@@ -112,7 +112,7 @@ export interface HttpServer {
   observe(event: SeqEvent, lane?: string): void;
   /** Who waits for this process now. */
   callers(): { submissions: number; readers: number };
-  /** The time since a client's submission that was taken in got its answer. */
+  /** The time since a client's accepted submission got its answer. */
   quietMs(): number;
   /** Ends feeds, lets requests finish for closeMs, then cuts the remaining ones. */
   close(): Promise<void>;
@@ -354,7 +354,7 @@ function createApp(
   return app;
 }
 
-/** Who may call? Each of these throws its refusal. */
+/** The access checks of the routes. Each throws its refusal. */
 function guardsOf(options: HttpServerOptions, asksClients: boolean): ((request: FastifyRequest) => void)[] {
   const tokens = tokensOf(options);
   const guards = asksClients && options.tls?.clientCa !== undefined ? [requireCertificate] : [];

@@ -91,7 +91,7 @@ function howToBegin({ lane, members }: FoundLane, registry: Registry, options: M
   return (options.settings.level ?? 1) >= ANEW_LEVEL ? { isAnew: true, absent } : { isAnew: false, absent: [] };
 }
 
-/** An earlier run was broken off. Its configuration says which members it left out; without one, all must answer. */
+/** An earlier run was interrupted. Its configuration says which members it left out; without one, all must answer. */
 function howToFinish({ members, configuration }: FoundLane): Omit<MadeLane, 'how'> {
   const isLeftOut = (id: string): boolean =>
     configuration?.version.epoch === 0 && memberOf(configuration, id)?.memory === '';

@@ -121,7 +121,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
     options.step(`waiting until no sequencer announces itself in ${namesText(open)}`);
     const present = await inTurns(open, AT_ONCE, async (name) => {
       const views = memberViews(await findLane(options, name));
-      // One that stops has released its lock, and does not lead again.
+      // A sequencer that is stopping has released its lock, and does not lead again.
       const there = views.flatMap((view) => view.sequencers).filter(({ role }) => role !== 'stopping');
       return { name, ids: [...new Set(there.map(({ id }) => id))] };
     });

@@ -91,7 +91,7 @@ export async function awaitAdmission(
           ? `only a leader admits, and ${view.reason}`
           : `${view.leader!.id} leads; it may run with --no-readmit, or not reach the node`,
         changed: 'nothing',
-        // What keeps a leader away comes first: to wait longer admits nobody.
+        // The reason why nobody leads comes first: without a leader, waiting longer does not help.
         next: nobody ? view.next : [seq('status'), advice("look at the leader's log for this node")],
         retryable: true,
       });

@@ -78,7 +78,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   const warnings = await auditChange(options, {
     what: 'stepdown --revoke',
     outcome,
-    // With this field, history says that it ended the term. A lock beside a leader ends nobody's.
+    // With this field, history says that it ended the term. Freeing a lock while another sequencer leads ends no term.
     ...(view.leader === null ? { epoch: String(plan.epoch) } : {}),
     before: plan.locks.map((lock) => `${lock.node}: ${lock.owner}`).join(', '),
     after: 'no lock of these owners',

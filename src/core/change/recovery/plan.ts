@@ -493,7 +493,7 @@ function chooseChain(nodes: readonly NodeEvidence[], stores: readonly StoreEvide
     ...nodes.flatMap((node) => (node.chain === null ? [] : [{ id: node.id, chain: node.chain, store: false }])),
     ...stores.flatMap((store) => (store.chain === null ? [] : [{ id: store.id, chain: store.chain, store: true }])),
   ];
-  // Of equal ones, the one with the longest range.
+  // Among equal candidates, the one with the longest range wins.
   const best = all.sort((a, b) => {
     const [x, y] = [topOf(a.chain), topOf(b.chain)];
     return (

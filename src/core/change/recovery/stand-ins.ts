@@ -32,5 +32,5 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
     : '';
 }
 
-/** Marks of recoveries. One that was broken off has named its mark for nodes that it did not reach. */
+/** Marks of recoveries. A recovery that was interrupted has named its mark for nodes that it did not reach. */
 export const RECOVERY_NONCE = 'rec-';

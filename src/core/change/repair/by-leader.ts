@@ -22,7 +22,7 @@ const POLL_MS = 50;
 /** A request that vanished without a record is given up after this long. Its record is written before its removal. */
 const GONE_MS = 2000;
 
-/** Who is asked, in which term, and how one repair is told from another. */
+/** The leader that is asked, its term, and what identifies this repair. */
 interface Asked {
   leader: Extract<Hand, { by: 'leader' }>['leader'];
   /** Of the request. */

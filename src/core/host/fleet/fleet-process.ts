@@ -29,7 +29,7 @@ import { Start, type StartOptions } from './start.js';
 
 export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, StartOptions {
   timing: Timing;
-  /** The sequencers of its lanes are given the same one. */
+  /** Identifies this process. The sequencers of its lanes share it. */
   instance: string;
   /** Of `--lanes`. */
   pattern: string;
@@ -238,7 +238,7 @@ export class FleetProcess {
     if (drain?.token === undoToken(instance) && this.draining.aborted) this.options.drainUndone(drain.by);
   }
 
-  /** Of two that have both joined, the one that began first stays. */
+  /** If two processes with one id have both joined, the older one stays. */
   private handleDuplicate(other: Presence): void {
     if (!this.duplicates.lives(other) || (this.joined && !this.duplicates.stays(other))) return;
     this.joined = false;

@@ -16,7 +16,10 @@ export interface MovableLane {
   readonly heldSince: number;
   /** Another process is seen to lead. */
   readonly ledElsewhere: boolean;
-  /** To the first of these that could lead. `patient`: not while a node is being admitted or the members change. */
+  /**
+   * Hands the lane to the first candidate that could lead. `patient`: not while a node is being admitted or the members
+   * change.
+   */
   handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver>;
 }
 
@@ -90,7 +93,8 @@ export class Mover {
       const candidates = [...roster.order(name)].sort((a, b) => starting(a) - starting(b));
       this.note(name, seat, await sequencer.handOver(candidates, 'this process is drained', false));
     };
-    // The first hand-overs run code that has long rested, here and in the successors. Only few lanes wait for that.
+    // The first hand-overs run cold code, here and in the successors. A small first batch keeps that delay to a few
+    // lanes.
     await inTurns(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
     await inTurns(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
     return lanes.length > 0;
@@ -112,7 +116,9 @@ export class Mover {
     await pause(clock, HOST_TIMES.handOverStepMs);
   }
 
-  /** A hand-over that nobody took has cost the lane time. It is not repeated as soon as one that was not begun. */
+  /**
+   * A hand-over that no successor took has cost the lane downtime, so it is retried later than one that never began.
+   */
   private note(name: string, seat: Seat, result: HandOver): void {
     const { clock, timing, handed } = this.options;
     seat.notBefore = clock.now() + { moved: 0, kept: timing.ttlMs / 6, unconfirmed: timing.ttlMs }[result.outcome];

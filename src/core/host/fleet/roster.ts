@@ -21,7 +21,7 @@ export class Roster {
   private lanes: Lanes = new Map();
   private readonly digests = { members: '', places: '' };
   private readonly orders = new Map<string, string[]>();
-  /** By the views of a lane's last probe. A resting lane asks at every beat. */
+  /** Cached by the views of a lane's last probe, because a resting lane asks at every beat. */
   private standby = new WeakMap<readonly NodeView[], boolean>();
   /** When a process last came, went, or began to drain. */
   changedAt = 0;

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/ports.js';
 
 type Run = (done: () => void) => void;
 
-/** What is not urgent also waits while `most` slots are held that were taken within the last `ms`. */
+/** Work that is not urgent also waits while `most` slots are held that were taken within the last `ms`. */
 interface Burst {
   most: number;
   ms: number;
@@ -37,7 +37,7 @@ export class Slots {
   }
 
   private grant(): void {
-    // A slot may be given back within `run`. A thousand of these must not nest.
+    // A slot may be released inside `run`. This guard keeps a thousand such calls from recursing.
     if (this.granting) return;
     this.granting = true;
     while (this.taken < this.most) {

@@ -8,7 +8,7 @@ export interface StartOptions extends Pick<MoverOptions, 'clock' | 'timing' | 'l
 }
 
 const CALM = { utilization: 0.85, polls: 2 };
-/** A process that is never calm gets its share all the same: the others may be busier. */
+/** After this many leases a process gets its share even if it is still busy: the others may be busier. */
 const MOST_LEASES = 20;
 
 export class Start {

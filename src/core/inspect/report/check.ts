@@ -34,7 +34,7 @@ export interface Seen {
 }
 
 /**
- * Which check speaks for which finding of the one judge (inspect/view/verdict.ts). Each finding has its check, so that
+ * The check that reports each finding of `seq status` (inspect/view/verdict.ts). Each finding has its check, so that
  * `check all` never says less than `seq status`. `own`: the check has limits of its own, which the operator sets.
  */
 const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {

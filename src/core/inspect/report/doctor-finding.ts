@@ -36,7 +36,7 @@ export interface DoctorOptions {
   maxBlockBytes: number;
   /** '' or absent: the default lane. */
   lane?: string;
-  /** What the one judge says of the cluster: `seq status` says the same. */
+  /** The findings of `seq status` about the cluster. */
   judged?: readonly Finding[];
   /** What was found in other lanes on the same servers. */
   ofLanes?: readonly DoctorFinding[];

@@ -140,7 +140,9 @@ function ofEpochs(nodes: readonly CheckedNode[], lane: string): DoctorFinding[] 
     }));
 }
 
-/** Where a judge has seen all nodes, it says so itself. With --on, most of them are not examined here. */
+/**
+ * When the findings of `seq status` are given, they already cover this. With --on, most of them are not examined here.
+ */
 function ofReach(nodes: readonly CheckedNode[], { judged }: DoctorOptions): DoctorFinding[] {
   if (judged !== undefined) return [];
   const silent = nodes.filter(({ view }) => view.outcome === 'unknown');

@@ -73,7 +73,7 @@ interface Told {
 }
 
 const MAX_ANSWER_BYTES = 64 * 1024;
-/** Of one moment: the order in which it must have happened. */
+/** Steps with the same timestamp are sorted in this causal order. */
 const ORDER: TraceStep['what'][] = ['received', 'forwarded', 'proposed', 'committed', 'synced', 'answered'];
 
 export async function traceItem(options: TraceOptions): Promise<ItemTrace> {

@@ -21,7 +21,7 @@ export function commonCluster(replies: readonly NodeReply<Named>[]): string {
 /**
  * Of the generations of one cluster: the one that a quorum of the nodes shows with an intact memory, else the newest. A
  * finished recovery stands on a quorum. A higher generation on fewer nodes was written by hand, or its recovery was
- * broken off.
+ * interrupted.
  */
 export function generationThatCounts(replies: readonly NodeReply<Named>[], family: string): string {
   const shown = new Map<string, number>();

@@ -191,7 +191,10 @@ export interface ClusterView extends Judgement<ReasonCode> {
   format?: { level: number; sequencers: SequencerRelease[] };
 }
 
-/** How the processes of this cluster are started, where that is known. So all verbs that judge name one command. */
+/**
+ * How the processes of this cluster are started, where that is known. So every command with a verdict suggests the same
+ * next step.
+ */
 export type StartCommands = Pick<SummarizeOptions, 'startCommand' | 'startSequencers' | 'newId'>;
 
 export interface SummarizeOptions {

@@ -21,7 +21,10 @@ export const PASSWORD_ADVICE: NextStep = advice(
     'the context); if its password was changed by mistake, set it back there',
 );
 
-/** What to give us so that these nodes let us in: a password, the rights that each of them names, or certificates. */
+/**
+ * The steps that give this command access to these nodes: a password, the rights that each of them names, or
+ * certificates.
+ */
 export function deniedNext(denied: readonly NodeRow[]): NextStep[] {
   const steps = denied.map(({ url, error, note }) => {
     if (error?.code === 'NOAUTH') return PASSWORD_ADVICE;
@@ -49,7 +52,7 @@ function wordsOf(grant: string): string[] {
   return grant.split(' ').map((word) => word.replace(/^'(.*)'$/, '$1'));
 }
 
-/** What helps with one server that does not let us ask it. */
+/** The steps for one server that cannot be queried. */
 export function nextForServer(url: string, reply: NodeReply<unknown>): NextStep {
   if (reply.outcome !== 'refused') return reachCommand(url, reply.outcome === 'unknown' ? reply.cause : '');
   if (reply.reason === 'NOPERM') return grantOn(url, reply.detail.grant);

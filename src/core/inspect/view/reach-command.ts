@@ -15,7 +15,7 @@ export function reachCommand(url: string, note: string): NextStep {
   );
 }
 
-/** It took the connection, and let the time run out. A longer limit tells a slow one from one that hangs. */
+/** Whether the server accepted the connection and then timed out. A longer limit shows whether it is slow or hangs. */
 export function isHanging(note: string): boolean {
   return /no answer at (handshake|call)\b.*: (no answer|connecting for)/.test(note);
 }

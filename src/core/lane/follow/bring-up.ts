@@ -106,7 +106,7 @@ export class BringUp {
   private anew(): BeginAnew {
     const { store, producer, bounded } = this.options;
     const needed = neededBy(producer);
-    // A store that has begun goes on behind its head while it can.
+    // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
     const hasSnapshot = needed > 1 && needed < Infinity;
     return { needed, takes: hasSnapshot ? 'needed' : bounded ? 'stored' : 'all' };

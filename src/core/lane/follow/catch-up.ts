@@ -21,7 +21,7 @@ export interface CatchUpOptions {
   /** Base URLs, best first. */
   peers: readonly string[];
   backup?: BackedBlocks | undefined;
-  /** Absent: the store must go on behind its head. */
+  /** Absent: the store must continue from its head. */
   anew?: BeginAnew | undefined;
   token?: string;
   tls?: ClientTls;

@@ -58,7 +58,7 @@ export class Eligibility {
     this.setBack = new SetBack(options.id, options.height());
   }
 
-  /** `why`: what the nodes that would not have it lead say. */
+  /** `why`: the reasons of the nodes that would refuse its promotion. */
   judge(seen: ProbeResult, why: string): void {
     const { producer, backoff, height, trouble } = this.options;
     const quorum = this.options.quorum();
@@ -107,7 +107,7 @@ export class Eligibility {
     this.reason = reason;
   }
 
-  /** It could not lead any more, by something that the nodes do not show. The next probe judges anew. */
+  /** It cannot lead any more, for a reason that the nodes do not show. The next probe judges anew. */
   prevented(reason: string): void {
     this.could = false;
     this.reason = reason;

@@ -52,7 +52,7 @@ export interface FollowerOptions {
   onAnomaly(anomaly: LedgerAnomaly): void;
   /** Entries that are not what their hashes say, on a node that counts. */
   onDamaged(node: number, incarnation: string, why: string): void;
-  /** Reads of a node are cut off. Called once until they pass again. */
+  /** Reads of a node are cut off. Called once, and again only after a read has succeeded. */
   onCut(node: number, why: string): void;
   /** A bug, or a store that failed: following cannot go on. */
   onFailure(error: unknown): void;
@@ -275,7 +275,7 @@ export class Follower {
     this.lastProbe = seen;
     this.hints.learn(seen);
     const freeMs = untilFreeMs(seen, membership.quorum, ttlMs);
-    // A successor that has just died keeps the lane from everybody until its hand-over ends.
+    // If the named successor has just died, nobody else may promote until the hand-over expires.
     const handOverMs = Math.max(...admittedViews(seen).map((one) => one.handover?.pttlMs ?? -1));
     if (freeMs > 0) this.awaitLeaseEnd(seen, freeMs);
     else if (handOverMs >= 0) this.probeAfter(handOverMs + 1);
@@ -355,7 +355,7 @@ export class Follower {
   private readAnew(i: number, view: View): void {
     view.entries.clear();
     view.lastId = '';
-    // Its question is for another place, and may stay open for minutes.
+    // The pending read asks from another position, and may block for minutes.
     if (view.rests) void this.tail(i, this.life);
   }
 
@@ -391,7 +391,7 @@ export class Follower {
         this.forget(view);
         continue;
       }
-      // What the store has got meanwhile, from other nodes or a peer, is not read again.
+      // Blocks that the store has got meanwhile, from other nodes or a peer, are not read again.
       if (view.lastId !== '' && Number(view.lastId.split('-', 1)[0]) < this.options.head().height) view.lastId = '';
       const after = view.lastId;
       // Only an empty read shows that a single source of payloads has run dry.
@@ -403,7 +403,7 @@ export class Follower {
       if (reply.outcome !== 'accepted') {
         this.source.failed(i);
         this.tellCut(i, view);
-        // A read that is cut off again and again must not become a connection for each attempt.
+        // A read that is cut off again and again must not open a new connection for each attempt.
         const pauseMs = node.reading?.pauseMs ?? 0;
         if (pauseMs > 0) await pause(clock, pauseMs);
         if (!here()) return;
@@ -418,7 +418,8 @@ export class Follower {
         continue;
       }
       if (reply.incarnation !== view.incarnation) {
-        // Re-admitted, restarted, or another server. Nothing of it counts before a probe shows the same memory again.
+        // Re-admitted, restarted, or another server. None of its entries count until a probe shows the same memory
+        // again.
         view.admitted = false;
         if (this.watch.active && view.strange > 0) this.probeAfter(pollMs);
         view.entries.clear();

@@ -113,7 +113,7 @@ export class LeaseWatch {
     else void this.read(watch);
   }
 
-  /** One node can show that all is as it was. Anything else is read from all, and so is a node that is late. */
+  /** One node is enough to show that nothing has changed. If it shows a change or answers late, all nodes are read. */
   private readOne(watch: Watch): void {
     const { nodes, nodeTimeoutMs, schedule, clock, ttlMs, blockTimeMs, head } = this.options;
     const node = watch.turns.shift()!;

@@ -13,7 +13,7 @@ export interface LockHintsOptions {
   /** Whether this node is followed. The hints of the others are not awaited. */
   follows(node: number): boolean;
   nodes: { length: number };
-  /** The lock is gone, by every node that is followed, or by some of them a moment ago. */
+  /** Called when every followed node has reported the lock gone, or shortly after some of them have. */
   told(): void;
 }
 

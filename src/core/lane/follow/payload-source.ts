@@ -11,7 +11,7 @@ export class PayloadSource {
   private source: number | null = null;
   /** The head that the source had at the last probe. */
   private head: Height = 0;
-  /** The source that brought nothing last. It is chosen again only when there is no other. */
+  /** The last source that delivered nothing. It is chosen again only when there is no other. */
   private poor: number | null = null;
 
   constructor(private readonly mine: () => Height) {}

@@ -23,7 +23,7 @@ export class SetBack {
     private own: Height,
   ) {}
 
-  /** What this probe of q nodes does not show, although it is known. null: nothing is missing. */
+  /** The known committed block that this probe of q nodes fails to show. null: nothing is missing. */
   judge(seen: ProbeResult, mine: Height, quorum: number): Missing | null {
     // A probe is judged again when a lock has gone. It need not show what became known after it was sent.
     if (this.before?.sentAt !== seen.sentAt)

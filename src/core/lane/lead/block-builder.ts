@@ -87,7 +87,7 @@ export class BlockBuilder {
     this.resting = false;
   }
 
-  /** Something may wait for a block. A lane that rests sees to it now, not at its next beat. */
+  /** Something may wait for a block. A resting lane handles it now, not at its next beat. */
   endRest(): void {
     if (!this.resting) return;
     this.cancelTimer();

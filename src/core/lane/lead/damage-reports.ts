@@ -27,7 +27,7 @@ export class DamageReports {
     this.known = options.nodes.map(() => null);
   }
 
-  /** Raises one alarm, and tells the leader until the repair is done. */
+  /** Raises one alarm, and reports the damage to the leader until the repair is done. */
   found(node: number, incarnation: string, why: string): void {
     if (this.known[node]?.incarnation === incarnation) return;
     this.known[node] = { incarnation, why };

@@ -27,7 +27,7 @@ type Answer = (outcome: SubmitOutcome) => void;
 interface Entry {
   item: Item;
   size: number;
-  /** The store's head when it did not know the item's key. */
+  /** The store's head at the time when the item's key was found to be new. */
   newAt: Height;
   /** The number of the submission that brought it. Submissions that queue nothing have none. */
   submission: number;
@@ -52,7 +52,10 @@ interface Proposal {
 
 type Closed = { reason: 'not-leader' | 'stopping'; why: string };
 
-/** Callers whose last batch is remembered. One that is forgotten waits for its answers before it sends more. */
+/**
+ * The number of callers whose last batch is remembered. A caller that is forgotten waits for its answers before it
+ * sends more.
+ */
 const MOST_BATCHES = 256;
 
 export class Inbox {
@@ -98,7 +101,7 @@ export class Inbox {
     return this.queue.length;
   }
 
-  /** Of how many submissions the first `items` queued items are. */
+  /** The number of submissions to which the first `items` queued items belong. */
   submissionsOf(items = this.queue.length): number {
     const last = this.queue[items - 1];
     return last === undefined ? 0 : last.submission - this.queue[0]!.submission + 1;

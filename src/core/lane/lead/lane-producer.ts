@@ -42,7 +42,7 @@ export class LaneProducer {
     return `the blocks of this lane are of ${producerText(made)}, and this one is ${producerText(own)}`;
   }
 
-  /** The producer that a leader lets the nodes note. Undefined: there is nothing to note. */
+  /** The producer that a leader records on the nodes. Undefined when there is nothing to record. */
   toNote({ settings }: Configuration): string | undefined {
     const { own } = this.options;
     if (settings.producer === own) this.adopts = false;
@@ -68,7 +68,7 @@ export class LaneProducer {
   }
 }
 
-/** Which producer has made this data. '': an empty block says nothing, and nobody knows malformed data. */
+/** Which producer has made this data. '': the block is empty or its data is malformed. */
 function producerOf(data: Uint8Array): string {
   const { format } = decodeBlockData(data);
   return format === 'malformed' ? '' : AGREED_PRODUCERS[format === 'items' ? 'batch' : 'exec'];

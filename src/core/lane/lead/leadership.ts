@@ -154,7 +154,7 @@ export class Leadership {
   private async runTerm(driver: TermDriver, votes: { node: number; epoch: Epoch }[], course: Course): Promise<TermEnd> {
     const { parts } = this;
     const running = driver.run(votes);
-    // The nodes have the question already. Report the promotion while they answer.
+    // The promotion has already been sent to the nodes. Report the promotion while they answer.
     if (!course.led) parts.promoting();
     if (parts.stopping()) driver.stepdown('STOPPED', 'this sequencer is stopping');
     const end = await running;

@@ -4,7 +4,7 @@
 import type { NodePort } from '../../base/ports.js';
 import type { NodeReply } from '../../protocol/types.js';
 
-/** Bytes per ms: 50 MB/s, and what the slowest link is taken for. */
+/** The bounds of the estimated rate, in bytes per ms. The upper one is 50 MB/s. */
 const FASTEST = 50_000;
 const SLOWEST = 100;
 /** Smaller calls say nothing of the rate. */

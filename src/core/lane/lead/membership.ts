@@ -35,7 +35,7 @@ export interface MembershipOptions {
   open?: (member: { id: string; url: string }) => Promise<NodePort>;
   /** Another set of ids counts now. */
   changed?(): void;
-  /** Told of the configuration that counts, whether or not it is new. */
+  /** Called with the configuration in force, whether or not it is new. */
   took?(configuration: Configuration | null): void;
   /** A member was opened. */
   opened?(id: string): void;
@@ -197,7 +197,7 @@ export class Membership {
   }
 }
 
-/** A server that has left may be the only one in a list that knows who came. */
+/** A removed server may be the only listed one that knows the new members. */
 function isWitness(view: NodeView, cluster: string): boolean {
   if (isRetired(view)) return clusterNamed(view.cluster) === cluster && whyStray(view.config, view.epoch) === '';
   return view.cluster === cluster && view.admission !== 'foreign';

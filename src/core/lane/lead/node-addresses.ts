@@ -60,7 +60,7 @@ export class NodeAddresses {
     if (!isListed) this.told.delete(port.id);
     else if (here.outcome !== 'accepted') this.tell(port.id, there, { listed, agreed: member.url });
     const better = whichAddress(member, this.options.cluster, shown) === 'listed' ? listed : member.url;
-    // It was moved meanwhile, or another address was agreed: what was asked says nothing of that.
+    // It was moved meanwhile, or another address was agreed: the answers are out of date.
     if (this.stopped || better === url || port.url !== url || this.isPast(member)) return;
     port.moveTo?.(better);
     const why = `it is asked at ${better}: ${url} does not show the memory that counts as ${port.id}`;

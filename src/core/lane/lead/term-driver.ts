@@ -122,7 +122,7 @@ export class TermDriver {
     this.feed({ type: 'tick', now: this.clock.now() });
   }
 
-  /** Nodes are opened at any time. The term has one more then, the last one. */
+  /** Nodes are opened at any time. Each is appended to the term's nodes. */
   private takeOpened(): void {
     const { state } = this;
     if (state.nodes.length === this.nodes.length) return;

@@ -14,7 +14,7 @@ import { SharedTail } from './tail.js';
  * one lane, a burst of takeovers would look like a server that hangs.
  */
 const LEAST_LIMIT_MS = 500;
-/** What keeps a lease does not wait behind probes. */
+/** Calls that keep a lease alive do not wait behind probes. */
 const LEASE_SCRIPTS: ReadonlySet<ScriptName> = new Set([
   'promote_leader',
   'claim',

@@ -9,7 +9,10 @@ import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
 
 /** From a part of a millisecond to some seconds: commits, syncs of the store, requests, phases of a takeover. */
 const BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-/** What is noted for later is bounded: a follower that catches up outruns its store, and nobody may ever scrape. */
+/**
+ * The number of pending observations is bounded: a follower that catches up outruns its store, and nobody may ever
+ * scrape.
+ */
 const MOST_NOTED = 1024;
 
 export interface MetricsOptions {
