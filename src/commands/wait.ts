@@ -19,8 +19,8 @@ export default class Wait extends SeqCommand {
     'leader: somebody leads. height=H: H is committed. follower=ID: that sequencer follows, is ready ' +
       'and at most one block behind. healthy: status is OK. restart-safe: the next node may be ' +
       "restarted. epoch>E: the leader's epoch is above E.",
-    'Succeeds at once if the condition is already met. Exits 1 if it is not met within --timeout (10s); nodes ' +
-      'that do not answer count as not met yet.',
+    'Succeeds at once if the condition is already met. Exits 1 if it is not met within --timeout (10s). Nodes ' +
+      'that do not answer are no error: the command keeps waiting.',
     'With --lanes the condition must hold in every open lane that matches. healthy and restart-safe cover all ' +
       'lanes.',
   ].join('\n');

@@ -26,7 +26,8 @@ export default class ServicePrint extends SeqCommand {
   static override summary =
     'Print a systemd unit, a Compose file or Kubernetes manifests for sequencers of this cluster';
   static override description = [
-    'Made from the context in use: nodes, lane, timing, keep, backup, user, HTTP, and where the secrets are.',
+    'The output is made from the current context: nodes, lane, timing, keep, backup, user, HTTP, and where the ' +
+      'secrets are.',
     'Secrets are named, never printed: systemd loads them as credentials, containers get them as files.',
     'A command after -- is the exec producer, or with --apply the state machine, as in seq run.',
     'The unit is for the host where it is printed. docs/DEPLOYING.md goes through each of the three.',
@@ -43,12 +44,16 @@ export default class ServicePrint extends SeqCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'each process runs every lane that fits',
+      description: 'each process runs every lane that matches',
     }),
-    http: Flags.string({ helpValue: 'HOST:PORT', description: 'where it serves (127.0.0.1:7070)' }),
-    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'bearer tokens, on the host' }),
+    http: Flags.string({ helpValue: 'HOST:PORT', description: 'address of the HTTP server (127.0.0.1:7070)' }),
+    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'file of bearer tokens, on the host' }),
     'http-cert': Flags.string({ helpValue: 'FILE', dependsOn: ['http-key'], description: 'certificate, on the host' }),
-    'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'its key, on the host' }),
+    'http-key': Flags.string({
+      helpValue: 'FILE',
+      dependsOn: ['http-cert'],
+      description: 'private key of that certificate, on the host',
+    }),
     'http-ca': Flags.string({ helpValue: 'FILE', description: "authority of the other sequencers' certificates" }),
     'http-client-ca': Flags.string({
       helpValue: 'FILE',
@@ -60,7 +65,7 @@ export default class ServicePrint extends SeqCommand {
       helpValue: 'IMAGE',
       description: "containers: image, as the checkout's Dockerfile builds it",
     }),
-    sequencers: positiveFlag({ description: 'containers: how many (compose 2, kubernetes 3)' }),
+    sequencers: positiveFlag({ description: 'containers: number of sequencers (compose 2, kubernetes 3)' }),
     namespace: Flags.string({ default: 'default', helpValue: 'NAME', description: 'kubernetes: namespace' }),
     'node-labels': Flags.string({
       helpValue: 'KEY=VALUE',

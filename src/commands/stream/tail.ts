@@ -16,8 +16,8 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class StreamTail extends SeqCommand {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
-    'Blocks are read from a quorum of nodes: nothing is printed before it is committed. Older blocks than the ' +
-      'nodes retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
+    'Blocks are read from a quorum of nodes: nothing is printed before it is committed. Blocks that the nodes ' +
+      'no longer retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
       'their hash chain is verified up to a block that the nodes prove.',
     'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, anything else as ' +
       "base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +

@@ -1,7 +1,7 @@
 // Keeps the nodes of a long read in step with the configuration. It begins with those that were opened for it. When the
 // nodes show a later configuration, new members are opened, removed ones are asked no more, and a replaced one is asked
-// at its new address (docs/PROTOCOL.md section 8). Nodes that were opened here are closed by the code that supplied the
-// function that opens them.
+// at its new address (docs/PROTOCOL.md section 8). The caller supplies the function that opens nodes, and also closes
+// them.
 import type { NodePort } from '../base/ports.js';
 import { compareVersions, memberOf, type Configuration } from '../protocol/configuration.js';
 
