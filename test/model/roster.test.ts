@@ -54,7 +54,7 @@ const MUTANTS: Record<string, Partial<Rules>> = {
     },
   },
   'another store than the highest recovers': { recovererOf: (_, answers) => [...answers.keys()].sort()[0]! },
-  'an answer is posted before it is synced': { syncsAnswer: false },
+  'what a store has given up does not survive its crash': { syncsAnswer: false },
   'a copy of a store speaks for the original': { copyIsNew: false },
   'a store that has left comes back as a member': { returnIsJoining: false },
   'the blocks of a store that has left are not asked for': { keepsLeast: false },

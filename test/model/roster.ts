@@ -69,7 +69,10 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     const stores = new Map([[id, { name: id, host: '', dir: '' }]]);
     return { id, joined: false, round, roster: rules.merged(roster, { stores }) };
   };
-  const keep = (store: Store, next: Membership): void => void (store.own = store.disk = next);
+  const keep = (store: Store, next: Membership): void => {
+    store.own = next;
+    store.disk = rules.syncsAnswer ? next : { ...next, roster: { ...next.roster, givenUp: new Map() } };
+  };
   const fresh = (): Store => {
     const own = newcomer({ round: 1, roster: { ...shipped.EMPTY_ROSTER, switched: 1 } });
     return { own, disk: own, chains: new Map(), at: sets[0]! };
@@ -117,8 +120,7 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     const called = prng.chance(0.8) ? calls.at(-1) : calls.at(-2);
     const next = called && called.id !== store.share?.call.id && rules.answering(store.own, called);
     if (!next) return;
-    store.own = next;
-    if (rules.syncsAnswer) store.disk = next;
+    keep(store, next);
     const headOf = (lane: string) => ({
       cluster: '',
       height: store.chains.get(lane)?.length ?? 0,
