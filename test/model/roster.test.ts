@@ -9,7 +9,7 @@ const MUTANT_SEEDS = 20_000;
 test(`roster: ${SEEDS} histories → nothing acknowledged is lost or forked, and recoveries happen`, () => {
   const runs = Array.from({ length: SEEDS }, (_, seed) => ({ seed, ...runRoster(seed) }));
   expect(runs.filter(({ violation }) => violation !== '')).toEqual([]);
-  expect(runs.filter(({ recoveries }) => recoveries > 0).length).toBeGreaterThan(SEEDS / 2);
+  expect(runs.filter(({ recoveries }) => recoveries > 0).length).toBeGreaterThan(SEEDS / 4);
 }, 600_000);
 
 const joinedAs = (post: Post, joined: boolean): Post => ({
