@@ -2,7 +2,7 @@
 // SEQ_SEEDS=… sets the number of seeds.
 import { expect, test } from 'vitest';
 import type { LockMutant } from '../support/memory-locks.js';
-import { exploreLocks, removeNodesOfLease } from './locks.js';
+import { exploreLocks, pauseMachine, removeNodesOfLease } from './locks.js';
 
 const SEEDS = Number(process.env['SEQ_SEEDS'] ?? 8);
 const LIMIT_MS = 60_000 + SEEDS * 5000;
@@ -45,3 +45,8 @@ test.each([3, 5])('locks: two of %i nodes are removed, both with the lease → n
       expect.stringMatching(/^I14:/),
     ]);
 });
+
+test.each(['holds', 'has ended'] as const)(
+  "locks: the holder's machine was paused with its clock, and a successor %s → lost at the first renewal",
+  async (successor) => expect(await pauseMachine(successor)).toBe(true),
+);

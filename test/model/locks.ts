@@ -1,7 +1,7 @@
 // The model of `seq lock`: the shipped lease and a real sequencer on the in-memory nodes, in virtual time. A seed draws
 // what each contender can reach, delays, deaths, restarts of nodes and changes of the members. The checks are I14 and
 // I15 (docs/PROTOCOL.md section 13), and that a lock is granted again once the faults are over.
-import type { NodePort, Random } from '../../src/core/base/ports.js';
+import type { Clock, NodePort, Random } from '../../src/core/base/ports.js';
 import { acquire, Lease } from '../../src/core/lock/lease.js';
 import { LockNodes } from '../../src/core/lock/lock-nodes.js';
 import { keepLocks } from '../../src/core/nodes/keep-locks.js';
@@ -69,6 +69,29 @@ export async function removeNodesOfLease(nodes: number, mutant: LockMutant = {})
   return world.outcome;
 }
 
+/**
+ * A holder's machine is paused together with its clock, for two leases. Says whether the holder knows of its loss one
+ * renewal after it has woken, and long before its own clock would tell it.
+ */
+export async function pauseMachine(successor: 'holds' | 'has ended'): Promise<boolean> {
+  const world = new LockWorld(seededRandom(1), { withoutClocks: false, nodes: 3 });
+  const { clock } = world;
+  await world.until(() => world.leader() !== undefined, 10_000, 'a leader');
+  let pausedMs = 0;
+  const own = ({
+    now: () => clock.now() - pausedMs,
+    after: (ms: number, run: () => void) => clock.after(ms, run),
+  }) as Clock;
+  const [lease] = await Promise.all([world.tryLock('c1', 20_000, own), clock.advance(1000)]);
+  await clock.advance(40_000);
+  const [next] = await Promise.all([world.tryLock('c2', 20_000), clock.advance(1000)]);
+  if (successor === 'has ended') await Promise.all([next!.release(), clock.advance(1000)]);
+  pausedMs = 41_000;
+  void lease!.keep(world.over.signal, () => undefined);
+  await clock.advance(5000);
+  return own.now() >= lease!.deadlines.stopAt;
+}
+
 class LockWorld extends VirtualCluster {
   readonly outcome: LockOutcome = { violations: [], grants: 0, changes: 0 };
   readonly over = new AbortController();
@@ -104,8 +127,8 @@ class LockWorld extends VirtualCluster {
   }
 
   /** Waits for the lock for some seconds. */
-  async tryLock(who: string, ttlMs: number): Promise<Lease | null> {
-    const { clock, random } = this;
+  async tryLock(who: string, ttlMs: number, clock: Clock = this.clock): Promise<Lease | null> {
+    const { random } = this;
     const { signal } = this.over;
     const nodes = new LockNodes({
       nodes: this.members.map((server) => this.portOf(who, server)),

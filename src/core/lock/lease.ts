@@ -7,6 +7,7 @@ import { pause } from '../nodes/pause.js';
 import {
   agreedAmong,
   fenceOfLease,
+  hasLapsed,
   leaseTimes,
   NO_FENCE,
   prospectOf,
@@ -112,7 +113,7 @@ async function take(options: LeaseOptions): Promise<Lease | Obstacle> {
     const granted = taken.nodes.map(({ id }) => id);
     answers = await nodes.ask({ ...call, step: 'confirm', fence }, hasQuorum, granted);
     if (hasQuorum(answers) && clock.now() - sentAt < leaseTimes(ttlMs).stopMs / 2)
-      return new Lease(options, owner, fence, sentAt);
+      return new Lease(options, owner, fence, sentAt, answers);
   }
   await nodes.ask({ ...call, step: 'free', fence: NO_FENCE }, () => true);
   const holder = holderIn(answers);
@@ -134,6 +135,8 @@ export class Lease {
     readonly owner: Owner,
     readonly fence: string,
     private renewedAt: number,
+    /** The answers to the last call that a quorum accepted. */
+    private accepted: NodeAnswer<LockNodeFacts>[],
   ) {}
 
   /** By the clock's `now`: when the work must be asked to end, and when it must be dead. */
@@ -142,21 +145,26 @@ export class Lease {
     return { stopAt: this.renewedAt + stopMs, killAt: this.renewedAt + killMs };
   }
 
-  /** Renews until `done` is aborted, or until the lease is lost: `stopAt` has passed without a renewal. */
-  async keep(done: AbortSignal, renewed: () => void): Promise<void> {
+  /** Renews until `done` is aborted, or until the lease is lost, which `stopAt` shows. `moved`: the deadlines have. */
+  async keep(done: AbortSignal, moved: () => void): Promise<void> {
     const { clock, ttlMs } = this.options;
-    const { renewMs } = leaseTimes(ttlMs);
+    const { renewMs, stopMs } = leaseTimes(ttlMs);
     const isOver = (): boolean => done.aborted || clock.now() >= this.deadlines.stopAt;
     for (let nextAt = this.renewedAt + renewMs; ;) {
       await pause(clock, Math.max(0, nextAt - clock.now()), done);
       if (isOver()) return;
       const sentAt = clock.now();
-      const answers = await this.send('renew');
+      // One node whose clock has stepped proves nothing, so the others are waited for then.
+      const answers = await this.send('renew', (some) => hasQuorum(some) && !hasLapsed(this.accepted, some, ttlMs));
       // A renewal takes a free lock, too. That is safe only if the lease has lasted until a quorum accepted it.
       if (isOver()) return;
+      if (hasLapsed(this.accepted, answers, ttlMs)) {
+        [this.renewedAt, this.refusals] = [clock.now() - stopMs, hasQuorum(answers) ? [] : answers];
+        return moved();
+      }
       if (hasQuorum(answers)) {
-        [this.renewedAt, this.refusals, nextAt] = [sentAt, [], sentAt + renewMs];
-        renewed();
+        [this.renewedAt, this.accepted, this.refusals, nextAt] = [sentAt, answers, [], sentAt + renewMs];
+        moved();
       } else [this.refusals, nextAt] = [answers, clock.now() + Math.max(RETRY_MS, renewMs / 10)];
     }
   }
@@ -166,8 +174,8 @@ export class Lease {
     return hasQuorum(await this.send('free'));
   }
 
-  private send(step: LockStep): Promise<NodeAnswer<LockNodeFacts>[]> {
+  private send(step: LockStep, enough = hasQuorum): Promise<NodeAnswer<LockNodeFacts>[]> {
     const { name, ttlMs, nodes } = this.options;
-    return nodes.ask({ script: 'hold_lock', step, name, owner: this.owner, fence: this.fence, ttlMs }, hasQuorum);
+    return nodes.ask({ script: 'hold_lock', step, name, owner: this.owner, fence: this.fence, ttlMs }, enough);
   }
 }

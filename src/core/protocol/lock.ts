@@ -123,6 +123,24 @@ function byOwner(leases: readonly LockLease[]): { lease: LockLease; copies: numb
   );
 }
 
+/**
+ * True when the nodes show that a lease ended between two renewals, although the holder's clock says otherwise: its
+ * machine was paused together with that clock. Another holder may have come and gone. `before`: the last renewal that
+ * counted.
+ */
+export function hasLapsed(
+  before: readonly NodeAnswer<LockNodeFacts>[],
+  answers: readonly NodeAnswer<LockNodeFacts>[],
+  ttlMs: number,
+): boolean {
+  const taken = answers.filter(({ reply }) => reply.outcome === 'refused' && reply.reason === 'LOCK_HELD');
+  const gapsMs = answers.flatMap(({ id, reply }) => {
+    const last = before.find((one) => one.id === id)?.reply;
+    return reply.outcome === 'accepted' && last?.outcome === 'accepted' ? reply.value.timeMs - last.value.timeMs : [];
+  });
+  return taken.length > answers.length / 2 || (gapsMs.length > 0 && gapsMs.every((gapMs) => gapMs >= ttlMs));
+}
+
 /** The times of a lease, counted from the start of the last call that a quorum accepted. */
 export function leaseTimes(ttlMs: number): { renewMs: number; stopMs: number; killMs: number } {
   return { renewMs: ttlMs * 0.2, stopMs: ttlMs * 0.75, killMs: ttlMs * 0.9 };
