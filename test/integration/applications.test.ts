@@ -183,6 +183,8 @@ test('the shell, and bad input over HTTP → clear errors, and nothing is lost',
     const cases: [path: string, body: string, status: number, code: string][] = [
       ['/v1/query', 'count', 400, 'MALFORMED'],
       ['/v1/query', '', 400, 'MALFORMED'],
+      ['/v1/query', `${'['.repeat(61)}${']'.repeat(61)}`, 400, 'MALFORMED'],
+      ['/v1/query', '9'.repeat(1001), 400, 'MALFORMED'],
       ['/v1/query?after=-1', '1', 400, 'MALFORMED'],
       ['/v1/query', `"${'x'.repeat(1024 * 1024)}"`, 413, 'BODY_TOO_LARGE'],
       ['/v1/query?chain=other/', '1', 421, 'WRONG_CLUSTER'],

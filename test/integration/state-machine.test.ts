@@ -45,6 +45,8 @@ async function start(host = hostOf(), options: Partial<MachineOptions> = {}, bef
     ready: () => until(() => expect(machine.ready()).toEqual({ ready: true })),
     ask: (query: unknown) => machine.query(JSON.stringify(query), store.head().height, LIMIT_MS),
     resultAt: async (height: number) => (await machine.results([{ height, index: 0 }], LIMIT_MS))[0],
+    /** Does not wait for the child. */
+    append: async (item: string) => void producer.committed(await append(batch(item))),
     async commit(...items: string[]) {
       const block = await append(batch(...items));
       await producer.committed(block);
@@ -107,6 +109,22 @@ test('apply: results that cannot be used → unknown with the reason, and the ch
   expect([lane.failures, lane.warnings.length]).toEqual([[], 3]);
 });
 
+test('apply: a result is NaN, as Python writes it → unknown, and the lane goes on', async () => {
+  const lane = await start();
+  await lane.ready();
+  expect((await lane.commit('NaN')).results).toEqual([unknown(/not JSON/)]);
+  expect([(await lane.commit('a')).results, lane.failures]).toEqual([[{ json: '{"count":2,"item":"a"}' }], []]);
+});
+
+test('apply: the state is in doubt → it gives no result, and has them again afterwards', async () => {
+  const lane = await start();
+  const { results } = await lane.commit('a');
+  lane.machine.replica.doubt('no majority');
+  expect([await lane.resultAt(1), await lane.machine.includes(1, 0)]).toEqual([unknown(/no majority/), 'no majority']);
+  lane.machine.replica.doubt('');
+  expect(await lane.resultAt(1)).toEqual(results[0]);
+});
+
 test('apply: the child is killed and gives another result the second time → the first one stays', async () => {
   const lane = await start();
   await lane.ready();
@@ -158,6 +176,43 @@ test("query: it hangs the child of two lanes → one new child, and the other la
   expect(outcomes.map(({ outcome }) => outcome)).toEqual(['failed', 'down']);
   expect(b.failures).toEqual([expect.stringContaining('hangs at a query of lane a')]);
   await b.ready();
+});
+
+async function lanesOfOneChild(count: number, options: Partial<MachineOptions> = {}) {
+  const host = hostOf({}, true);
+  const laneOf = (_: unknown, at: number) => start(host, { identity: { cluster: 'c1.1', lane: `l${at}` }, ...options });
+  const lanes = await Promise.all(Array.from({ length: count }, laneOf));
+  await Promise.all(lanes.map((lane) => lane.ready()));
+  return lanes;
+}
+
+test.each([
+  ['work 1500', 'answered'],
+  ['crash', 'down'],
+])("query: it waits behind another lane's item %s → it is not blamed", async (item, outcome) => {
+  const [a, b] = await lanesOfOneChild(2, { answerMs: 1000 });
+  await a!.append(item);
+  expect(await b!.ask('count')).toMatchObject({ outcome });
+});
+
+test('query: a burst of slow ones is ahead of a block → the child has its whole time for the block', async () => {
+  const lane = await start(hostOf(), { ackMs: 1200 });
+  await lane.ready();
+  await Promise.all(Array.from({ length: 500 }, () => lane.ask('count')));
+  const burst = Array.from({ length: 16 }, () => lane.ask('work 120'));
+  await lane.commit('a');
+  expect([new Set((await Promise.all(burst)).map(({ outcome }) => outcome)), lane.failures]).toEqual([
+    new Set(['answered']),
+    [],
+  ]);
+});
+
+test('query: 50 lanes of one child ask at once → a block waits for 32 of them', async () => {
+  const lanes = await lanesOfOneChild(50);
+  const asked = lanes.map((lane) => lane.ask('slow'));
+  await lanes.at(-1)!.commit('a');
+  const counts = (await Promise.all(asked)).map((outcome) => (answerOf(outcome) as { count: number }).count);
+  expect(counts).toEqual([...Array<number>(49).fill(0), 1]);
 });
 
 test('query: many slow ones wait → a block overtakes them', async () => {

@@ -15,6 +15,7 @@ type Bug = (balances: Map<string, number>, height: number) => void;
 class Ledger {
   readonly digests: string[] = [''];
   distrusted = '';
+  doubted = '';
   bug: Bug = () => {};
   private readonly balances = new Map<string, number>();
   private watcher: ChildWatcher | undefined;
@@ -25,6 +26,7 @@ class Ledger {
       watch: (watcher) => (this.watcher = watcher),
       snapshot: () => Promise.reject(new Error('it takes none')),
       distrust: (why) => (this.distrusted = why),
+      doubt: (why) => (this.doubted = why),
     };
     return {
       ...batchProducer({ maxBlockBytes: 64 * 1024 }),
@@ -119,6 +121,7 @@ test('no majority → the leader goes on and may lead again; the other does not 
   await cluster.clock.advance(5000);
   expect(a.events.filter(({ type }) => type === 'leadership-ended')).toEqual([]);
   expect([ledger('a').distrusted, ledger('b').distrusted]).toEqual(['', '']);
+  expect([ledger('a').doubted, ledger('b').doubted]).toEqual(['', expect.stringContaining('no majority')]);
   for (const node of a.nodes) node.setCut(true);
   await cluster.clock.advance(20_000);
   expect(cluster.leader()).toBeUndefined();

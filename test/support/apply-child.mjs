@@ -3,14 +3,18 @@
 import { createInterface } from 'node:readline';
 
 const { features = ['query'], opened = 0, silent = false } = JSON.parse(process.argv[2] ?? '{}');
-const withWideNumbers = (json) => json.replaceAll('"2^63-1"', '9223372036854775807');
+const withWideNumbers = (json) => json.replaceAll('"2^63-1"', '9223372036854775807').replaceAll('"NaN"', 'NaN');
 const say = (message) => process.stdout.write(`${withWideNumbers(JSON.stringify(message))}\n`);
 const text = (base64) => Buffer.from(base64, 'base64').toString();
 const SIZES = { large: 70_000, medium: 60_000, larger: 5_000_000, huge: 20_000_000 };
 const lanes = new Map();
+/** The item or query "work 300" blocks the child for 300 ms. */
+const work = (order) => /^work /.test(order) && Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, +order.slice(5));
 
 function resultOf(state, item) {
   state.count += 1;
+  work(item);
+  if (item === 'crash') process.exit(4);
   if (item === 'pid') return process.pid;
   return Object.hasOwn(SIZES, item) ? 'x'.repeat(SIZES[item]) : { count: state.count, item };
 }
@@ -19,6 +23,7 @@ function answerOf(state, query, line) {
   if (String(query).startsWith('crash')) process.exit(3);
   if (query === 'hang') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   if (query === 'slow') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  if (typeof query === 'string') work(query);
   if (query === 'pid') return process.pid;
   if (query === 'heard') return state.heard;
   if (Array.isArray(query)) return line;

@@ -108,4 +108,6 @@ export interface ChildState {
   reopen(why: string): void;
   /** While there is a reason, this state gives no results and no answers. '' ends that. */
   distrust(why: string): void;
+  /** While there is a reason, this state may not be the leader's. It keeps its results, but gives none. */
+  doubt(why: string): void;
 }

@@ -19,6 +19,8 @@ export type QueryOutcome =
 export interface StateMachine {
   /** Its snapshots and digests. */
   readonly replica?: ChildState;
+  /** Why this state may differ from the one that gives the results, so that no read of it is linearizable; or ''. */
+  readonly doubted: string;
   /** One for each place. It waits up to `limitMs` for blocks that are not applied yet. */
   results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]>;
   /** Waits until the state includes this block. '' then, and otherwise why it does not. */

@@ -2,6 +2,7 @@
 // The text must be valid JSON: callers have parsed it before.
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+const [ZERO, NINE] = [0x30, 0x39];
 const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 /** The elements of an array. Of an object: its names and values in turns. */
@@ -12,7 +13,7 @@ export function partsOf(text: string): string[] {
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) {
-      for (at++; at < text.length && text.charCodeAt(at) !== QUOTE; at++) if (text.charCodeAt(at) === BACKSLASH) at++;
+      at = endOfString(text, at);
     } else if (code === OPEN_LIST || code === OPEN_OBJECT) {
       if (++depth === 1) from = at + 1;
     } else if (code === CLOSE_LIST || code === CLOSE_OBJECT ? --depth === 0 : depth === 1 && isSeparator(code)) {
@@ -29,6 +30,27 @@ export function fieldOf(text: string, name: string): string | undefined {
   const parts = partsOf(text);
   for (let at = parts.length - 2; at >= 0; at -= 2) if (JSON.parse(parts[at]!) === name) return parts[at + 1];
   return undefined;
+}
+
+/** How deeply its arrays and objects are nested, and the longest run of digits in its numbers. */
+export function extentOf(text: string): { depth: number; digits: number } {
+  const most = { depth: 0, digits: 0 };
+  for (let at = 0, depth = 0, digits = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    digits = code >= ZERO && code <= NINE ? digits + 1 : 0;
+    if (code === QUOTE) at = endOfString(text, at);
+    else if (code === OPEN_LIST || code === OPEN_OBJECT) most.depth = Math.max(most.depth, ++depth);
+    else if (code === CLOSE_LIST || code === CLOSE_OBJECT) depth--;
+    else most.digits = Math.max(most.digits, digits);
+  }
+  return most;
+}
+
+/** From the index of a string's opening quote to that of its closing one. */
+function endOfString(text: string, from: number): number {
+  let at = from + 1;
+  for (; at < text.length && text.charCodeAt(at) !== QUOTE; at++) if (text.charCodeAt(at) === BACKSLASH) at++;
+  return at;
 }
 
 function isSeparator(code: number): boolean {

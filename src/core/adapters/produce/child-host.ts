@@ -4,6 +4,8 @@
 import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine } from './child-messages.js';
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';
+import { OwedReplies } from './owed-replies.js';
+import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
 
 export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'env' | 'cwd' | 'clock' | 'log'> {
@@ -48,8 +50,7 @@ interface Run {
   opening: Map<string, boolean>;
   /** Lanes whose `open` was sent after the last line of the child. */
   unheard: Set<string>;
-  /** The unanswered `produce` and `query` messages, the oldest first: the lane of each, by `questionOf`. */
-  asked: Map<string, string>;
+  owed: OwedReplies;
 }
 
 /** Space in a line for everything except the base64 of the block's data. */
@@ -63,6 +64,7 @@ const LEAST_LIFE_MS = 1000;
 
 export class ChildHost {
   readonly resultMemory = new ResultMemory();
+  readonly queryPipe = new QueryPipe();
   /** The lanes whose snapshot the child is writing. It may answer for no lane meanwhile. */
   readonly snapshotting = new Set<object>();
   private run: Run | null = null;
@@ -88,8 +90,9 @@ export class ChildHost {
   send({ lane }: Session, message: SeqMessage): boolean {
     const { run } = this;
     if (run?.protocol == null || run.ending) return true;
-    if (message.type === 'produce') run.asked.set(questionOf(lane), lane);
-    if (message.type === 'query') run.asked.set(questionOf(lane, message.id), lane);
+    const { type } = message;
+    if (type === 'open' || type === 'committed' || type === 'produce') run.owed.asked(lane, type);
+    if (type === 'query') run.owed.asked(lane, type, message.id);
     const line = lineOf(message, run.protocol, lane);
     return line === '' || run.child.send(line);
   }
@@ -100,19 +103,26 @@ export class ChildHost {
   }
 
   /**
-   * The child owes an older answer than the one to this lane's `produce`, or to its query with this id. If the child
+   * The child owes an older reply than the one to this lane's `produce`, or to its query with this id. If the child
    * fails now, those items or that query are not suspected.
    */
   isBehindOthers({ lane }: Session, queryId?: number): boolean {
-    const question = questionOf(lane, queryId);
-    const [oldest] = this.run?.asked.keys() ?? [];
-    return this.run?.asked.has(question) === true && oldest !== question;
+    const owed = this.run?.owed;
+    if (queryId === undefined) return owed?.isBehind(['produce', 'query'], lane, 'produce') ?? false;
+    return owed?.isBehind(['open', 'committed', 'produce', 'query'], lane, 'query', queryId) ?? false;
+  }
+
+  /** When the child last got done with its oldest message or a snapshot, and when with a query that was the oldest. */
+  get progress(): Pick<OwedReplies, 'advancedAt' | 'answeredAt'> {
+    return this.run?.owed ?? { advancedAt: -Infinity, answeredAt: -Infinity };
   }
 
   /** Resolves when the session has ended; after the last one, when the child is gone. */
   async close(session: Session, how: 'failed' | 'hung' | 'done'): Promise<void> {
     const { run } = this;
     const { lane } = session;
+    // Also for a lane that had failed before: no `opened` will ever say that the child is done with its messages.
+    if (how === 'done' && (run?.sessions.get(lane) ?? session) === session) run?.owed.forget(lane);
     if (this.waiting.delete(session)) {
       if (this.waiting.size === 0) this.cancelStart();
       return session.ended();
@@ -126,7 +136,6 @@ export class ChildHost {
     if (run.ending) return run.child.end();
     this.send(session, { type: 'close' });
     run.sessions.delete(lane);
-    if (how === 'done') forgetQuestions(run, lane);
     session.ended();
   }
 
@@ -174,8 +183,8 @@ export class ChildHost {
     );
     child.onDrain(() => run.sessions.forEach((session) => session.drained()));
     const run: Run = {
-      ...{ child, protocol: null, ending: false, opening: new Map(), unheard: new Set(), asked: new Map() },
-      ...{ features: [], heardAt: this.options.clock.now() },
+      ...{ child, protocol: null, ending: false, opening: new Map(), unheard: new Set() },
+      ...{ features: [], heardAt: this.options.clock.now(), owed: new OwedReplies(this.options.clock) },
       sessions: new Map(sessions.map((session) => [session.lane, session])),
     };
     return run;
@@ -192,11 +201,13 @@ export class ChildHost {
       const when = run.protocol === null ? 'before its hello' : 'without a lane that was opened';
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
-    if (message.type === 'block') run.asked.delete(questionOf(lane));
-    if (message.type === 'answer') run.asked.delete(questionOf(lane, message.id));
+    if (message.type === 'ack') run.owed.replied(lane, 'committed');
+    if (message.type === 'block') run.owed.replied(lane, 'produce');
+    if (message.type === 'answer') run.owed.replied(lane, 'query', message.id);
+    if (message.type === 'snapshotted') run.owed.advancedAt = run.heardAt;
     const isReply = message.type !== 'opened' && message.type !== 'failed' && message.type !== 'garbage';
     if (opening && isReply) return;
-    if (!isReply) forgetQuestions(run, lane);
+    if (!isReply) run.owed.forget(lane);
     if (message.type === 'opened') run.opening.set(lane, false);
     run.sessions.get(lane)?.hear(message);
   }
@@ -235,13 +246,4 @@ export class ChildHost {
     void run.child.end();
     for (const session of run.sessions.values()) session.broken(why);
   }
-}
-
-/** Names the one `produce` of a lane, or one of its queries. */
-function questionOf(lane: string, queryId?: number): string {
-  return `${queryId ?? 'produce'} ${lane}`;
-}
-
-function forgetQuestions({ asked }: Run, lane: string): void {
-  for (const [question, of] of asked) if (of === lane) asked.delete(question);
 }

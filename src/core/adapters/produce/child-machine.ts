@@ -121,11 +121,16 @@ export class ChildMachine implements StateMachine {
     this.queries = new Queries({
       clock,
       answerMs,
+      pipe: host.queryPipe,
+      // A `produce` that waits behind queries uses up the lease.
+      ...(maker && { mostSent: 1 }),
       told: () => this.told,
       applied: () => this.acked,
       send: (id, json) => this.send({ type: 'query', id, json }),
       isBehindOthers: (id) => host.isBehindOthers(this.session, id),
-      hung: (why) => this.missed(why, 'hung'),
+      advancedAt: () => host.progress.advancedAt,
+      isExcused: () => host.snapshotting.size > 0,
+      hung: (why) => this.fail(why, 'hung'),
     });
     this.replica = new ChildReplica({
       ...{ host, clock, snapshotMs: options.snapshotMs },
@@ -157,6 +162,10 @@ export class ChildMachine implements StateMachine {
   /** The child has opened the lane, and has not failed since. */
   get isOpen(): boolean {
     return this.state.phase === 'up' || this.state.phase === 'catching-up';
+  }
+
+  get doubted(): string {
+    return this.replica.doubted;
   }
 
   has(feature: Feature): boolean {
@@ -197,12 +206,13 @@ export class ChildMachine implements StateMachine {
   async results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]> {
     const last = places.reduce((most, { height }) => Math.max(most, height), 0);
     if (!this.kept.has(last)) await this.reach(last, limitMs);
+    if (this.doubted !== '') return places.map(() => ({ unknown: this.doubted }));
     return places.map(({ height, index }) => this.kept.at(height, index) ?? { unknown: this.whyNoResult(height) });
   }
 
   async includes(height: Height, limitMs: number): Promise<string> {
     await this.reach(height, limitMs);
-    return this.whyWithout(height);
+    return this.doubted || this.whyWithout(height);
   }
 
   query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
@@ -264,8 +274,8 @@ export class ChildMachine implements StateMachine {
    * The child has missed a deadline. One that is writing a snapshot loses only its leadership: were it ended, a large
    * state would never get a snapshot. The snapshot has a deadline of its own.
    */
-  missed(why: string, how?: 'hung'): void {
-    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why, how);
+  missed(why: string): void {
+    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why);
     this.watchSilence();
     if (this.isAbsent) return;
     this.isAbsent = true;
@@ -462,16 +472,19 @@ export class ChildMachine implements StateMachine {
     for (const waiter of this.waiters) if (isDue(waiter) && this.waiters.delete(waiter)) waiter.resolve();
   }
 
-  /** The child must acknowledge the oldest sent block in time. */
+  /** The child must acknowledge the oldest sent block in time. Queries that were ahead of it do not use that time up. */
   private watchSilence(): void {
-    const { clock, ackMs = 10_000 } = this.options;
+    const { clock, host, ackMs = 10_000 } = this.options;
     const [oldest] = this.unacked;
     this.cancelSilence();
     if (oldest === undefined) return;
     const hint = this.acked === this.openedAt ? `; ${FLUSH}` : '';
-    this.cancelSilence = clock.after(ackMs, () =>
-      this.missed(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`),
-    );
+    const check = (): void => {
+      const leftMs = host.progress.answeredAt + ackMs - clock.now();
+      if (leftMs > 0) this.cancelSilence = clock.after(leftMs, check);
+      else this.missed(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`);
+    };
+    this.cancelSilence = clock.after(ackMs, check);
   }
 
   private endSession(why: string): void {

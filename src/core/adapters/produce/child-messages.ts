@@ -7,6 +7,7 @@ import { fieldOf } from '../../format/json-text.js';
 
 export const NEWEST_PROTOCOL = 2;
 const MAX_REASON_LENGTH = 300;
+const HEAD_LENGTH = 1000;
 
 /** What a child can name in its hello. It is never sent what it has not named. */
 const FEATURES = ['query', 'snapshot', 'empty-blocks'] as const;
@@ -96,6 +97,9 @@ export function parseChildLine(text: string): ChildMessage {
   try {
     value = JSON.parse(text);
   } catch {
+    // Python writes NaN and Infinity, and an item can lead to them. As garbage, they would stop every replica for good.
+    const head = headOf(text.slice(0, HEAD_LENGTH));
+    if (head?.type === 'ack' && head.lane !== undefined) return { ...head, results: 'results that are not JSON, such as NaN,' };
     return garbage(`a line that is not JSON: ${excerpt(text)}`);
   }
   if (typeof value !== 'object' || value === null) return garbage(`a line that is not an object: ${excerpt(text)}`);
@@ -108,10 +112,15 @@ export function parseChildLine(text: string): ChildMessage {
  * If that ended the child, it would end again at the same block after every restart. Null for any other line.
  */
 export function parseLongLine(start: string): ChildMessage | null {
-  const head = /^(.*?),\s*"(?:results|answer)"\s*:/.exec(start)?.[1];
-  const message = head === undefined ? null : parseChildLine(`${head}}`);
+  const message = headOf(start);
   if (message?.type === 'ack') return { ...message, results: 'more bytes of results than one line may have' };
   return message?.type === 'answer' ? { ...message, json: null } : null;
+}
+
+/** The message that the fields before `results` or `answer` make. */
+function headOf(start: string): ChildMessage | null {
+  const head = /^(.*?),\s*"(?:results|answer)"\s*:/.exec(start)?.[1];
+  return head === undefined ? null : parseChildLine(`${head}}`);
 }
 
 function parseFields(message: Record<string, unknown>, line: string): ChildMessage {

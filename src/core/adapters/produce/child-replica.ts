@@ -24,6 +24,7 @@ export interface ReplicaOptions {
 }
 
 export class ChildReplica implements ChildState {
+  doubted = '';
   private watcher: ChildWatcher | undefined;
   private session = new AbortController();
   private writing: { end(error?: Error): void } | null = null;
@@ -48,6 +49,10 @@ export class ChildReplica implements ChildState {
 
   distrust(why: string): void {
     this.options.distrust(why);
+  }
+
+  doubt(why: string): void {
+    this.doubted = why;
   }
 
   snapshot(path: string): Promise<Height> {

@@ -8,6 +8,8 @@ import type { Height } from '../../protocol/types.js';
 
 export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 const MOST_SENT = 16;
+/** Of all lanes together. One lane whose queries hang in a thread leaves room for the others. */
+const MOST_SENT_BY_ALL = 2 * MOST_SENT;
 const SLOW_MS = 10;
 /** After a pause of this process, timers run before the pipe is read. */
 const LAST_LOOK_MS = 50;
@@ -15,16 +17,41 @@ const LAST_LOOK_MS = 50;
 const SET_ASIDE_MS = 60_000;
 const MOST_SUSPECTS = 1000;
 
+/** What the lanes of one child share. */
+export class QueryPipe {
+  sent = 0;
+  /** The lanes that wait for room, in the order of their turns. */
+  readonly waiting = new Set<() => void>();
+
+  get isFull(): boolean {
+    return this.sent >= MOST_SENT_BY_ALL;
+  }
+
+  giveTurns(): void {
+    for (const send of this.waiting) {
+      if (this.isFull) return;
+      this.waiting.delete(send);
+      send();
+    }
+  }
+}
+
 export interface QueriesOptions {
   clock: Clock;
+  pipe: QueryPipe;
+  mostSent?: number;
   /** Time for the oldest query that was sent. */
   answerMs: number;
   /** The last block that was sent to the child, and the last one that it has applied. */
   told(): Height;
   applied(): Height;
   send(id: number, json: string): void;
-  /** The child owes an older answer, to a `produce` or to a query of another lane. */
+  /** The child owes an older reply, in any lane. */
   isBehindOthers(id: number): boolean;
+  /** When the child last got done with older work, in any lane. */
+  advancedAt(): number;
+  /** The child is writing a snapshot, which has a deadline of its own. It may answer nothing meanwhile. */
+  isExcused(): boolean;
   hung(why: string): void;
 }
 
@@ -33,6 +60,8 @@ interface Query {
   atLeast: Height;
   /** Set when it is sent: the child applies the blocks up to this one first. */
   behind: Height;
+  /** Its caller's limit has passed. */
+  isLate?: true;
   /** Only the first call counts. */
   resolve(outcome: QueryOutcome): void;
 }
@@ -47,6 +76,7 @@ export class Queries {
   /** When the child could begin with the oldest query. */
   private beganAt = 0;
   private cancelDeadline = (): void => {};
+  private readonly turn = (): void => this.sendNext();
 
   constructor(private readonly options: QueriesOptions) {}
 
@@ -75,6 +105,7 @@ export class Queries {
     const query = this.sent.get(id);
     if (query === undefined) return false;
     this.sent.delete(id);
+    this.options.pipe.sent--;
     if (this.suspects.size > 0) this.suspects.delete(nameOf(query.json));
     query.resolve(
       json === null || Buffer.byteLength(json) > MAX_ANSWER_BYTES
@@ -82,8 +113,9 @@ export class Queries {
         : { outcome: 'answered', height: this.options.applied(), json },
     );
     const isSlow = this.options.clock.now() - this.beganAt > SLOW_MS;
-    this.window = isSlow ? 1 : Math.min(MOST_SENT, this.window + 1);
+    this.window = isSlow ? 1 : Math.min(this.options.mostSent ?? MOST_SENT, this.window + 1);
     this.watch();
+    this.options.pipe.giveTurns();
     this.sendNext();
     return true;
   }
@@ -99,9 +131,7 @@ export class Queries {
       culprit.resolve({ outcome: 'failed', why });
     }
     this.refuseAll(`its child failed: ${why}`);
-    this.sent.clear();
-    this.window = 1;
-    this.cancelDeadline();
+    this.forgetSent();
     return culprit !== undefined;
   }
 
@@ -113,14 +143,26 @@ export class Queries {
 
   close(): void {
     this.refuseAll('it is stopping');
+    this.forgetSent();
+  }
+
+  private forgetSent(): void {
+    const { clock, pipe } = this.options;
+    pipe.sent -= this.sent.size;
+    this.sent.clear();
+    this.window = 1;
     this.cancelDeadline();
+    // Not at once: if the child has failed as a whole, the other lanes are about to hear of it.
+    if (pipe.waiting.size > 0) clock.after(0, () => pipe.giveTurns());
   }
 
   private sendNext(): void {
-    const { applied, told, send } = this.options;
+    const { applied, told, send, pipe } = this.options;
     for (const query of this.waiting) {
       if (this.sent.size >= this.window) return;
       if (query.atLeast > applied()) continue;
+      if (pipe.isFull) return void pipe.waiting.add(this.turn);
+      pipe.sent++;
       this.waiting.delete(query);
       query.behind = told();
       this.sent.set(++this.lastId, query);
@@ -137,18 +179,32 @@ export class Queries {
   }
 
   private watch(): void {
-    const { clock, answerMs, hung } = this.options;
     this.cancelDeadline();
     if (this.sent.size === 0) return;
-    this.beganAt = clock.now();
-    const overdue = (): void =>
-      this.inWork() === undefined ? this.watch() : hung(`it did not answer a query within ${answerMs} ms`);
-    this.cancelDeadline = clock.after(answerMs, () => (this.cancelDeadline = clock.after(LAST_LOOK_MS, overdue)));
+    this.beganAt = this.options.clock.now();
+    this.checkAfter(this.options.answerMs);
+  }
+
+  /** The child's time for a query counts from when it was done with everything older. */
+  private checkAfter(ms: number): void {
+    const { clock, answerMs, hung, advancedAt, isExcused } = this.options;
+    const check = (): void => {
+      const [oldest] = this.sent.values();
+      if (this.inWork() === undefined || isExcused()) {
+        if (oldest?.isLate) oldest.resolve({ outcome: 'busy', why: 'its child is busy with other work' });
+        return this.checkAfter(answerMs);
+      }
+      const leftMs = advancedAt() + answerMs - clock.now();
+      if (leftMs > 0) this.checkAfter(leftMs);
+      else hung(`it did not answer a query within ${answerMs} ms`);
+    };
+    this.cancelDeadline = clock.after(ms, () => (this.cancelDeadline = clock.after(LAST_LOOK_MS, check)));
   }
 
   private giveUp(query: Query, limitMs: number): void {
     // Its own deadline decides. A passing error now would send a query that hangs children on to the next one.
-    if (query === this.inWork()) return;
+    query.isLate = true;
+    if (query === this.inWork() && !this.options.isExcused()) return;
     const applied = this.options.applied();
     const within = `within ${Math.round(limitMs)} ms`;
     query.resolve(

@@ -5,6 +5,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
 import { cursorLost, parseCursor, type Cursor } from '../../format/cursor.js';
+import { extentOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
 import { BodyReader } from './body.js';
 import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
@@ -29,12 +30,14 @@ interface LaneReads {
 }
 
 const BODY_LIMITS = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
+/** Common JSON parsers throw beyond these, and a child's own error handling begins only after its parser. */
+const [MOST_DEPTH, MOST_DIGITS] = [60, 1000];
 const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer, or try again'] };
 
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
   behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
   down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no state to answer from' },
-  diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that is outvoted' },
+  diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that differs from another replica' },
   busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child answers' },
   unsupported: {
     status: 501,
@@ -87,7 +90,7 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
       const head = await lane.index.sync();
       // Its callers read what the child has written.
       const why = (await machine?.includes(head.height, readMs)) ?? '';
-      if (why !== '') throw failure(lane, { outcome: 'behind', why });
+      if (why !== '') throw failure(lane, { outcome: machine?.doubted ? 'diverged' : 'behind', why });
       reply.header('cache-control', 'no-store');
       return head;
     }),
@@ -99,8 +102,11 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
         .hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
           const json = queryOf(body);
           if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
-          const outcome = await machine.query(json, await leastHeight(request, lane.index), readMs);
+          const { after } = request.query as { after?: unknown };
+          const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
           if (outcome.outcome !== 'answered') throw failure(lane, outcome);
+          // With `after` it answers, so that an operator can see which state is right.
+          if (after === undefined && machine.doubted) throw failure(lane, { outcome: 'diverged', why: machine.doubted });
           reply.type('application/json');
           return `{"height":${outcome.height},"answer":${outcome.json}}`;
         })
@@ -110,8 +116,7 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
 }
 
 /** The block that the answering state must include. */
-async function leastHeight(request: FastifyRequest, index: ReadIndex): Promise<Height> {
-  const { after } = request.query as { after?: unknown };
+async function leastHeight(after: unknown, index: ReadIndex): Promise<Height> {
   if (after === undefined) return (await index.sync()).height;
   if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
   const cursor = parseCursor(typeof after === 'string' ? after : '');
@@ -140,6 +145,11 @@ function queryOf(body: Buffer): string {
       'send one JSON value; a text needs its quotes: "book"',
     ]);
   }
+  const { depth, digits } = extentOf(text);
+  if (depth > MOST_DEPTH)
+    throw malformed(`the query is nested ${depth} deep`, `at most ${MOST_DEPTH} levels are passed to the child`);
+  if (digits > MOST_DIGITS)
+    throw malformed(`the query has a number of ${digits} digits`, `at most ${MOST_DIGITS} are passed to the child`);
   // In valid JSON, a line end is only space between values, and a line separator is only inside a string.
   return text.replace(/[\r\n]/g, ' ').replace(/[\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16)}`);
 }

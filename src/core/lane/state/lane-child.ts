@@ -71,6 +71,7 @@ export class LaneChild {
       leadership.driver?.stepdown('STATE_DIVERGED', obstacle);
     }
     replica.distrust(isOutvoted ? obstacle : '');
+    replica.doubt(obstacle);
     if (isOutvoted) this.snapshots?.outvoted();
     follower.probeAfter(0);
   }
