@@ -118,6 +118,21 @@ print(seen.count(b'INT'), b'got' in seen, os.waitstatus_to_exitcode(os.waitpid(p
     expect(String(ran.stdout), String(ran.stderr)).toBe('1 True 0\n');
   });
 
+  test('lock: Ctrl-C ends the command → seq dies of SIGINT, which ends the loop of a shell', async () => {
+    const terminal = `
+import os, pty, sys
+pid, fd = pty.fork()
+if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
+seen = b''
+while b'ready' not in seen: seen += os.read(fd, 999)
+os.write(fd, b'\\x03')
+print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
+    const flags = [...flagsOf(await cluster()), ...PATIENT];
+    const words = [process.execPath, bin, 'lock', 'job', ...flags, '--', 'sh', '-c', 'echo ready; read -r a'];
+    const ran = spawnSync('python3', ['-c', terminal, ...words], { env: environment(newHome()), timeout: 60_000 });
+    expect(String(ran.stdout), String(ran.stderr)).toBe('-2\n');
+  });
+
   test.each([
     [['', '--', 'true'], 'BAD_LOCK_NAME|USAGE'],
     [['+fence', '--', 'true'], 'BAD_LOCK_NAME'],

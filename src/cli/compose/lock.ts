@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import { systemTime, type Deadlines } from '../../core/adapters/lock/job-processes.js';
 import { Job, type JobEnd } from '../../core/adapters/lock/job.js';
+import { EXIT } from '../../core/base/errors.js';
 import { familyOf, generationOf } from '../../core/format/generation.js';
 import { levelOf } from '../../core/format/level.js';
 import { hintLaneOf } from '../../core/format/lock-names.js';
@@ -12,7 +13,7 @@ import type { Operator } from '../../core/nodes/audit-record.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { givenEnvironment } from '../support/environment.js';
-import { divertSignals } from '../support/interrupt.js';
+import { divertSignals, endAsInterrupted } from '../support/interrupt.js';
 import { requireCluster } from './lanes.js';
 import { acceptedViews, type Cluster } from './open-cluster.js';
 
@@ -74,13 +75,18 @@ export async function runLocked(
   if (signal.aborted) await lease.release().then(() => signal.throwIfAborted());
   const env = { ...givenEnvironment(), SEQUENCER_LOCK: name, SEQUENCER_FENCE: lease.fence };
   const job = new Job(words, env, deadlinesOf(lease));
-  const restore = divertSignals(PASSED_ON, (received) => job.forward(received));
+  let sawCtrlC = false;
+  const restore = divertSignals(PASSED_ON, (received) => {
+    sawCtrlC ||= received === 'SIGINT' && job.isFromTerminal(received);
+    job.forward(received);
+  });
   const done = new AbortController();
   void lease.keep(done.signal, () => job.extend(deadlinesOf(lease)));
   const end = await job.ended;
   done.abort();
   const released = await lease.release();
   restore();
+  if (sawCtrlC && end.outcome === 'exited' && end.code === EXIT.sigint) endAsInterrupted();
   await finish(nodes, signal);
   return { ...end, released };
 }

@@ -41,6 +41,14 @@ export function divertSignals(names: readonly NodeJS.Signals[], listener: (name:
   return () => void (isDiverted = false);
 }
 
+/** When this process ends, it dies of SIGINT. Only then does a shell give up its loop or script after Ctrl-C. */
+export function endAsInterrupted(): void {
+  process.once('exit', () => {
+    process.removeAllListeners('SIGINT');
+    process.kill(process.pid, 'SIGINT');
+  });
+}
+
 /** `end` ends the process at once with that code. bin/run.js provides it: nothing in src ends the process. */
 export function listenForSignals(end: (code: number) => void): void {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {

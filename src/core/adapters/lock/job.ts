@@ -50,8 +50,12 @@ export class Job {
   /** Passes on a signal that `seq` has got. */
   forward(signal: NodeJS.Signals): void {
     const { pid, hasGroup } = this.processes.identity;
-    if (pid === 0 || this.isOver || (!hasGroup && FROM_TERMINAL.includes(signal) && isInForeground())) return;
+    if (pid === 0 || this.isOver || this.isFromTerminal(signal)) return;
     send([hasGroup ? -pid : pid], signal);
+  }
+
+  isFromTerminal(signal: NodeJS.Signals): boolean {
+    return !this.processes.identity.hasGroup && FROM_TERMINAL.includes(signal) && isInForeground();
   }
 
   private async run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<JobEnd> {
