@@ -78,10 +78,10 @@ export async function pauseMachine(successor: 'holds' | 'has ended'): Promise<bo
   const { clock } = world;
   await world.until(() => world.leader() !== undefined, 10_000, 'a leader');
   let pausedMs = 0;
-  const own = ({
+  const own = {
     now: () => clock.now() - pausedMs,
     after: (ms: number, run: () => void) => clock.after(ms, run),
-  }) as Clock;
+  } as Clock;
   const [lease] = await Promise.all([world.tryLock('c1', 20_000, own), clock.advance(1000)]);
   await clock.advance(40_000);
   const [next] = await Promise.all([world.tryLock('c2', 20_000), clock.advance(1000)]);

@@ -9,7 +9,8 @@ const text = (base64) => Buffer.from(base64, 'base64').toString();
 const SIZES = { large: 70_000, medium: 60_000, larger: 5_000_000, huge: 20_000_000 };
 const lanes = new Map();
 /** The item or query "work 300" blocks the child for 300 ms. */
-const work = (order) => /^work /.test(order) && Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, +order.slice(5));
+const work = (order) =>
+  /^work /.test(order) && Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, +order.slice(5));
 
 function resultOf(state, item) {
   state.count += 1;

@@ -99,7 +99,8 @@ export function parseChildLine(text: string): ChildMessage {
   } catch {
     // Python writes NaN and Infinity, and an item can lead to them. As garbage, they would stop every replica for good.
     const head = headOf(text.slice(0, HEAD_LENGTH));
-    if (head?.type === 'ack' && head.lane !== undefined) return { ...head, results: 'results that are not JSON, such as NaN,' };
+    if (head?.type === 'ack' && head.lane !== undefined)
+      return { ...head, results: 'results that are not JSON, such as NaN,' };
     return garbage(`a line that is not JSON: ${excerpt(text)}`);
   }
   if (typeof value !== 'object' || value === null) return garbage(`a line that is not an object: ${excerpt(text)}`);

@@ -106,7 +106,8 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
           const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
           if (outcome.outcome !== 'answered') throw failure(lane, outcome);
           // With `after` it answers, so that an operator can see which state is right.
-          if (after === undefined && machine.doubted) throw failure(lane, { outcome: 'diverged', why: machine.doubted });
+          if (after === undefined && machine.doubted)
+            throw failure(lane, { outcome: 'diverged', why: machine.doubted });
           reply.type('application/json');
           return `{"height":${outcome.height},"answer":${outcome.json}}`;
         })
