@@ -472,7 +472,7 @@ export class ChildMachine implements StateMachine {
     for (const waiter of this.waiters) if (isDue(waiter) && this.waiters.delete(waiter)) waiter.resolve();
   }
 
-  /** The child must acknowledge the oldest sent block in time. Queries that were ahead of it do not use that time up. */
+  /** The child must acknowledge the oldest sent block in time. Queries ahead of it do not count against it. */
   private watchSilence(): void {
     const { clock, host, ackMs = 10_000 } = this.options;
     const [oldest] = this.unacked;
