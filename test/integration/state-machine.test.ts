@@ -178,6 +178,16 @@ test("query: it hangs the child of two lanes → one new child, and the other la
   await b.ready();
 });
 
+test('query: it hangs while a snapshot is written → busy, and the child is ended afterwards', async () => {
+  const host = hostOf();
+  const lane = await start(host, { answerMs: 100 });
+  await lane.ready();
+  host.snapshotting.add({});
+  expect([(await lane.machine.query('"hang"', 0, 400)).outcome, lane.failures]).toEqual(['busy', []]);
+  host.snapshotting.clear();
+  await until(() => expect(lane.failures).toEqual([expect.stringContaining('did not answer a query')]));
+});
+
 async function lanesOfOneChild(count: number, options: Partial<MachineOptions> = {}) {
   const host = hostOf({}, true);
   const laneOf = (_: unknown, at: number) => start(host, { identity: { cluster: 'c1.1', lane: `l${at}` }, ...options });
