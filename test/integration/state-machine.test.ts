@@ -247,3 +247,9 @@ test.each([
   const lane = await start(host, options, [encodeExec([], Buffer.from('x'))]);
   await until(() => expect(lane.failures[0]).toMatch(why));
 });
+
+test('apply: it does not flush, and is started again → the status says so meanwhile', async () => {
+  const lane = await start(hostOf({ silent: true }), { helloMs: 300 });
+  const why = expect.stringMatching(/has not said hello yet.*must flush/) as string;
+  await until(() => expect(lane.machine.ready()).toEqual({ ready: false, why }));
+});

@@ -102,6 +102,8 @@ export class ChildMachine implements StateMachine {
   /** The child has missed a deadline while it wrote a snapshot, and has said nothing of this lane since. */
   private isAbsent = false;
   private distrusted = '';
+  /** A child that does not flush is starting nearly all the time, so its failure alone would seldom be seen. */
+  private flushHint = '';
   private failures = 0;
   private restarts = 0;
   private startedAt = 0;
@@ -179,7 +181,7 @@ export class ChildMachine implements StateMachine {
         return { ready: true };
       case 'starting':
         if (this.state.preparing) return { ready: false, why: 'the producer is getting its snapshot' };
-        return { ready: false, why: 'the producer has not said hello yet' };
+        return { ready: false, why: `the producer has not said hello yet${this.flushHint}` };
       case 'catching-up':
         if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
         return { ready: false, why: `the producer has applied block ${this.acked} of ${this.target}` };
@@ -256,7 +258,7 @@ export class ChildMachine implements StateMachine {
     this.unacked = [];
     this.pipeFull = this.isAbsent = false;
     this.cancelSilence = clock.after(helloMs, () =>
-      this.fail(`it did not say hello within ${helloMs} ms, or did not answer open; ${FLUSH}`),
+      this.failUnheard(`it did not say hello within ${helloMs} ms, or did not answer open`),
     );
     host.open(this.session);
   }
@@ -301,6 +303,11 @@ export class ChildMachine implements StateMachine {
     for (const listener of this.failureListeners) listener(told);
   }
 
+  private failUnheard(why: string): void {
+    this.flushHint = `, as at its last start; ${FLUSH}`;
+    this.fail(`${why}; ${FLUSH}`);
+  }
+
   /** The time that `seq` takes to find the snapshot is not the child's. */
   private async prepare(): ReturnType<Session['snapshot']> {
     const { clock, helloMs = HELLO_MS } = this.options;
@@ -309,7 +316,7 @@ export class ChildMachine implements StateMachine {
     const offer = await this.replica.offer();
     if (offer === null) return null;
     const openMs = helloMs + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS);
-    this.cancelSilence = clock.after(openMs, () => this.fail(`it did not answer open within ${openMs} ms; ${FLUSH}`));
+    this.cancelSilence = clock.after(openMs, () => this.failUnheard(`it did not answer open within ${openMs} ms`));
     return offer && { height: offer.height, path: offer.path };
   }
 
@@ -346,6 +353,7 @@ export class ChildMachine implements StateMachine {
           'state is of another chain, or this store was lost',
       );
     this.cancelSilence();
+    this.flushHint = '';
     this.openedAt = this.told = height;
     this.state = { phase: 'catching-up' };
     this.replica.opened(height);
