@@ -62,12 +62,16 @@ export const HOST_TIMES = {
     /** A store renews its post this often, and at the shorter pace while a recovery is near or under way. */
     turnMs: 500,
     urgentMs: 50,
+    /** While a turn waits for silent nodes, the post is renewed this often. */
+    renewMs: SECOND,
     /** The pause between two surveys of all lanes while some are lost, and while none is. */
     surveyMs: 200,
     surveyLaneMs: 10,
     calmMs: 5 * SECOND,
     /** A node that is still starting is waited for this long. Later it has to be filled from nothing. */
     lastNodeMs: SECOND,
+    /** A silent node that may complete a quorum is waited for this long, because a recovery stops older clients. */
+    silentNodeMs: 30 * SECOND,
     calls: { firstMs: 200, mostMs: MINUTE },
     /** A plan that had doubts is made again after this time. */
     doubtMs: 2 * SECOND,

@@ -33,6 +33,7 @@ export class RosterPosts {
   private known = new Map<string, Post | 'newer' | null>();
   /** The digest of the own post that each node has shown last. */
   private readonly shown = new Map<string, string>();
+  private sent = { id: '', digest: '' };
 
   /** `cluster`: its id. '' reads the posts of any cluster. */
   constructor(
@@ -50,6 +51,7 @@ export class RosterPosts {
     const text = own === undefined ? '' : postText(cluster, own);
     const digest = createHash('sha256').update(text).digest('hex').slice(0, 24);
     const call = { script: 'post_roster', id: own?.id ?? '', digest, drop, known: [...known.keys()] } as const;
+    this.sent = { id: call.id, digest };
     const send = (node: NodePort) =>
       node.call(
         { ...call, text: shown.get(node.id) === digest ? '' : text, founds: founds ? cluster : '' },
@@ -88,6 +90,13 @@ export class RosterPosts {
           : '',
       founding: founding >= quorum,
     };
+  }
+
+  /** Tells the nodes that have the last post that its store still runs. It cannot replace a later post. */
+  async renew(nodes: readonly NodePort[]): Promise<void> {
+    const known = [...this.known.keys()];
+    const call = { script: 'post_roster', ...this.sent, text: '', drop: [], known, founds: '' } as const;
+    await askAll(nodes, (node) => node.call(call, this.asking.limitMs), this.asking);
   }
 
   private read(text: string): Post | 'newer' | null {

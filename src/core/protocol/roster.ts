@@ -139,6 +139,20 @@ export function hasJoined({ id, roster }: Membership, posts: readonly Membership
   );
 }
 
+/**
+ * The store after it has left with these heads. A store that lags may be of a later generation than one that left
+ * before it, so its head must not replace a higher one.
+ */
+export function leaving({ id, round, roster }: Membership, heads: Roster['least']): Membership {
+  const least = new Map(
+    [...heads].map(([lane, { generation, height }]) => [
+      lane,
+      { generation, height: Math.max(height, roster.least.get(lane)?.height ?? 0) },
+    ]),
+  );
+  return { id, joined: false, round, roster: merged(roster, { gone: new Set([id]), least }) };
+}
+
 export function mayLead({ id, joined, roster }: Membership, lane: string, generation: number): boolean {
   return joined && !roster.gone.has(id) && !isGivenUp(roster, lane, generation);
 }

@@ -8,7 +8,7 @@ import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { pause } from '../../nodes/pause.js';
 import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
-import { isGivenUp, isOn, mayLead, merged } from '../../protocol/roster.js';
+import { isGivenUp, isOn, leaving, mayLead } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
 import { HomeLane } from './home-lane.js';
@@ -23,6 +23,7 @@ export class RosterKeeper {
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
   private seen: Posts | null = null;
+  private postedAt = 0;
   /** Why it has not read the roster in this life. An operator may have forgotten this store while it was away. */
   private unread = 'it has not asked the nodes yet';
   /** The highest generation that the store has a chain of. */
@@ -40,7 +41,8 @@ export class RosterKeeper {
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
     this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
     this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
-    this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home });
+    const renewing = <T>(asking: Promise<T>): Promise<T> => this.renewing(asking);
+    this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home, renewing });
   }
 
   get isActive(): boolean {
@@ -107,10 +109,12 @@ export class RosterKeeper {
     const { own, home, rounds } = this;
     const [before, posted] = [own.now, rounds.post];
     const drop = this.seen?.posts.flatMap(({ id }) => (before.roster.gone.has(id) ? id : []));
-    const seen = await home.withNodes((nodes) => this.posts.exchange(nodes, { ...before, ...posted }, { drop }));
-    const kept = await home.follow(before.roster);
+    this.postedAt = this.host.ports.clock.now();
+    const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, { ...before, ...posted }, { drop }));
+    const seen = await this.renewing(exchange);
+    const kept = await this.renewing(home.follow(before.roster));
     // A command waits for this. The settings that the lanes have put are synced with the roster.
-    if (seen.roster.asked > before.roster.asked) await home.keepRegistry();
+    if (seen.roster.asked > before.roster.asked) await this.renewing(home.keepRegistry());
     const isNews = await own.learn(seen, kept, this.generation);
     this.seen = seen;
     if (this.unread !== '') this.unread = seen.trouble;
@@ -128,21 +132,37 @@ export class RosterKeeper {
   }
 
   /**
+   * A silent node costs a turn its timeout several times, and more with many lanes. The others must not take this store
+   * for absent meanwhile: no round would ever be completed, and no command would wait for it.
+   */
+  private async renewing<T>(asking: Promise<T>): Promise<T> {
+    const { clock } = this.host.ports;
+    const renewLater = (): (() => void) =>
+      clock.after(Math.max(0, this.postedAt + HOST_TIMES.recovery.renewMs - clock.now()), () => {
+        this.postedAt = clock.now();
+        // The turn itself reports a node that cannot be opened.
+        if (!this.over.signal.aborted) this.home.withNodes((nodes) => this.posts.renew(nodes)).catch(() => undefined);
+        cancel = renewLater();
+      });
+    let cancel = renewLater();
+    return asking.finally(() => cancel());
+  }
+
+  /**
    * The lanes have stopped after a drain, so no recovery needs to wait for this store any more. Its heads stay in the
    * roster: no recovery passes for lossless that lacks its blocks.
    */
   async leave(): Promise<void> {
     await this.stop();
     const { clock, log } = this.host.ports;
-    const { id, roster, round } = this.own.now;
+    const { id } = this.own.now;
     const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
     if (this.seen === null || others(this.seen).length === 0) return;
     const folder = this.store.folder();
     const least = [...headsOf(folder, folder.lanes)].map(
       ([lane, { cluster, height }]) => [lane, { generation: generationOf(cluster), height }] as const,
     );
-    const left = merged(roster, { gone: new Set([id]), least: new Map(least) });
-    await this.own.keep({ id, joined: false, round, roster: left });
+    await this.own.keep(leaving(this.own.now, new Map(least)));
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
       const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
       if (others(seen).some((post) => post.roster.gone.has(id)))

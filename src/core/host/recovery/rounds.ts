@@ -32,11 +32,22 @@ interface Share {
   retryAt: number;
 }
 
+interface RoundsParts {
+  cluster: string;
+  store: RosterStore;
+  own: OwnMembership;
+  home: HomeLane;
+  /** Waits for answers of the nodes, and renews the post meanwhile. */
+  renewing<T>(asking: Promise<T>): Promise<T>;
+}
+
 export class Rounds {
   private lost: string[] = [];
   /** The highest generation that a node shows of the lost lanes. */
   private shown = 0;
   private lostAt = 0;
+  /** By lane: since when it has been `short`. */
+  private shortSince = new Map<string, number>();
   private call: Call | undefined;
   private share: Share | undefined;
   private doubts = new Map<string, string>();
@@ -47,7 +58,7 @@ export class Rounds {
 
   constructor(
     private readonly host: HostParts,
-    private readonly parts: { cluster: string; store: RosterStore; own: OwnMembership; home: HomeLane },
+    private readonly parts: RoundsParts,
   ) {}
 
   get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts'> {
@@ -73,7 +84,7 @@ export class Rounds {
     if (this.working === null && call !== undefined && call.id !== this.share?.call.id) await this.answer(call);
     if (this.working === null && this.share !== undefined) this.work(this.share, call, live, over);
     if (call !== undefined || this.working !== null) return void (this.surveyed.key = '');
-    await this.survey(live);
+    await this.parts.renewing(this.survey(live));
     this.tell(seen);
     if (first === own.now.id) this.callRound(live);
   }
@@ -135,7 +146,7 @@ export class Rounds {
     const lanes = share.answer.done ? [...this.doubts.keys()] : mine;
     const recovering = recoverVouched({
       ...{ cluster, lanes, answers, call: share.call, own: own.now, folder: store.folder(), access: home.access },
-      ...{ by: settings.id, peers: settings.peers, random: ports.random, signal: over },
+      ...{ by: settings.id, peers: settings.peers, retention: settings.retention, random: ports.random, signal: over },
       http: { ...(ports.peerToken && { token: ports.peerToken() }), ...(ports.peerTls && { tls: ports.peerTls() }) },
     });
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
@@ -169,17 +180,23 @@ export class Rounds {
     const states = new Map(found.map((one) => [one.lane, stateOf(one, cluster, own.now.roster)]));
     // A recovery that was broken off at its very end has not given the nodes the list of lanes back.
     if (registry === 'forgotten' && names.length > 1) states.set('', 'lost');
+    const now = ports.clock.now();
+    const short = names.filter((lane) => states.get(lane) === 'short');
+    this.shortSince = new Map(short.map((lane) => [lane, this.shortSince.get(lane) ?? now]));
+    // The silent node may be gone for good, and without a quorum no leader can admit the node that has restarted.
+    for (const [lane, since] of this.shortSince)
+      if (now - since >= HOST_TIMES.recovery.silentNodeMs) states.set(lane, 'lost');
     const lost = home.isOtherCluster ? [] : found.filter(({ lane }) => states.get(lane) === 'lost');
     const whole = found.filter(({ lane }) => states.get(lane) === 'whole');
     const wasLost = new Set(this.lost);
-    if (this.lost.length === 0) this.lostAt = ports.clock.now();
+    if (this.lost.length === 0) this.lostAt = now;
     if (lost.length < this.lost.length) turns.soon();
     if (lost.length === 0) this.calls = { count: 0, nextAt: 0 };
     this.lost = lost.map(({ lane }) => lane).sort();
     this.shown = lost.reduce((most, one) => Math.max(most, generationShown(one)), 1);
     this.doubts = new Map([...this.doubts].filter(([lane]) => this.lost.includes(lane)));
-    const isOutdated = ({ lane, cluster: now }: FoundLane): boolean =>
-      lanes.get(lane) === undefined ? wasLost.has(lane) : lanes.get(lane)!.generation < generationOf(now);
+    const isOutdated = ({ lane, cluster: shown }: FoundLane): boolean =>
+      lanes.get(lane) === undefined ? wasLost.has(lane) : lanes.get(lane)!.generation < generationOf(shown);
     lanes.restart(
       whole.filter(isOutdated).map(({ lane }) => lane),
       'it goes on in a new generation',
@@ -187,14 +204,15 @@ export class Rounds {
     await inTurns(whole, LANES_AT_ONCE, (one) => takeBack(one, leftBehind(one), home.access, ports.random));
     const { surveyMs, surveyLaneMs, calmMs } = HOST_TIMES.recovery;
     const nextAt = ports.clock.now() + (lost.length > 0 ? surveyMs : calmMs) + names.length * surveyLaneMs;
-    this.surveyed = { key, nextAt, isCalm: lost.length === 0 && states.get('') !== 'unknown' };
+    this.surveyed = { key, nextAt, isCalm: lost.length + short.length === 0 && states.get('') !== 'unknown' };
   }
 
   /** By what this process knows anyway. */
   private suspects(): boolean {
     const { own, home, cluster } = this.parts;
     const { lanes } = this.host;
-    if (stateOf(home.found, cluster, own.now.roster) === 'lost' || leftBehind(home.found).length > 0) return true;
+    const state = stateOf(home.found, cluster, own.now.roster);
+    if (state === 'lost' || state === 'short' || leftBehind(home.found).length > 0) return true;
     return (
       lanes.failed > 0 || lanes.running().some(({ lane }) => lane.isGivenUp || lacksQuorum(lane.sequencer.status()))
     );
@@ -226,8 +244,9 @@ export class Rounds {
 }
 
 function lacksQuorum({ nodes }: { nodes: readonly { state: string }[] }): boolean {
-  const forgetful = nodes.filter(({ state }) => FORGETFUL.includes(state));
-  return nodes.length - forgetful.length < quorumOf(nodes.length) || nodes.some(({ state }) => state === 'foreign');
+  const out = nodes.filter(({ state }) => FORGETFUL.includes(state) || state === 'unknown' || state === 'refused');
+  const isShort = nodes.length - out.length < quorumOf(nodes.length);
+  return nodes.some(({ state }) => state === 'foreign' || (isShort && FORGETFUL.includes(state)));
 }
 
 function lanesText(lanes: readonly string[]): string {

@@ -7,8 +7,11 @@ import { memoryNamed } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isGivenUp, type Roster } from '../../protocol/roster.js';
 
-/** `whole`: a quorum counts, in a generation that may be led. `unknown`: silent or foreign nodes decide it. */
-export type LaneState = 'whole' | 'lost' | 'unknown';
+/**
+ * `whole`: a quorum counts, in a generation that may be led. `short`: a quorum answers, but only with a silent node
+ * could a quorum count. `unknown`: too few nodes of this cluster answer for a recovery.
+ */
+export type LaneState = 'whole' | 'short' | 'lost' | 'unknown';
 
 /** `cluster`: its id. */
 export function stateOf(found: FoundLane, cluster: string, roster: Roster): LaneState {
@@ -25,7 +28,7 @@ export function stateOf(found: FoundLane, cluster: string, roster: Roster): Lane
       (configuration === null || memoryNamed(configuration, view.node) === view.incarnation),
   );
   if (counting.length >= quorum) return 'whole';
-  return counting.length + members.length - views.length < quorum ? 'lost' : 'unknown';
+  return counting.length + members.length - views.length < quorum ? 'lost' : 'short';
 }
 
 /** The highest generation that a node of the lane shows. */

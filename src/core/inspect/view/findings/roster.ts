@@ -1,5 +1,6 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isOn, type Seat } from '../../../protocol/roster.js';
@@ -8,6 +9,10 @@ import { crit, isSilent, known, list, members, warning, type Facts } from './fac
 
 /** A sequencer that is away for less than this is being restarted. */
 const AWAY_MS = 3_600_000;
+const WITHOUT_SILENT = advice(
+  `or wait: after ${HOST_TIMES.recovery.silentNodeMs / 1000} s the sequencers recover the nodes that answer, ` +
+    'if all their stores run',
+);
 
 /** A quorum that has lost its memory is the sequencers' matter. The finding then says what they wait for. */
 export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
@@ -15,7 +20,13 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
   const nodes = members(facts);
   const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
-  const isLost = finding.code === 'NO_QUORUM' && nodes.length - forgetful.length < quorumOf(nodes.length);
+  const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
+  const quorum = quorumOf(nodes.length);
+  const isLost = finding.code === 'NO_QUORUM' && (nodes.length - forgetful.length < quorum || isToldLost);
+  const answering = nodes.filter((node) => !isSilent(node));
+  const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
+  if (finding.code === 'NO_QUORUM' && !isLost && isShort)
+    return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && facts.lane === '')) return finding;
   const lost = `${forgetful.length} of ${facts.configured} nodes have lost their memory`;
   const absent = absentStores(seen);
