@@ -8,6 +8,7 @@ import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import type { ChainStore, CommittedBlock } from '../../src/core/base/ports.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 
 let base: string;
 let stores: LaneStores;
@@ -76,4 +77,16 @@ test('lane stores: a lane of another cluster → STORE_FOREIGN, the other lanes 
 
 test('lane stores: a second process → STORE_LOCKED', async () => {
   await expect(LaneStores.open(join(base, 'store'))).rejects.toMatchObject({ code: 'STORE_LOCKED' });
+});
+
+test('lane stores: opened for a generation that lost nothing → the store has that record as soon as the generation', async () => {
+  const first = await stores.lane({ cluster: 'c1', lane: 'a', generation: 1 });
+  first.keepSettings(parseConfiguration('5.0 dedup-ms=1 dedup-items=1 max-block=1024 | r1=n0@redis://r1')!);
+  await first.close();
+  await reopened();
+  await stores.lane({ cluster: 'c1', lane: 'a', generation: 2, lossless: '1-2' });
+  expect(stores.folder().chainOf('a')).toMatchObject({
+    generation: 2,
+    config: expect.stringMatching(/^5\.0 .*lossless=1-2/),
+  });
 });

@@ -246,3 +246,36 @@ test('recover: too few nodes show what they hold → it says why', () => {
     why: expect.stringContaining('r2: no answer at connect'),
   });
 });
+
+describe('the generation after a recovery, where automatic recovery is agreed', () => {
+  const config = (more = ''): string =>
+    `5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on ${more}| r1=n0@redis://r1`;
+  function planned(evidence: Omit<Evidence, 'nodes'>, servers = 'run') {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    for (const { id, view } of nodes) view!.runId = `${servers}${id}`;
+    const decision = decideRecovery({ ...evidence, nodes, oldGone: ['r1', 'r2', 'r3'] }, '');
+    if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+    return decision.plan;
+  }
+
+  test('a restored store alone → far above those that its backup may have missed, and another one each time', () => {
+    const restored = { stores: [{ ...store('5', 0), config: config() }] };
+    const { cluster } = planned(restored);
+    expect(Number(cluster.split('.')[1])).toBeGreaterThan(1000);
+    expect(planned(restored).cluster).toBe(cluster);
+    expect(planned(restored, 'other').cluster).not.toBe(cluster);
+  });
+
+  test('one store has noted a lossless generation, and none has its settings yet → clients still cross both', () => {
+    const stores = [
+      { ...store('5', 0), config: config() },
+      { ...store('5', 1), cluster: 'c.2', config: config('lossless=1-2 ') },
+    ];
+    const roster = { isVouched: true, givenUp: 2, least: undefined, home: '', others: [] };
+    for (const order of [stores, stores.toReversed()])
+      expect(planned({ stores: order, roster })).toMatchObject({
+        cluster: 'c.3',
+        configuration: { settings: { lossless: '1-3' } },
+      });
+  });
+});

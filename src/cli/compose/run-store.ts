@@ -56,9 +56,9 @@ export async function openRunStore(
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {
       code: 'STORE_ON_NETWORK',
     });
-  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, { dedupItems, dedupMs }) => {
+  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, { dedupItems, dedupMs, lossless }) => {
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
-    const store = await stores.lane({ ...about, keepItems: dedupItems, keepMs: dedupMs });
+    const store = await stores.lane({ ...about, keepItems: dedupItems, keepMs: dedupMs, lossless });
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;

@@ -4,7 +4,8 @@
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { clusterIdOf } from '../../format/generation.js';
-import { META, claimFor, readRetained, verifiedHead, written } from './chain-file.js';
+import { configurationText, parseConfiguration } from '../../protocol/configuration.js';
+import { META, claimFor, readAbout, readRetained, verifiedHead, written, type ChainFile } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
@@ -18,6 +19,9 @@ export interface StoreWatcher extends MoveWatcher {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
 }
+
+/** `lossless`: the agreed setting of `generation`. */
+type LaneOptions = Omit<StoreOptions, 'dir'> & { lossless?: string | undefined };
 
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
@@ -58,10 +62,11 @@ export class LaneStores {
    * Opens or creates the chain of one lane. Closing it calls `closed`, and leaves the other lanes open. Throws SeqError
    * STORE_FOREIGN (76) or STORE_UNREADABLE (78).
    */
-  async lane(options: Omit<StoreOptions, 'dir'>, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
+  async lane(options: LaneOptions, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
     const { cluster, lane, generation = 0 } = options;
     const file = laneFile(this.environment, lane);
     try {
+      await this.keepLossless(file, options);
       await claimFor(file, this.dir, { cluster, lane, generation });
       const head = verifiedHead(file, this.dir, { cluster, lane });
       const forget = (): Promise<void> => {
@@ -75,6 +80,19 @@ export class LaneStores {
     } catch (error) {
       throw readFailed(this.dir, error);
     }
+  }
+
+  /**
+   * The lane keeps the settings of a new generation only a moment after the store has noted that generation. After a
+   * power cut in between, the next recovery could not tell that this one had lost nothing, and clients would stop.
+   */
+  private async keepLossless(file: ChainFile, { cluster, generation = 0, lossless }: LaneOptions): Promise<void> {
+    if (lossless === undefined) return;
+    const about = readAbout(file, this.dir);
+    const kept = parseConfiguration(file.meta.get(META.config)?.toString() ?? '');
+    if (kept === null || about?.cluster !== cluster || about.generation >= generation) return;
+    const text = configurationText({ ...kept, settings: { ...kept.settings, lossless } });
+    await written(this.dir, file.meta.put(META.config, Buffer.from(text)));
   }
 
   /** The id of the cluster whose default lane or list of lanes it holds. '' when it holds neither. */

@@ -1,6 +1,7 @@
 // Gathers the evidence for a recovery (docs/PROTOCOL.md section 8): the blocks of every node and of every reachable
 // sequencer's store, verified one by one. It only reads. A node that does not answer proves nothing. A stream with a
 // damaged or unlinked entry is used only above that entry, or not at all.
+import type { Limits } from '../../base/config.js';
 import { blockHash } from '../../format/block.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
@@ -23,6 +24,8 @@ const HTTP_MS = 2000;
 /** Most blocks of a store on disk, so that a store far ahead of another one still fits into memory. */
 const MOST_AT_HAND = 10_000;
 
+export type Retention = Pick<Limits, 'retainBlocks' | 'retainBytes'>;
+
 export interface GatherOptions {
   nodes: readonly NodePort[];
   /** The same nodes, read in whatever generation they are. */
@@ -40,6 +43,8 @@ export interface GatherOptions {
   askStore?: (url: string, lowest: number | null, blocks: Gathered['blocks']) => Promise<StoreEvidence>;
   /** Other stores, as they have reported their heads. Then `peers` are asked only whether they lead. */
   reported?: readonly StoreEvidence[] | undefined;
+  /** What the nodes may be given for the sake of a reported store that lags. */
+  retention?: Retention | undefined;
   /** Stores on this machine's disk. Their sequencers need not run. */
   stores?: readonly StoreAtHand[];
 }
@@ -86,7 +91,7 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const atHandFrom = Math.min(lowest ?? Infinity, ...(options.stores ?? []).map(headOf).filter((height) => height > 0));
   const asked = (await Promise.all([...urls].map((url) => ask(url, lowest, blocks)))).filter((store) => store !== null);
   const stores = [
-    ...(options.stores ?? []).map((store) => evidenceAtHand(store, atHandFrom, blocks)),
+    ...(options.stores ?? []).map((store) => evidenceAtHand(store, atHandFrom, blocks, options)),
     ...(options.reported ? [...options.reported, ...asked.filter(({ leads }) => leads)] : asked),
   ];
   return {
@@ -207,13 +212,36 @@ function headOf(store: StoreAtHand): number {
   }
 }
 
-function evidenceAtHand(store: StoreAtHand, lowest: number, blocks: Gathered['blocks']): StoreEvidence {
+/**
+ * The block after the lowest reported head that the nodes may retain; Infinity when there is none. A store that lags
+ * could read these blocks from the nodes before they lost their memory, and without `--http` it has no other source.
+ */
+function neededByLaggards(store: StoreAtHand, head: number, { reported = [], retention }: GatherOptions): number {
+  if (retention === undefined) return Infinity;
+  const lowest = Math.max((store.first?.() ?? 1) - 1, head - retention.retainBlocks);
+  const heads = reported.flatMap(({ chain }) => (chain === null ? [] : topOf(chain).height));
+  const wanted = heads.filter((height) => height >= lowest && height < head);
+  let [floor, bytes] = [head, 0];
+  for (const lowestWanted = Math.min(...wanted); floor > lowestWanted; floor--) {
+    const [block] = store.range(floor);
+    if (block === undefined || (bytes += block.data.byteLength) > retention.retainBytes) break;
+  }
+  return Math.min(...wanted.filter((height) => height >= floor)) + 1;
+}
+
+function evidenceAtHand(
+  store: StoreAtHand,
+  lowest: number,
+  blocks: Gathered['blocks'],
+  options: GatherOptions,
+): StoreEvidence {
   const { id, url, cluster, config } = store;
   const none = { id, url, cluster, config, chain: null };
   try {
     const { height, hash } = store.head();
     if (height === 0) return { ...none, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
-    const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, Math.min(lowest, height) - STORE_DEPTH);
+    const wanted = Math.min(Math.min(lowest, height) - STORE_DEPTH, neededByLaggards(store, height, options));
+    const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, wanted);
     const own = new Map<number, CommittedBlock>();
     const links: Link[] = [];
     for (const block of store.range(from)) {

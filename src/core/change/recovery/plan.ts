@@ -29,8 +29,15 @@ import {
   type Height,
   type NodeView,
   reached,
+  serverOf,
 } from '../../protocol/types.js';
-import { firstFreeGeneration, losslessRecord, rosterDoubts, type RosterEvidence } from './roster-evidence.js';
+import {
+  firstFreeGeneration,
+  generationsSkipped,
+  losslessRecord,
+  rosterDoubts,
+  type RosterEvidence,
+} from './roster-evidence.js';
 import { RECOVERY_NONCE, whyStandIn } from './stand-ins.js';
 
 /** A verified block without its payload. */
@@ -438,7 +445,10 @@ function lastGeneration({ cluster, newest, stores }: Scene): number {
 }
 
 function nextGeneration(scene: Scene): string {
-  return `${familyOf(scene.cluster)}.${Math.max(lastGeneration(scene) + 1, firstFreeGeneration(scene.roster))}`;
+  const { cluster, roster, ours } = scene;
+  const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
+  const skipped = isRestored ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
+  return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
 }
 
 /** Above every epoch that anything shows. */
@@ -460,7 +470,10 @@ function nextConfiguration(scene: Scene, epoch: Epoch): Configuration {
     level,
   });
   const { lossless: before, ...kept } = settings;
-  const record = losslessRecord(scene.roster, lastGeneration(scene), before);
+  const stored = scene.stores.map(
+    ({ chain, config }) => parseConfiguration((chain && config) ?? '')?.settings.lossless,
+  );
+  const record = losslessRecord(scene.roster, lastGeneration(scene), [before, ...stored]);
   return firstConfiguration(membersOf(members, nodes), { ...kept, ...record, fence: nextFenceBase(scene) }, epoch);
 }
 

@@ -90,6 +90,7 @@ export async function withProbe<T>(
       signal,
       stores: atHand,
       reported,
+      retention: options.vouched?.retention,
     });
     const decision = decideRecovery({ ...evidence, oldGone, fenceAbove, emptyChain, announcedOn, roster }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);

@@ -1,4 +1,5 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
+import { createHash } from 'node:crypto';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Roster } from '../../protocol/roster.js';
@@ -30,15 +31,32 @@ export function firstFreeGeneration(roster: RosterEvidence | undefined): number 
   return roster?.givenUp === undefined ? 0 : roster.givenUp + (roster.isVouched ? 1 : 2);
 }
 
-/** `last`: the newest generation that anything shows. `before`: the record of the newest configuration. */
+/** More than a cluster recovers between two rounds of its backup, and the number of different leaps. */
+const LEAP = { least: 1000, spread: 100_000 };
+
+/**
+ * How many generations a person's recovery skips where automatic recovery is agreed and nothing knows the roster. The
+ * evidence is a backup then, and the cluster may have gone through later generations since. A client that knows such a
+ * name must not meet it again on another chain. The leap depends on the servers, so that the plan stays the same until
+ * it is confirmed, and a second restore of the backup takes another one.
+ */
+export function generationsSkipped(servers: readonly string[]): number {
+  const digest = createHash('sha256')
+    .update([...servers].sort().join())
+    .digest();
+  return LEAP.least + (digest.readUInt32BE() % LEAP.spread);
+}
+
+/** `last`: the newest generation that anything shows. `records`: those that nodes and stores have kept. */
 export function losslessRecord(
   roster: RosterEvidence | undefined,
   last: number,
-  before: string | undefined,
+  records: readonly (string | undefined)[],
 ): { lossless?: string } {
   if (!roster?.isVouched) return {};
   // A person's recovery that no store has seen has left its generation in `least`.
-  const since = losslessSince(Math.max(last, roster.least?.generation ?? 0), before);
+  const generation = Math.max(last, roster.least?.generation ?? 0);
+  const since = Math.min(generation, ...records.map((record) => losslessSince(generation, record)));
   return { lossless: `${since}-${firstFreeGeneration(roster)}` };
 }
 

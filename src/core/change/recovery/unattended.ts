@@ -13,6 +13,7 @@ import { genesisHash } from '../../format/block.js';
 import type { StoreEvidence } from './plan.js';
 import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
+import type { Retention } from './gather.js';
 import type { FolderAtHand } from './witnesses.js';
 
 const COMMAND = 'seq cluster recover';
@@ -31,6 +32,7 @@ export interface VouchedOptions {
   by: string;
   /** They are only asked whether they lead. */
   peers: readonly string[];
+  retention: Retention;
   http: SequencerAccess;
   random: Random;
   signal: AbortSignal;
@@ -84,7 +86,7 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
 }
 
 function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): RecoveryRequest {
-  const { cluster, lanes, call, answers, own, folder, by, peers, http, random, signal } = options;
+  const { cluster, lanes, call, answers, own, folder, by, peers, retention, http, random, signal } = options;
   const copies = [...answers.values()].map(({ registry }): FolderAtHand => ({
     lanes: [],
     chainOf: () => undefined,
@@ -115,7 +117,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     operator: { by, host: own.roster.stores.get(own.id)?.host ?? '', command: 'seq run' },
     reason: 'automatic: every store of the roster has answered',
     roster: own.roster,
-    vouched: { lanes, birth: call.id, reported },
+    vouched: { lanes, birth: call.id, reported, retention },
   };
 }
 

@@ -14,7 +14,7 @@ import { httpCall } from '../../base/http-call.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { RegistryCopy } from '../../base/ports.js';
-import type { StoreAtHand } from './gather.js';
+import type { Retention, StoreAtHand } from './gather.js';
 import type { StoreEvidence } from './plan.js';
 
 /** A store's directory that is read without its sequencer. */
@@ -39,6 +39,7 @@ export interface WitnessOptions {
     /** Eight hex digits, for the id of a lane that no node and no store has. */
     birth: string;
     reported(lane: string): StoreEvidence[];
+    retention: Retention;
   };
 }
 
