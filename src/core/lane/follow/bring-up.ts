@@ -43,6 +43,8 @@ export class BringUp {
   private isNew = false;
   /** The last attempt found that the chain now begins above this store's head. */
   private isOvertaken = false;
+  /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
+  private lowestHeld: Height = 0;
 
   constructor(
     private readonly options: BringUpOptions,
@@ -68,7 +70,11 @@ export class BringUp {
         await this.options.producer.prepareStart(others, this.signal);
       await (this.options.catchUp ?? catchUpFromPeers)({
         head: () => store.head(),
-        to: { height: target.floor, hash: target.floorHash },
+        // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
+        to:
+          mayBeginAnew && this.lowestHeld > target.floor && this.lowestHeld <= target.head
+            ? { height: target.head, hash: target.headHash }
+            : { height: target.floor, hash: target.floorHash },
         peers: others,
         backup,
         anew: mayBeginAnew ? this.anew() : undefined,
@@ -81,9 +87,12 @@ export class BringUp {
         },
       });
       this.isNew = this.isOvertaken = false;
+      this.lowestHeld = 0;
     } catch (error) {
       const couldBegin = this.mayBeginAnew();
-      this.isOvertaken = error instanceof SeqError && error.cause instanceof BlockTrimmed;
+      const trimmed = error instanceof SeqError && error.cause instanceof BlockTrimmed ? error.cause : undefined;
+      this.isOvertaken = trimmed !== undefined;
+      this.lowestHeld = trimmed?.firstHeight ?? this.lowestHeld;
       if (!couldBegin && this.mayBeginAnew()) return; // The next attempt begins anew.
       emit({
         type: 'alarm',
