@@ -78,6 +78,11 @@ test(
       expect(waiting.next).toContainEqual(expect.stringMatching(/^seq cluster recover --dry-run/));
 
       renameSync(store, `${store}.original`);
+      const from = lab.logEnd('seq-b');
+      await lab.startProcess('seq-b', { wait: false });
+      await lab.waitForLog('seq-b', /waits until the cluster of seq-a is recovered/, { timeoutMs: 120_000, from });
+      await lab.kill('seq-b');
+      rmSync(store, { recursive: true, force: true });
       cpSync(`${store}.original`, store, { recursive: true });
       await lab.startProcess('seq-b');
       await statusWith(lab, /seq-b runs with another store/);
@@ -103,6 +108,18 @@ test(
       await lab.waitForLeader();
       await expect(load.goesOn()).rejects.toMatchObject({ code: 'WRONG_CLUSTER' });
       load.stop();
+    }),
+  LONG_MS,
+);
+
+test(
+  'turned on beside a lane that is a cluster of its own → that lane is left as it is',
+  () =>
+    withLab({ ...AUTO, autoRecover: false, sequencers: 1 }, async (lab) => {
+      await lab.waitForLeader();
+      expect((await seq(lab, 'cluster', 'init', '--lane', 'solo')).error).toBeNull();
+      const { data } = await seq(lab, 'cluster', 'set', '--auto-recover', 'on', '--yes');
+      expect(data.lanes).toContainEqual(expect.objectContaining({ lane: 'solo', state: 'not-needed' }));
     }),
   LONG_MS,
 );

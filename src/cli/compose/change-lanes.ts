@@ -16,6 +16,7 @@ import { findLane, openFound, type NodeAt } from '../../core/change/members/find
 import { inEachLane, type LaneUseCase, type SharedOptions } from '../../core/change/members/lane-changes.js';
 import { lanesHeld, lanesLeft, refuseLanesLeft } from '../../core/change/members/lanes-held.js';
 import { requireWithinReach } from '../../core/change/members/within-reach.js';
+import { isOfOtherCluster } from '../../core/change/roster.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';
 import type { Result } from '../present/result.js';
@@ -41,6 +42,8 @@ export interface ClusterChange<Done> {
   useCase: LaneUseCase<Done>;
   /** The node that changes, and where it is afterwards; null: it is removed. Absent: no node changes. */
   node?: { id: string; url: string | null; isNew: boolean };
+  /** It leaves out lanes that `cluster init --lane` has made clusters of their own. */
+  isOfOneCluster?: boolean;
   /** It is confirmed by a digest, not by --yes. */
   decidesData?: boolean;
   /** The question for the home lane alone. Null: nothing needs to be asked. */
@@ -97,7 +100,9 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
     plan: async (found, before) =>
       skipsHome && found.lane === ''
         ? { state: 'left', text: 'the pattern leaves it out' }
-        : inEach.plan(found, before),
+        : change.isOfOneCluster && isOfOtherCluster(found, cluster.identity.cluster)
+          ? null
+          : inEach.plan(found, before),
   };
   const guarded =
     node === undefined || scope.leavesLanes

@@ -9,6 +9,7 @@ import {
   forgetStores,
   headsOnNodes,
   holding,
+  isOfOtherCluster,
   readRoster,
   switching,
   type RosterAt,
@@ -99,7 +100,8 @@ export async function switchAutoRecover(
 
 async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
   const found = await inTurns(['', ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
-  const records = found.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
+  const own = found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
+  const records = own.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
   return [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' ? [] : id)))].sort();
 }
 

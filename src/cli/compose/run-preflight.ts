@@ -8,6 +8,7 @@ import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
+import { runningStores } from '../../core/change/roster.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import { nodeListDigest } from '../../core/lane/own-presence.js';
@@ -103,6 +104,7 @@ async function usable(
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
     const remembered = await rememberedCluster(cluster.settings, settings);
     if (remembered !== null) return remembered;
+    if (cluster.identity.lane === '' && (await awaitsRecovery(cluster, log))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
     if (!settings.bootstrap) throw notInitialised(cluster.identity.lane);
@@ -114,6 +116,17 @@ async function usable(
   if (cluster.configuration === null) refuseDrift(cluster, seen, settings.id);
   const defaults = cluster.configuration === null && settings.adoptNodes ? adoptedDefaults(settings.agreed) : '';
   if (defaults !== '') log.line('warn', defaults, {});
+  return true;
+}
+
+/** A new, emptied or restored store remembers no cluster. The posts of the other stores show that there is one. */
+async function awaitsRecovery({ nodes, nodeTimeoutMs: limitMs }: Cluster, log: SeqLog): Promise<boolean> {
+  const names = (await runningStores({ nodes, limitMs, clock: systemClock })).map(({ name }) => name).sort();
+  if (names.length === 0) return false;
+  const text =
+    `the nodes have lost their memory, and its store is not on the roster: it waits until the cluster of ` +
+    `${names.join(', ')} is recovered; seq status says what that needs`;
+  log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
   return true;
 }
 

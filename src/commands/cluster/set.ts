@@ -66,6 +66,8 @@ export default class ClusterSet extends ChangeCommand {
     const change = {
       what: changeText({ kind: 'set', settings }),
       useCase: changingSettings(settings),
+      // Its sequencers cannot join this roster, so the setting would keep all of them from leading.
+      isOfOneCluster: on === true,
       ...membersChange(this.asGiven, cluster.settings.context),
     };
     // A lane's settings are its own: other lanes are changed only where a pattern names them.

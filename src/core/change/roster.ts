@@ -10,15 +10,15 @@ import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster
 import { quorumOf } from '../protocol/quorum.js';
 import { isOn, merged, type Roster, type Seat } from '../protocol/roster.js';
 import { MAX_NUMBER } from '../protocol/types.js';
-import { findLane, memberViews, openFound, type LaneAccess } from './members/find-lane.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './members/find-lane.js';
 import { inTurns } from './members/lane-nodes.js';
 import { LANES_AT_ONCE } from './members/lanes-held.js';
 import type { KnownRoster } from './recovery/roster-evidence.js';
 import type { FolderAtHand } from './recovery/witnesses.js';
 
 const POLL_MS = 50;
-/** A store takes a turn twice a second, and counts as absent after three seconds without one. */
-const SYNC_LIMIT_MS = 10_000;
+/** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
+const SYNC_LIMIT = { leastMs: 10_000, timeouts: 10 };
 
 export interface RosterAt extends RegistryNodes {
   /** With or without its generation. */
@@ -27,6 +27,17 @@ export interface RosterAt extends RegistryNodes {
 
 /** It must give the same result when it is applied again. */
 export type RosterChange = (roster: Roster) => Partial<Roster>;
+
+/** The stores that run on these nodes, in whatever cluster. Empty nodes that show one have lost their memory. */
+export async function runningStores(at: Pick<RosterAt, 'nodes' | 'limitMs' | 'clock'>): Promise<Seat[]> {
+  const { posts } = await new RosterPosts('', at).exchange(at.nodes);
+  return posts.flatMap(({ id, isLive, roster }) => (isLive && roster.stores.get(id)) || []);
+}
+
+/** `cluster init --lane` has made this lane a cluster of its own. It shares the servers, but not the roster. */
+export function isOfOtherCluster(found: FoundLane, cluster: string): boolean {
+  return found.cluster !== '' && clusterIdOf(found.cluster) !== clusterIdOf(cluster);
+}
 
 export function readRoster(at: RosterAt): Promise<Posts> {
   return new RosterPosts(clusterIdOf(at.cluster), at).exchange(at.nodes);
@@ -42,7 +53,8 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
   let seen = await posts.exchange(nodes);
   const asked = seen.roster.asked + 1;
   const changed = (roster: Roster): Roster => merged(roster, { ...change(roster), asked });
-  for (const until = clock.now() + SYNC_LIMIT_MS; ; await pause(clock, POLL_MS)) {
+  const limitMs = Math.max(SYNC_LIMIT.leastMs, SYNC_LIMIT.timeouts * at.limitMs);
+  for (const until = clock.now() + limitMs; ; await pause(clock, POLL_MS)) {
     seen = await posts.exchange(nodes, operatorPost(changed(seen.roster)), { founds });
     const behind = seen.posts.filter(
       ({ id, isLive, roster }) => isLive && !roster.gone.has(id) && changed(roster) !== roster,

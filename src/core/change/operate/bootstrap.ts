@@ -24,7 +24,7 @@ import {
 } from '../../protocol/configuration.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import { margin, quorumOf } from '../../protocol/quorum.js';
-import { beginRoster } from '../roster.js';
+import { beginRoster, runningStores } from '../roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
 
 export interface BootstrapOptions {
@@ -404,6 +404,9 @@ async function refuseFleet({ nodes, limitMs, clock }: BootstrapOptions): Promise
   // The id of an operator's order begins with `!`.
   const ids = [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' || id.startsWith('!') ? [] : id)))];
   if (ids.length > 0) throw chainExists(ids, `${ids.join(', ')} runs lanes on them`);
+  // A lane that was given up for a recovery does not announce itself, but its store still posts.
+  const waiting = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name);
+  if (waiting.length > 0) throw chainExists(waiting, `${waiting.join(', ')} waits for their recovery`);
 }
 
 /** A further lane may take the name of a cluster whose default lane stands on these nodes. */
