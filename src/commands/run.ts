@@ -53,8 +53,8 @@ export default class Run extends SeqCommand {
     }),
     'backup-every': durationFlag({ description: 'pause between two rounds of the backup (1m)' }),
     'snapshot-every': snapshotEveryFlag({
-      helpValue: 'DURATION|BLOCKS|never',
-      description: 'how often a child with the feature snapshot writes one (1h or 100000 blocks, whichever is first)',
+      helpValue: 'DURATION|N|never',
+      description: 'time or blocks between two snapshots of the child (1h or 100000 blocks, whichever is first)',
     }),
     'trust-state': Flags.boolean({
       description: "after STATE_DIVERGED without a majority: this child's state is the right one (once)",

@@ -1,5 +1,6 @@
 // Draws the help pages: as wide as the terminal, at most 100 columns. The first page fits a screen of 80×24 and groups
 // the commands by what one wants to do. `seq --help --all` describes each of them.
+import { stripVTControlCharacters } from 'node:util';
 import { CommandHelp, Help } from '@oclif/core/help';
 
 /** A wider line is hard to read. */
@@ -24,9 +25,10 @@ const FIRST: [command: string, does: string][] = [
 
 /** Every command and topic of the first level. What is in no group is shown last, under MORE. */
 const GROUPS: [title: string, names: string[]][] = [
-  ['START', ['lab', 'context', 'config', 'cluster', 'lane', 'run', 'service', 'submit', 'query', 'lock', 'completion']],
-  ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'alerts', 'dashboard', 'explain']],
-  ['JUDGE', ['check', 'wait', 'doctor']],
+  ['START', ['lab', 'context', 'config', 'cluster', 'lane', 'run', 'service', 'completion']],
+  ['USE', ['submit', 'query', 'lock']],
+  ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'explain']],
+  ['JUDGE', ['check', 'wait', 'doctor', 'alerts', 'dashboard']],
   ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'snapshot', 'store']],
   ['PROVE', ['chaos', 'bench']],
 ];
@@ -58,6 +60,13 @@ class OneCommandHelp extends CommandHelp {
       }),
       ...(own.length < flags.length ? ['[FLAGS]'] : []),
     ].join(' ');
+  }
+
+  /** Where the framework puts a flag's text below its name, the text comes out two columns too wide. */
+  override renderList(...[rows, options]: Parameters<CommandHelp['renderList']>): string {
+    const list = super.renderList(rows, options);
+    const fits = list.split('\n').every((line) => stripVTControlCharacters(line).length + this.indentSpacing <= this.opts.maxWidth);
+    return fits ? list : super.renderList(rows, { ...options, indentation: options.indentation + 2 });
   }
 
   /** The framework leaves an example in one line, however long it is. */
