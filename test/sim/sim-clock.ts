@@ -40,6 +40,8 @@ export class SimClock implements Clock {
   }
 
   after(ms: number, run: () => void, quiet = false): () => void {
+    // Such a timer would make the time NaN, and the run would never end.
+    if (Number.isNaN(ms)) throw new Error('a timer of NaN ms');
     const timer: Timer = { at: this.time + Math.max(0, ms), order: this.made++, run, quiet };
     this.push(timer);
     return () => void (timer.run = null);

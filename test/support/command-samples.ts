@@ -92,7 +92,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
     { args: [] as string[], elsewhere: 'test/integration/backup.test.ts' },
   ]) as [string, Sample][]),
   ['store:downgrade', { args: [], elsewhere: 'test/integration/store-migration.test.ts' }],
-  ['store:forget', { args: ['--dry-run'] }],
+  ['store:forget', { args: [...LAB, '--dry-run'] }],
   ['run', { args: [], elsewhere: 'test/integration/run-refusals.test.ts' }],
   ['lock', { args: [], elsewhere: 'test/integration/lock.test.ts' }],
   ['chaos', { args: [], elsewhere: 'test/chaos/chaos.test.ts' }],

@@ -108,7 +108,8 @@ export class Keeper {
     if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;
     this.judge(lanes, cuts);
     // All lanes of one round share a transaction.
-    await Promise.all(lanes.map(({ store }, at) => cuts[at]!.first > store.first() && store.trim(cuts[at]!.first)));
+    const trims = lanes.flatMap(({ store }, at) => (cuts[at]!.first > store.first() ? store.trim(cuts[at]!.first) : []));
+    await Promise.all(trims);
   }
 
   /** Not the clock of this machine: one that leaps ahead must not remove a month of blocks. */
