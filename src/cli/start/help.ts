@@ -65,7 +65,9 @@ class OneCommandHelp extends CommandHelp {
   /** Where the framework puts a flag's text below its name, the text comes out two columns too wide. */
   override renderList(...[rows, options]: Parameters<CommandHelp['renderList']>): string {
     const list = super.renderList(rows, options);
-    const fits = list.split('\n').every((line) => stripVTControlCharacters(line).length + this.indentSpacing <= this.opts.maxWidth);
+    const fits = list
+      .split('\n')
+      .every((line) => stripVTControlCharacters(line).length + this.indentSpacing <= this.opts.maxWidth);
     return fits ? list : super.renderList(rows, { ...options, indentation: options.indentation + 2 });
   }
 

@@ -14,12 +14,12 @@ import { changingSettings } from '../../core/change/members/lane-changes.js';
 export default class ClusterSet extends ChangeCommand {
   static override summary = 'Change the settings that all sequencers share: de-duplication, largest block, producer';
   static override description = [
-    'A quorum of the nodes notes the new values, between two blocks. Running sequencers take a new window at ' +
-      'once. For another largest block, start every sequencer again afterwards, one after the other.',
-    'A shorter window, or fewer keys, means that an item that is sent again later than that is sequenced twice. A ' +
-      'smaller largest block must still hold the largest item that clients send.',
+    'A quorum of the nodes records the new values, between two blocks. Running sequencers take a new window at ' +
+      'once. After a change of --max-block-bytes, restart every sequencer, one after the other.',
+    'A shorter window, or fewer keys, means that an item that is sent again later than that is sequenced ' +
+      'twice. A smaller block limit must still hold the largest item that clients send.',
     'A sequencer with another producer than the new one ends by itself.',
-    'Each lane has settings of its own. It changes one lane, or those of --lanes.',
+    'Each lane has settings of its own. The command changes one lane, or those of --lanes.',
     '--auto-recover on needs format level 2. The stores of the sequencers that run become the first roster.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster set --dedup-window 48h --yes'];
@@ -28,7 +28,7 @@ export default class ClusterSet extends ChangeCommand {
     ...ACT_FLAGS,
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
-      description: "in every lane that fits ('*': all, with the default lane)",
+      description: "in every lane that matches ('*': all, with the default lane)",
       exclusive: ['lane', 'expect-leader', 'expect-epoch'],
     }),
     'dedup-window': durationFlag({ description: 'how long a key is remembered' }),

@@ -108,7 +108,9 @@ export class Keeper {
     if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;
     this.judge(lanes, cuts);
     // All lanes of one round share a transaction.
-    const trims = lanes.flatMap(({ store }, at) => (cuts[at]!.first > store.first() ? store.trim(cuts[at]!.first) : []));
+    const trims = lanes.flatMap(({ store }, at) =>
+      cuts[at]!.first > store.first() ? store.trim(cuts[at]!.first) : [],
+    );
     await Promise.all(trims);
   }
 

@@ -1,6 +1,7 @@
 // One exec child for the lanes of a process (docs/EXEC.md). Each lane has a session with it, from `open` to `close`.
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
-// in the same child, and the only lane of a process gets a new child. What cannot be laid to one lane fails them all.
+// in the same child, and the only lane of a process gets a new child. A failure that cannot be attributed to one lane
+// fails all lanes.
 import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine } from './child-messages.js';
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';

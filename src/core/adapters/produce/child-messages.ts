@@ -1,6 +1,6 @@
 // The messages between `seq` and an exec child: one JSON object per line (docs/EXEC.md). This file decides what a
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
-// The rest of the room speaks version 2. A child of version 1 gets the part of it that version 1 has.
+// The rest of this folder uses version 2. A child of version 1 gets only the parts that version 1 defines.
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { fieldOf } from '../../format/json-text.js';

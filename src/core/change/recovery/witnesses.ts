@@ -1,6 +1,6 @@
-// Which lanes must a recovery cover? Every lane that anybody knows of: the nodes (their keys, and what is left of the
-// lane registry), the stores that are given (their chains, and their copy of the registry), and the running processes.
-// A lane that is overlooked here could be added again, as a second chain of the same name.
+// Finds the lanes that a recovery must cover: every lane that is known to the nodes (their keys, and what is left of
+// the lane registry), the stores that are given (their chains, and their copy of the registry), and the running
+// processes. A lane that is overlooked here could be added again, as a second chain of the same name.
 import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, mergeLanes, type Lanes } from '../../fleet/entries.js';
