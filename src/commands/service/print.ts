@@ -47,7 +47,7 @@ export default class ServicePrint extends SeqCommand {
       description: 'each process runs every lane that matches',
     }),
     http: Flags.string({ helpValue: 'HOST:PORT', description: 'address of the HTTP server (127.0.0.1:7070)' }),
-    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'file of file of bearer tokens, on the host' }),
+    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'file of bearer tokens, on the host' }),
     'http-cert': Flags.string({ helpValue: 'FILE', dependsOn: ['http-key'], description: 'certificate, on the host' }),
     'http-key': Flags.string({
       helpValue: 'FILE',
