@@ -1,7 +1,7 @@
 // `npm run pictures`: makes the pictures of the terminal in README.md and docs/ from the program. It runs a lab of its
 // own in a temporary home, and reads each screen from a real terminal (tmux) of a fixed size. Each screen gives an SVG
 // in docs/pictures and the text block below a line `<!-- screen: NAME -->` in a document. A second run changes only
-// heights, times and process ids. `npm run pictures -- fleet` makes only the picture of a thousand lanes.
+// heights, times and process ids. `npm run pictures -- PART` makes only one part: `lab`, `fleet` or `world`.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,9 @@ import { join } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 
-const onlyFleet = process.argv[2] === 'fleet';
+const PARTS = { lab: takeLab, fleet: takeFleet, world: takeWorld };
+const only = process.argv[2];
+if (only !== undefined && !Object.hasOwn(PARTS, only)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
 const LIMIT_MS = 30_000;
 const ATTEMPTS = 4;
 /** tmux prints its 16 colours as SGR 30–37 and 90–97. These are the colours that the pictures use for them. */
@@ -185,11 +187,12 @@ function svg(title, { columns, lines }) {
 
 /** Puts each screen into the code block below its marker. Reports markers that have no screen. */
 function updateDocuments(screens) {
-  const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => join('docs', name))];
+  const pages = readdirSync(join(root, 'docs')).map((name) => join('docs', name));
+  const documents = ['README.md', 'examples/README.md', ...pages];
   for (const file of documents.filter((name) => name.endsWith('.md'))) {
     const text = readFileSync(join(root, file), 'utf8');
     const updated = text.replace(/(<!-- screen: ([\w-]+) -->\n+)```[a-z]*\n[\s\S]*?```/g, (block, marker, name) => {
-      if (onlyFleet && !screens.has(name)) return block;
+      if (only !== undefined && !screens.has(name)) return block;
       if (!screens.has(name)) throw new Error(`${file}: there is no screen '${name}'`);
       return `${marker}\`\`\`text\n${screens.get(name).lines.map(plain).join('\n')}\n\`\`\``;
     });
@@ -218,7 +221,7 @@ function startLane(lane) {
   seq('wait', '--lane', lane, '--for', 'leader', '--timeout', '1m');
 }
 
-async function takeAll() {
+async function takeLab() {
   const watch = { columns: 80, rows: 24, line: 'seq watch' };
   seq('lab', 'up');
   seq('context', 'use', 'lab');
@@ -266,11 +269,11 @@ async function takeAll() {
     press: ['h'],
     shows: [rated, /commit latency {2}now [\s\S]*lag[\s\S]*ago/],
   });
+  seq('lab', 'down');
 }
 
 /** A thousand lanes: one that no process runs, and one under a hold. */
 async function takeFleet() {
-  if (!onlyFleet) seq('lab', 'down');
   seq('lab', 'up', '--lanes', '999');
   seq('context', 'use', 'lab');
   seq('lane', 'balance', '--timeout', '2m');
@@ -278,11 +281,18 @@ async function takeFleet() {
   seq('hold', '--lane', 'tile-0417', '--for', '10m', '--reason', 'migration');
   const line = "seq watch --lanes '*'";
   await picture('watch-fleet', { columns: 80, rows: 24, line, shows: /1 CRIT, 1 WARN, 998 OK[\s\S]* 0\.0 / });
+  seq('lab', 'down');
+}
+
+/** On a pipe, the example prints one picture for each scene. */
+function takeWorld() {
+  const example = join(root, 'examples', 'world.mjs');
+  const scenes = execFileSync(process.execPath, [example], { env: environment, encoding: 'utf8' }).split('\n\n');
+  screens.set('world', { lines: scenes.find((scene) => scene.startsWith('kill -9 elm')).split('\n') });
 }
 
 try {
-  if (!onlyFleet) await takeAll();
-  await takeFleet();
+  for (const [part, takePart] of Object.entries(PARTS)) if (only === undefined || only === part) await takePart();
   const folder = join(root, 'docs', 'pictures');
   mkdirSync(folder, { recursive: true });
   const titles = {

@@ -46,7 +46,7 @@ function strings(file: string): { text: string; next: boolean; line: number }[] 
 
 /** The line of a typed step, `seq('node admit', { on: id })`. What is known only at run time is a hole. */
 function lineOf({ arguments: parts }: ts.CallExpression): string {
-  const word = (node: ts.Node): string => (ts.isStringLiteral(node) ? node.text : HOLE);
+  const word = (node: ts.Node): string => (ts.isStringLiteral(node) ? node.text || "''" : HOLE);
   const flag = (one: ts.ObjectLiteralElementLike, command: string): string => {
     if (one.name === undefined || ts.isComputedPropertyName(one.name)) return HOLE;
     const { text: name } = one.name;
