@@ -11,7 +11,8 @@ import { root } from './paths.mjs';
 
 const PARTS = { lab: takeLab, fleet: takeFleet, world: takeWorld };
 const only = process.argv[2];
-if (only !== undefined && !Object.hasOwn(PARTS, only)) throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
+if (only !== undefined && !Object.hasOwn(PARTS, only))
+  throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
 const LIMIT_MS = 30_000;
 const ATTEMPTS = 4;
 /** tmux prints its 16 colours as SGR 30–37 and 90–97. These are the colours that the pictures use for them. */
