@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
@@ -47,7 +47,7 @@ export default class ClusterInit extends SeqCommand {
     const found = await this.cluster({ members: 'as-listed' });
     if (flags['auto-recover'] && found.identity.lane !== '')
       throw usageError('--auto-recover is a setting of a whole cluster, and --lane names one lane', [
-        seq('cluster init', { 'auto-recover': true, lane: '' }),
+        advice('initialise the cluster without --lane, and then add the lane with seq lane add'),
       ]);
     const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;
     const nodes = await found.reopen(cluster);
