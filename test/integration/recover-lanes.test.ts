@@ -40,7 +40,10 @@ async function wipe(nodes: Nodes, running: { pid: number }[] = []): Promise<void
 
 /** Without what the first leader notes a moment after its first block. */
 const settingsOf = async ({ r1 }: Nodes, lane: string): Promise<string | undefined> =>
-  (await client(r1!).hget(`seq:${lane}:node:admission`, 'config'))?.replace(/^\S+ | (open|producer|fence)=\S+| \|.*/g, '');
+  (await client(r1!).hget(`seq:${lane}:node:admission`, 'config'))?.replace(
+    /^\S+ | (open|producer|fence)=\S+| \|.*/g,
+    '',
+  );
 
 test(
   'everything is lost but a store → each lane is back with its receipts and settings, and no removed lane is',

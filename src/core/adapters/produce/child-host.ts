@@ -68,6 +68,8 @@ export class ChildHost {
   readonly queryPipe = new QueryPipe();
   /** The lanes whose snapshot the child is writing. It may answer for no lane meanwhile. */
   readonly snapshotting = new Set<object>();
+  /** When the child last finished a snapshot. */
+  snapshottedAt = -Infinity;
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();

@@ -67,6 +67,7 @@ export class ChildReplica implements ChildState {
         end: (error) => {
           cancel();
           host.snapshotting.delete(this);
+          if (!error) host.snapshottedAt = clock.now();
           this.writing = null;
           if (error) reject(error);
           else resolve(height);

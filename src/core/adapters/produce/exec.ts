@@ -9,6 +9,9 @@ import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';
 
+/** After a snapshot, a child has at least this long to make a block. */
+const AFTER_SNAPSHOT_MS = 1000;
+
 export interface ExecOptions extends MachineOptions {
   maxBlockBytes: number;
 }
@@ -63,8 +66,15 @@ class ExecProducer implements Producer {
     if (!eligibility.ready) return Promise.reject(failed(eligibility.why));
     if (this.build !== null) return Promise.reject(failed(`it is still asked for block ${this.build.request.height}`));
     return new Promise((resolve, reject) => {
-      const overdue = (): void => this.machine.missed(this.overdue(request));
-      const cancelDeadline = this.options.clock.after(request.deadlineMs, overdue);
+      const { clock, host } = this.options;
+      const overdue = (): void => {
+        // A snapshot that has just ended used up the lease. The term may end for that, but the child is not at fault.
+        const graceMs = host.snapshottedAt + AFTER_SNAPSHOT_MS - clock.now();
+        if (graceMs > 0) cancel = clock.after(graceMs, overdue);
+        else this.machine.missed(this.overdue(request));
+      };
+      let cancel = clock.after(request.deadlineMs, overdue);
+      const cancelDeadline = (): void => cancel();
       this.build = { request, offered: this.fitting(request.items), sent: false, resolve, reject, cancelDeadline };
       this.ask();
     });
