@@ -237,10 +237,11 @@ describe('run: refused, and why', () => {
     const list = nodes(...wiped.map(({ url }, at) => `w${at + 1}=${url}`));
     const wait = ['--node-timeout', '2s'];
     const timing = ['--ttl', '6s', '--block-time', '500ms', ...wait, '--log-level', 'debug'];
-    const old = await run([...list, '--bootstrap', '--id', 'seq-old', '--http', '127.0.0.1:0', ...timing], {
+    // It must not begin to refill one node before it has seen that the others have forgotten too.
+    const flags = ['--bootstrap', '--id', 'seq-old', '--http', '127.0.0.1:0', '--no-readmit'];
+    const old = await run([...list, ...flags, ...timing], {
       during: async (child) => {
         await until(child, /"event":"stored"/);
-        // Paused, so that it does not begin to refill one node before the next has forgotten.
         child.kill('SIGSTOP');
         for (const { url } of wiped) await command(url, 'flushall');
         child.kill('SIGCONT');
