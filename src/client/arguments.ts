@@ -82,8 +82,8 @@ export interface Wishes {
 const NO_WISHES: Wishes = { wantsResults: false, onRefused: undefined };
 
 export function wishesOf(options: unknown): Wishes {
-  if (options === undefined) return NO_WISHES;
   const { wait = null, onRefused = null } = fieldsOf(options, "{ wait: 'result' }");
+  if (wait === null && onRefused === null) return NO_WISHES;
   if (wait !== null && wait !== 'result') throw usage("wait is not 'result'", "{ wait: 'result' }");
   if (onRefused !== null && typeof onRefused !== 'function')
     throw usage('onRefused is not a function', '{ onRefused: ({ key, reason }) => … }');

@@ -26,7 +26,7 @@ export class Submitter {
     const items = [...given].map((item, at) => itemOf(item, at + 1));
     if (items.length === 0 && !signal?.aborted) return Promise.resolve([]);
     return new Promise((resolve, reject) =>
-      this.session.start(items, new Submission(items, signal, wishes, this.#copies, { resolve, reject })),
+      this.session.start(items, new Submission(items, signal, wishes, this.#copies, resolve, reject)),
     );
   }
 
@@ -67,7 +67,8 @@ class Submission implements Caller {
     private readonly wishes: Wishes,
     /** What all waiting calls have copied. */
     private readonly copies: { bytes: number },
-    private readonly promise: { resolve: (receipts: ItemReceipt[]) => void; reject: (error: unknown) => void },
+    private readonly resolve: (receipts: ItemReceipt[]) => void,
+    private readonly reject: (error: unknown) => void,
   ) {
     for (const item of items) {
       if (typeof item.data === 'string') continue;
@@ -100,20 +101,22 @@ class Submission implements Caller {
   onDone(): void {
     this.copies.bytes -= this.#copied;
     const receipts = this.#receipts ?? [];
-    if (this.#handlers === undefined) return this.promise.resolve(receipts);
+    if (this.#handlers === undefined) return this.resolve(receipts);
     // A refused item has left a gap.
     const { signal = new AbortController().signal } = this;
-    this.#handlers.finished(signal).then(() => this.promise.resolve(receipts.filter(Boolean)), this.promise.reject);
+    this.#handlers.finished(signal).then(() => this.resolve(receipts.filter(Boolean)), this.reject);
   }
 
   onFailure(error: unknown): void {
     this.copies.bytes -= this.#copied;
-    this.promise.reject(withClientAdvice(error));
+    this.reject(withClientAdvice(error));
   }
 }
 
 function receiptOf({ key }: Outgoing, sequenced: Sequenced): ItemReceipt {
-  if (sequenced.line === undefined) return { key, ...sequenced };
+  const { height, index, epoch, fence, line, resultUnknown } = sequenced;
+  // A literal takes much less memory than a spread, and a caller may keep very many receipts.
+  if (fence !== undefined && (line ?? resultUnknown) === undefined) return { key, height, index, epoch, fence };
   const { line: _line, ...receipt } = sequenced;
   return { key, ...receipt };
 }
