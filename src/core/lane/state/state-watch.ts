@@ -122,7 +122,8 @@ export class StateWatch {
     // Fewer nodes may lack the record of a voter.
     if (!this.isActive || admittedViews(seen).length < membership.quorum) return;
     const { comparison } = this;
-    comparison.take(recordsOf(seen, id));
+    const { records, isAnyMissing } = recordsOf(seen, id);
+    comparison.take(records);
     this.adopt(comparison.judge(this.current, this.ledLast));
     const news = comparison.news(this.current);
     if (news !== this.lastNews) {
@@ -130,7 +131,7 @@ export class StateWatch {
       this.parts.presences.announceSoon();
     }
     this.lastNews = news;
-    this.planReading();
+    this.planReading(isAnyMissing);
   }
 
   private get isActive(): boolean {
@@ -143,12 +144,13 @@ export class StateWatch {
   }
 
   /** Readings follow each other quickly while a difference is narrowed down, and ever more slowly afterwards. */
-  private planReading(): void {
+  private planReading(isAnyMissing: boolean): void {
     const { timing, schedule } = this.options;
     const { comparison, current } = this;
     const idleMs = Math.max(timing.pollMs, schedule.times.settledProbeMs);
     const mostMs = current === null ? idleMs : Math.min(idleMs, TIMES.newsCheckMs);
-    const isDone = current === null && comparison.covers(comparison.trail.newest?.height ?? 0);
+    // A replica that shows no digest yet may be about to show its first one.
+    const isDone = current === null && !isAnyMissing && comparison.covers(comparison.trail.newest?.height ?? 0);
     const pauseMs = backoffMs({ firstMs: TIMES.takeoverMs, mostMs }, ++this.calmReadings);
     this.next?.cancel();
     this.next = null;
@@ -233,17 +235,18 @@ export class StateWatch {
 }
 
 /** The newest record of every other sequencer that runs. */
-function recordsOf(seen: ProbeResult, own: string): Map<string, StateRecord> {
+function recordsOf(seen: ProbeResult, own: string): { records: Map<string, StateRecord>; isAnyMissing: boolean } {
   const newest = new Map<string, Presence>();
   const writtenAt = (record: Presence | undefined): number => factOf(record, 'seenAtMs') ?? -1;
   for (const record of admittedViews(seen).flatMap((view) => view.sequencers))
     if (record.id !== own && writtenAt(record) > writtenAt(newest.get(record.id))) newest.set(record.id, record);
   const records = new Map<string, StateRecord>();
-  for (const [id, record] of newest) {
-    const states = record.role === 'stopping' ? undefined : factOf(record, 'states');
+  const living = [...newest].filter(([, { role }]) => role !== 'stopping');
+  for (const [id, record] of living) {
+    const states = factOf(record, 'states');
     if (states !== undefined) records.set(id, states);
   }
-  return records;
+  return { records, isAnyMissing: records.size < living.length };
 }
 
 function describeDispute({ height, standing, votes }: Dispute): string {
