@@ -25,9 +25,12 @@ export class Submitter {
   submit(given: readonly unknown[], signal: AbortSignal | undefined, wishes: Wishes): Promise<ItemReceipt[]> {
     const items = [...given].map((item, at) => itemOf(item, at + 1));
     if (items.length === 0 && !signal?.aborted) return Promise.resolve([]);
-    return new Promise((resolve, reject) =>
-      this.session.start(items, new Submission(items, signal, wishes, this.#copies, resolve, reject)),
-    );
+    return new Promise((resolve, reject) => {
+      const submission = new Submission(items, signal, wishes, this.#copies);
+      submission.resolve = resolve;
+      submission.reject = reject;
+      this.session.start(items, submission);
+    });
   }
 
   async submitEach(
@@ -57,6 +60,8 @@ export class Submitter {
 
 /** One call of `submit`. It is a class without closures, because very many may wait at once. */
 class Submission implements Caller {
+  resolve!: (receipts: ItemReceipt[]) => void;
+  reject!: (error: unknown) => void;
   #copied = 0;
   #receipts: ItemReceipt[] | undefined;
   #handlers: Handlers | undefined;
@@ -67,8 +72,6 @@ class Submission implements Caller {
     private readonly wishes: Wishes,
     /** What all waiting calls have copied. */
     private readonly copies: { bytes: number },
-    private readonly resolve: (receipts: ItemReceipt[]) => void,
-    private readonly reject: (error: unknown) => void,
   ) {
     for (const item of items) {
       if (typeof item.data === 'string') continue;
