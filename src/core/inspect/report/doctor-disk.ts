@@ -35,10 +35,10 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
   ];
   const fix = advice(
     severity !== 'INFO'
-      ? 'give that disk room, or move the store (--store) while the sequencer is stopped; seq run --keep bounds it'
+      ? 'give that disk room, or move the store (--store) while the sequencer is stopped; its flag --keep bounds it'
       : stops
         ? 'nothing: the disk has room for that'
-        : 'to bound the store: seq run --keep (docs/DISK.md)',
+        : 'to bound the store, start the sequencer with --keep (docs/DISK.md)',
   );
   return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];
 }
