@@ -36,6 +36,15 @@ const promote = (node: string, owner: string, epoch: number, t: number): NodeOp 
   ...claim(node, owner, epoch, t),
   script: 'promote_leader',
 });
+/** A term that claims two nodes, in the generation whose fences have this base. */
+const termAt = (base: number, owner: string, epoch: number, t: number): NodeOp[] =>
+  [promote('r1', owner, epoch, t), claim('r1', owner, epoch, t + 1), claim('r2', owner, epoch, t + 1)].map((one) => ({
+    ...one,
+    memory: t,
+    config:
+      `1.0 dedup-ms=1000 dedup-items=10 max-block=1024 fence=${base}@1 | ` +
+      'r1=boot@sim://r1 r2=boot@sim://r2 r3=boot@sim://r3',
+  }));
 const submit = (call: number, keys: string[]): Submitted => ({
   is: 'submit',
   t: call,
@@ -148,6 +157,9 @@ const BAD: [string, string, History][] = [
       { ...claim('r2', 'b/1', 2, 4), memory: 1 },
     ]),
   ],
+  ['epochs', 'a recovery repeats a fence', history([...termAt(10, 'a/1', 3, 1), ...termAt(11, 'b/1', 2, 3)])],
+  ['epochs', 'a recovery lowers the fence', history([...termAt(10, 'a/1', 1, 1), ...termAt(5, 'b/1', 2, 3)])],
+  ['epochs', 'a recovery repeats epoch and base', history([...termAt(10, 'a/1', 2, 1), ...termAt(10, 'b/1', 2, 3)])],
   ['epochs', 'two blocks in one epoch at one height', history([op({ node: 'r1' }), op({ node: 'r2', hash: H('x1') })])],
   [
     'acknowledged',
@@ -383,4 +395,8 @@ describe('checkers', () => {
     );
     expect(check(good)).toEqual([]);
   });
+});
+
+it('checkers: a recovery gives a forgotten epoch out again, with a higher fence → no anomaly', () => {
+  expect(check(history([...termAt(10, 'a/1', 2, 1), ...termAt(20, 'b/1', 2, 3)]))).toEqual([]);
 });

@@ -3,10 +3,11 @@ import { entryText, type LaneEntry } from '../../../src/core/fleet/entries.js';
 import { Prng } from '../random.js';
 import { QUIET, type Link, type SimNode } from '../wire.js';
 import type { SimLane } from './lane.js';
+import { loseStore } from './lost-store.js';
 import { pinNote } from './moves.js';
 import type { FleetFault } from './plan.js';
 import { recoverFleet } from './recovery.js';
-import { SYNC_MS, type SimFleet } from './process.js';
+import { SYNC_MS, type FleetHost, type SimFleet } from './process.js';
 
 type End = () => void;
 const NOTHING: End = () => {};
@@ -48,7 +49,7 @@ export function startFault(fleet: SimFleet, fault: FleetFault): End {
     case 'restart':
       return fleet.lanes.every((one) => survives(one, fault.node)) ? restart(all, fault.node, prng) : NOTHING;
     case 'power':
-      return powerCut(fleet, fault.node, prng);
+      return powerCut(fleet, fault, prng);
     case 'lane-lost':
       if (survives(lane, fault.node)) forgetful(lane, fault.node).wipe();
       return NOTHING;
@@ -145,9 +146,11 @@ function restart(lanes: readonly SimLane[], at: number, prng: Prng): End {
  * Every server stops, and some processes with them. The servers come back with their data, or one of them empty. When
  * the stores have every block, all servers may come back empty. Then the fleet is recovered.
  */
-function powerCut(fleet: SimFleet, weakest: number, prng: Prng): End {
+function powerCut(fleet: SimFleet, { node: weakest, process, store }: FleetFault, prng: Prng): End {
   const all = [fleet.shared, ...fleet.lanes];
-  const losesAll = prng.chance(0.5) && fleet.lanes.every((_, at) => isStored(fleet, at));
+  // What only a store has that never returns would be lost by the operator's word. The checkers allow no loss.
+  const lasting = fleet.processes.filter((_, at) => at !== process || (store?.returns ?? true));
+  const losesAll = prng.chance(0.5) && fleet.lanes.every((_, at) => isStored(fleet, lasting, at));
   const losesOne = prng.chance(0.5) && fleet.lanes.every((lane) => survives(lane, weakest));
   fleet.note(`${losesAll ? 'every server' : losesOne ? 'one server' : 'no server'} loses its data`);
   for (const node of all.flatMap(({ nodes }) => nodes)) {
@@ -158,6 +161,7 @@ function powerCut(fleet: SimFleet, weakest: number, prng: Prng): End {
     host.downMs = prng.between(0, 2 * fleet.plan.timing.ttlMs);
     host.life?.die();
   }
+  if (store) loseStore(fleet, fleet.processes[process]!, store);
   return () => {
     for (const lane of all)
       for (const [at, node] of lane.nodes.entries()) {
@@ -172,7 +176,7 @@ function powerCut(fleet: SimFleet, weakest: number, prng: Prng): End {
 }
 
 /** Some store has synced every block that a node has of this lane. A named lane needs one block to be known. */
-function isStored({ lanes, processes }: SimFleet, at: number): boolean {
+function isStored({ lanes }: SimFleet, processes: readonly FleetHost[], at: number): boolean {
   const { name, nodes } = lanes[at]!;
   const head = Math.max(name === '' ? 0 : 1, ...nodes.map(({ server }) => server.state.record?.head ?? 0));
   return processes.some(({ seats }) => seats[at]!.store.syncedHeight() >= head);

@@ -1,6 +1,7 @@
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
+import { WAITED } from './lost-store.js';
 import { drawAutoFleet, drawFleet } from './plan.js';
 import { runFleet } from './world.js';
 
@@ -16,12 +17,30 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
   120_000,
 );
 
-test.each([1, 2, 3, 4])(
+// 5011: the recovery gives out an epoch again that only the nodes knew.
+test.each([3, 5, 5011])(
   'npm run sim -- --lanes --auto-recover --seed %i → the sequencers recover, and no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
     expect(JSON.stringify(lanes[0]!.history.entries)).toContain('nothing acknowledged is lost');
+  },
+  120_000,
+);
+
+test.each([
+  [2, 'missing', 'nothing acknowledged is lost'],
+  [4, 'missing', 'was not asked'],
+  [10, 'restored', 'was not asked'],
+  [22, 'emptied', 'was not asked'],
+  [30, 'copied', 'was not asked'],
+])(
+  'npm run sim -- --lanes --auto-recover --seed %i: a store is %s → it is waited for, then "%s"',
+  async (seed, how, end) => {
+    const { lanes } = await runFleet(drawAutoFleet(seed));
+    expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+    const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : [])).join('\n');
+    expect(notes).toMatch(new RegExp(`is ${how}.*${WAITED}.*${end}`, 's'));
   },
   120_000,
 );

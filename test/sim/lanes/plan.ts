@@ -1,5 +1,6 @@
 // What is a run with many lanes made of? Servers, processes, lanes, and faults with their times, all drawn from a seed.
 import { DEFAULT_TIMING, type Timing } from '../../../src/core/base/config.js';
+import { HOST_TIMES } from '../../../src/core/base/times.js';
 import { Prng } from '../random.js';
 
 const KINDS = [
@@ -17,6 +18,9 @@ const KINDS = [
   'lane-lost',
 ] as const;
 
+/** A sync that a slow disk has begun outlasts its fault, and a post counts as live for some seconds. */
+const SLOW_SYNCS_MS = 8000;
+
 /** Each kind takes the targets that it needs. They are indices. */
 export interface FleetFault {
   kind: (typeof KINDS)[number] | 'power';
@@ -25,6 +29,17 @@ export interface FleetFault {
   process: number;
   node: number;
   lane: number;
+  store?: LostStore;
+}
+
+/** What a power cut does to the store of one process (lost-store.ts). */
+export interface LostStore {
+  /** `restored`: from a backup. `copied`: from an older copy of its folder, which has its roster. */
+  how: 'missing' | 'emptied' | 'restored' | 'copied';
+  /** When that backup or copy was made. */
+  savedAt: number;
+  /** The missing store comes back when everything is healed. Otherwise an operator recovers without it. */
+  returns: boolean;
 }
 
 export interface FleetPlan {
@@ -104,5 +119,20 @@ export function drawAutoFleet(seed: number): FleetPlan {
     faults.push({ ...plan.faults[0]!, kind: 'power', at, forMs });
     at += forMs + prng.int(1, prng.pick([1000, 6000]));
   }
-  return { ...plan, faults, healAt: Math.max(plan.healAt, at), autoRecover: true };
+  const auto = { ...plan, faults, healAt: Math.max(plan.healAt, at), autoRecover: true };
+  return withLostStore(auto);
+}
+
+/** In a quarter of the seeds the last power cut takes a store, too. */
+function withLostStore(plan: FleetPlan): FleetPlan {
+  const prng = new Prng(plan.seed, 'lost store');
+  if (!prng.chance(0.25)) return plan;
+  const cut = plan.faults.at(-1)!;
+  const how = prng.pick(['missing', 'missing', 'emptied', 'restored', 'copied'] as const);
+  const store = { how, savedAt: prng.int(0, cut.at - 1), returns: how === 'missing' && prng.chance(0.6) };
+  const faults = [...plan.faults.slice(0, -1), { ...cut, store, process: prng.int(0, plan.processes.length - 1) }];
+  // The others get the time in which they would recover without it, and must say for which store they wait.
+  const quietAt = Math.max(cut.at + 2 * plan.timing.ttlMs, ...faults.map(({ at, forMs }) => at + forMs));
+  const { tellMs, calmMs } = HOST_TIMES.recovery;
+  return { ...plan, faults, healAt: Math.max(plan.healAt, quietAt + tellMs + calmMs + SLOW_SYNCS_MS) };
 }

@@ -51,7 +51,7 @@ class Seat implements SeenProcess {
   isOpened = false;
   config: string | undefined;
   readonly disk;
-  readonly store: MemoryStore;
+  store: MemoryStore;
 
   constructor(
     private readonly host: FleetHost,
@@ -59,6 +59,15 @@ class Seat implements SeenProcess {
   ) {
     this.disk = { cluster: CLUSTER, lane: lane.name, clock: lane.wire.clock, syncMs: SYNC_MS };
     this.store = new MemoryStore(this.disk);
+  }
+  /** Returns what puts the chain back as it is synced now. */
+  save(): () => void {
+    const { cluster, isOpened, config, store } = this;
+    const blocks = Array.from({ length: store.syncedHeight() }, (_, at) => store.get(at + 1)!);
+    return () => {
+      Object.assign(this, { cluster, isOpened, config, store: new MemoryStore(this.disk) });
+      for (const block of blocks) void this.store.append(block);
+    };
   }
   get id() {
     return this.host.id;
@@ -82,7 +91,12 @@ export class FleetHost {
   downMs = 0;
   running: { life: OneLife; host: Host; stays: boolean } | null = null;
   private readonly random: Prng;
-  private readonly rosterDisk: RosterDisk;
+  readonly rosterDisk: RosterDisk;
+  /** Its machine is off. `isDue`: it would have started meanwhile. */
+  private away: { isDue: boolean } | null = null;
+  /** Each puts back a part of its store: as it was empty, or as a backup has it. */
+  readonly emptied: (() => void)[];
+  saved: (() => void)[] = [];
 
   constructor(
     private readonly fleet: SimFleet,
@@ -92,6 +106,12 @@ export class FleetHost {
     this.seats = fleet.lanes.map((lane) => new Seat(this, lane));
     this.random = new Prng(fleet.plan.seed, this.id);
     this.rosterDisk = new RosterDisk(fleet, this);
+    this.emptied = [...this.seats.map((seat) => seat.save()), this.rosterDisk.save(false)];
+    for (const { store, process } of fleet.plan.faults)
+      if (store && process === index)
+        fleet.clock.after(store.savedAt, () => {
+          this.saved = [...this.seats.map((seat) => seat.save()), this.rosterDisk.save(store.how === 'copied')];
+        });
   }
 
   get life(): OneLife | undefined {
@@ -102,7 +122,18 @@ export class FleetHost {
     return this.running?.stays === true;
   }
 
+  /** Ends it, and returns what lets it start again. */
+  switchOff(): () => void {
+    const away = (this.away = { isDue: false });
+    this.life?.die();
+    return () => {
+      this.away = null;
+      if (away.isDue) this.start();
+    };
+  }
+
   start(): void {
+    if (this.away !== null) return void (this.away.isDue = true);
     const { fleet, id } = this;
     fleet.note(`${id} starts`);
     const life = new OneLife(fleet.clock);

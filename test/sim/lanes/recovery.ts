@@ -6,6 +6,7 @@ import { pause } from '../../../src/core/nodes/pause.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
+import { rosterForRecovery } from '../../../src/core/change/roster.js';
 import type { FolderAtHand } from '../../../src/core/change/recovery/witnesses.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { OneLife } from '../process.js';
@@ -16,12 +17,15 @@ import { clusterNow, type FleetHost, type SimFleet } from './process.js';
 
 const AGAIN_MS = 500;
 
-export async function recoverFleet(fleet: SimFleet): Promise<void> {
+/** `hosts`: those whose stores the operator has. */
+export async function recoverFleet(fleet: SimFleet, hosts = fleet.processes): Promise<void> {
   const life = new OneLife(fleet.clock);
   const random = new Prng(fleet.plan.seed, 'recovery');
   for (; ; await pause(fleet.clock, AGAIN_MS))
     try {
-      const request = requestOf(fleet, life, random);
+      const request = requestOf(fleet, hosts, life, random);
+      if (fleet.plan.autoRecover)
+        request.roster = await rosterForRecovery(request.access, request.cluster, request.stores);
       const plan = await planRecovery(request);
       const plans = plan.recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan : []));
       // A careful operator waits for every node and every lane.
@@ -34,7 +38,7 @@ export async function recoverFleet(fleet: SimFleet): Promise<void> {
     }
 }
 
-function requestOf(fleet: SimFleet, life: OneLife, random: Prng): RecoveryRequest {
+function requestOf(fleet: SimFleet, hosts: readonly FleetHost[], life: OneLife, random: Prng): RecoveryRequest {
   const ids = fleet.shared.nodes.map(({ id }) => id);
   const open = (identity: ClusterIdentity, id: string): NodePort => portOf(fleet, life, identity, id);
   const nodes = ids.map((id) => open({ cluster: '', lane: '' }, id));
@@ -42,7 +46,7 @@ function requestOf(fleet: SimFleet, life: OneLife, random: Prng): RecoveryReques
     access: { nodes, clock: fleet.clock, limitMs: 1000, openLaneNode: async (identity, { id }) => open(identity, id) },
     ...{ home: '', cluster: clusterNow(fleet), wanted: () => true, leavesLanes: false },
     // A power cut has stopped every server, and the operator knows it.
-    ...{ oldGone: ids, listed: [], peers: [], http: {}, stores: fleet.processes.map((host) => folderOf(host, fleet)) },
+    ...{ oldGone: ids, listed: [], peers: [], http: {}, stores: hosts.map((host) => folderOf(host, fleet)) },
     ...{ random, reason: 'power cut', command: 'seq cluster recover', signal: new AbortController().signal },
     operator: { by: 'sim', host: 'sim', command: 'seq cluster recover' },
     insteadOf: () => [],
@@ -73,18 +77,19 @@ function portOf(fleet: SimFleet, life: OneLife, identity: ClusterIdentity, id: s
   return port;
 }
 
-function folderOf({ id, seats }: FleetHost, { registry }: SimFleet): FolderAtHand {
+function folderOf({ id, seats, rosterDisk }: FleetHost, { registry, plan }: SimFleet): FolderAtHand {
   const held = seats.filter(({ store }) => store.syncedHeight() > 0);
   const entries = [...registry.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
   return {
     lanes: held.map(({ lane }) => lane.name),
     registry: { cluster: seats.at(-1)!.cluster, entries },
+    roster: rosterDisk.text,
     chainOf: (lane) => {
       const seat = held.find((one) => one.lane.name === lane);
       if (seat === undefined) return undefined;
       const { store, cluster } = seat;
       return {
-        ...{ id, url: `/stores/${id}`, cluster },
+        ...{ id, url: `/stores/${id}`, cluster, config: plan.autoRecover ? seat.config : undefined },
         head: () => store.get(store.syncedHeight())!,
         *range(from) {
           for (let height = Math.max(1, from); height <= store.syncedHeight(); height++) yield store.get(height)!;

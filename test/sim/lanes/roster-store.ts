@@ -8,13 +8,20 @@ import type { OneLife } from '../process.js';
 import type { FleetHost, SimFleet } from './process.js';
 
 export class RosterDisk {
-  private text: string | undefined;
+  text: string | undefined;
+  private isCopy = false;
   private registry: RegistryCopy | undefined;
 
   constructor(
     private readonly fleet: SimFleet,
     private readonly host: FleetHost,
   ) {}
+
+  /** Returns what puts it back as it is now. A backup has no roster, and a copy of the folder has one. */
+  save(isCopy: boolean): () => void {
+    const saved = { text: isCopy ? this.text : undefined, isCopy, registry: this.registry };
+    return () => void Object.assign(this, saved);
+  }
 
   ports(life: OneLife): Pick<HostPorts, 'roster' | 'keepRegistry'> {
     const { clock } = this.fleet;
@@ -28,8 +35,8 @@ export class RosterDisk {
       keepRegistry: (copy) => synced(() => (this.registry = copy)),
       roster: {
         dir: `/stores/${this.host.id}`,
-        read: () => (this.text === undefined ? undefined : { text: this.text, isCopy: false }),
-        write: (text) => synced(() => (this.text = text)),
+        read: () => (this.text === undefined ? undefined : { text: this.text, isCopy: this.isCopy }),
+        write: (text) => synced(() => ([this.text, this.isCopy] = [text, false])),
         folder: () => ({ lanes: lanes(), registry: this.registry, chainOf: (lane) => this.chainOf(lane) }),
       },
     };

@@ -2,6 +2,7 @@
 // and the story of its lane is told (--all: with every call).
 import { parseArgs } from 'node:util';
 import { anomalyLines, narrate } from '../narrate.js';
+import { WAITED } from './lost-store.js';
 import { balancedTo } from './moves.js';
 import { drawAutoFleet, drawFleet, type FleetPlan } from './plan.js';
 import { runFleet } from './world.js';
@@ -44,13 +45,23 @@ async function explain(failing: FleetPlan, checker: string): Promise<void> {
   for (const line of [...narrate(history, { all: args.all === true }), ...anomalyLines(anomalies)]) say(line);
 }
 
-const sum = { seeds: 0, lanes: 0, simulatedMs: 0, receipts: 0, moves: 0, recoveries: 0, wiped: 0, failing: 0 };
+const sum = {
+  seeds: 0,
+  lanes: 0,
+  simulatedMs: 0,
+  receipts: 0,
+  moves: 0,
+  recoveries: 0,
+  wiped: 0,
+  waits: 0,
+  failing: 0,
+};
 function tellSum(): void {
   const { user, system } = process.cpuUsage();
   say(
     `${sum.seeds} seeds, ${sum.lanes} lanes, ${Math.round(sum.simulatedMs / 1000)} simulated seconds, ` +
       `${sum.receipts} receipts, ${sum.moves} moves for balance, ${sum.recoveries} recoveries (${sum.wiped} of empty ` +
-      `servers), anomalies in ${sum.failing} seeds; ` +
+      `servers, ${sum.waits} after waiting for a store), anomalies in ${sum.failing} seeds; ` +
       `${Math.round((user + system) / 1e6)} s of processor time`,
   );
 }
@@ -71,6 +82,7 @@ for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds
   const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : []));
   if (notes.some((note) => /^recovered [^0]/.test(note))) sum.recoveries++;
   if (notes.includes('every server loses its data')) sum.wiped++;
+  if (notes.includes(WAITED)) sum.waits++;
   const failed = lanes.find(({ anomalies }) => anomalies.length > 0);
   if (failed === undefined) continue;
   sum.failing++;
