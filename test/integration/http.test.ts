@@ -686,6 +686,19 @@ describe('reading', () => {
     expect((await get(server, '/v1/head')).json().error.why).toContain('50 ms');
   });
 
+  test('http: head that the store has not synced → it is named only after the sync', async () => {
+    const api = new FakeSequencer();
+    const head = { height: 1, hash: 'a'.repeat(64), epoch: 7 };
+    api.head = async () => ({ confirmed: true, ...head });
+    const hasty = await serve(api, { bounds: { headMs: 50 } });
+    expect((await get(hasty, '/v1/head')).json().error.why).toContain('did not sync block 1');
+    api.head = async () => {
+      setImmediate(() => api.push(Buffer.from('a')));
+      return { confirmed: true, ...head };
+    };
+    expect((await get(await serve(api), '/v1/head')).json()).toEqual(head);
+  });
+
   test.each([
     ['a leader', {}, [200, 200, 200]],
     ['a leader whose lease has run out', { leaseMs: 0 }, [200, 200, 503]],

@@ -120,11 +120,23 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
     const api = apiOf(request);
     refuseOtherChain(request, api);
     let timer: NodeJS.Timeout | undefined;
+    let why = `no quorum confirmed it within ${headMs} ms`;
+    let syncing: AbortController | undefined;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
-      const why = `no quorum confirmed it within ${headMs} ms`;
-      timer = setTimeout(resolve, headMs, { confirmed: false, why });
+      timer = setTimeout(() => resolve({ confirmed: false, why }), headMs);
     });
-    const head = await Promise.race([api.confirmHead(), late]).finally(() => clearTimeout(timer));
+    // A power cut may take a block that no store has, and a later head would then be lower or another one.
+    const stored = api.confirmHead().then(async (head) => {
+      if (!head.confirmed || api.status().height >= head.height) return head;
+      why = `its store did not sync block ${head.height} within ${headMs} ms`;
+      syncing = new AbortController();
+      for await (const _block of api.follow(head.height, syncing.signal)) return head;
+      return late;
+    });
+    const head = await Promise.race([stored, late]).finally(() => {
+      clearTimeout(timer);
+      syncing?.abort();
+    });
     if (head.confirmed) return { height: head.height, hash: head.hash, epoch: head.epoch };
     const { leader, id } = api.status();
     const failure = unavailable('NOT_CONFIRMED', 'the committed head could not be confirmed', head.why).failure;
