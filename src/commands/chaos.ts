@@ -10,7 +10,7 @@ import { countFlag, durationFlag, positiveFlag } from '../cli/support/flags.js';
 import { chaosResult } from '../cli/present/chaos.js';
 import type { Result } from '../cli/present/result.js';
 import { EXIT } from '../core/base/errors.js';
-import { FAULTS } from '../lab/chaos/faults/index.js';
+import { defaultFaults, FAULTS } from '../lab/chaos/faults/index.js';
 import { runChaos } from '../lab/chaos/run.js';
 
 const NAMES = FAULTS.map(({ name }) => name);
@@ -30,8 +30,7 @@ export default class Chaos extends SeqCommand {
       '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
     '',
     'Redis servers lose their memory one after the other: a quorum always keeps it, and a server counts again ' +
-      'only once it was re-admitted. Losing more at once is outside what the protocol promises (see seq cluster ' +
-      'recover).',
+      'only once it was re-admitted. Only power-cut, which needs --auto-recover, takes the memory of all at once.',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),
@@ -40,6 +39,7 @@ export default class Chaos extends SeqCommand {
     '<%= config.bin %> chaos',
     '<%= config.bin %> chaos --duration 10m --nodes 5 --sequencers 3',
     '<%= config.bin %> chaos --duration 10m --lanes 100',
+    '<%= config.bin %> chaos --duration 10m --auto-recover',
     '<%= config.bin %> chaos --seed 4711 --faults kill-sequencer,wipe-node --keep',
   ];
   static override flags = {
@@ -65,6 +65,9 @@ export default class Chaos extends SeqCommand {
       exclusive: ['producer'],
       description: 'a child of each sequencer applies the items; its results and answers are checked, too',
     }),
+    'auto-recover': Flags.boolean({
+      description: 'the cluster recovers by itself, and power cuts are among the faults',
+    }),
     keep: Flags.boolean({ description: 'keep logs, history and stores even if no anomaly was found' }),
   };
   static override deadline = false;
@@ -82,7 +85,12 @@ export default class Chaos extends SeqCommand {
       throw usageError('--lanes and --producer exec do not go together: the child of chaos serves one lane', [
         seq('chaos', { lanes: flags.lanes }),
       ]);
-    const faults = faultsOf(flags.faults);
+    const autoRecover = flags['auto-recover'] === true;
+    const faults = flags.faults === undefined ? defaultFaults(autoRecover) : faultsOf(flags.faults);
+    if (!autoRecover && faults.includes('power-cut'))
+      throw usageError('the fault power-cut needs --auto-recover: any other cluster waits for an operator', [
+        seq('chaos', { 'auto-recover': true, faults: faults.join(',') }),
+      ]);
     const seed = flags.seed ?? Math.floor(Math.random() * 2 ** 32);
     const ttlMs = flags.ttl ?? (flags.lanes === undefined ? 500 : 3000);
     const directory = mkdtempSync(join(tmpdir(), 'seq-chaos-'));
@@ -101,6 +109,7 @@ export default class Chaos extends SeqCommand {
         tls: flags.tls === true,
         producer: flags.producer ?? 'batch',
         apply: flags.apply === true,
+        autoRecover,
         lanes: flags.lanes ?? 0,
         signal: this.signal,
         report: (line) => this.note(line),
@@ -118,8 +127,7 @@ export default class Chaos extends SeqCommand {
   }
 }
 
-function faultsOf(given: readonly string[] | undefined): string[] {
-  if (given === undefined) return NAMES;
+function faultsOf(given: readonly string[]): string[] {
   const names = given
     .flatMap((text) => text.split(','))
     .map((name) => name.trim())

@@ -326,6 +326,27 @@ describe('chaos checkers', () => {
     expect(checkHistory(moved(good())).map(({ checker }) => checker)).toEqual(found);
   });
 
+  const cut = (height: number, epoch: number): Entry => ({ is: 'cut', t: 85, height, epoch });
+  const lost = { height: 3, hash: OTHER, parent: H[2]!, epoch: 1 };
+  const read = (reader: string, t = 80): Entry => ({ is: 'block', t, reader, ...lost });
+  const term = (epoch: number): Entry => ({ is: 'term', who: 'seq-c', epoch });
+  const forked = ['one block per height'];
+  test.each<[string, Entry[], string[]]>([
+    ['the nodes showed a block that no store had', [cut(2, 1), read('tail of the nodes')], []],
+    ['a log names a block that no store had', [cut(2, 1), { is: 'commit', who: 'seq-c', ...lost }], []],
+    ['an epoch that no store had is given out again', [cut(2, 1), term(2)], []],
+    ['a store had the block', [cut(3, 1), read('tail of the nodes')], forked],
+    ['a feed showed the block', [cut(2, 1), read('feed of seq-c')], forked],
+    ['the nodes showed the block after the cut', [cut(2, 1), read('tail of the nodes', 90)], forked],
+    ['two led under one epoch before the cut', [cut(2, 0), term(1)], ['epochs unique']],
+    ['a stored epoch is given out again', [cut(2, 2), term(2)], ['epochs unique']],
+  ])('chaos checkers: a power cut, and %s', (_what, entries, found) => {
+    const history = good();
+    const after = history.entries.map((one) => ('who' in one && one.who === 'seq-b' ? { ...one, cutsBefore: 1 } : one));
+    const anomalies = checkHistory({ ...history, entries: [...after, ...entries] });
+    expect([...new Set(anomalies.map(({ checker }) => checker))]).toEqual(found);
+  });
+
   test('chaos checkers: overlapping operations → no anomaly, whatever their order', () => {
     const history = instead(item('b', 1, 20, 75, [2, 0]), item('a', 2, 40, 100, [2, 1]))(good());
     expect(checkHistory(add(head(50, 95, 1))(history))).toEqual([]);

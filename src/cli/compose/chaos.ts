@@ -13,7 +13,7 @@ export function chaosOutside(): Pick<ChaosOptions, 'openNodes' | 'openStore'> {
       const lanes = await opened.lanes();
       return {
         nodes: opened.nodes,
-        ofLane: (lane) => lanes.open(lane),
+        ofLane: (lane, cluster) => lanes.open(lane, cluster),
         cluster: opened.identity.cluster,
         close: () => opened.close(),
       };

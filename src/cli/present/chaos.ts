@@ -1,6 +1,6 @@
 // The report of a chaos run: verdict, injected faults, counts, and each anomaly with its witness. Pure.
 import { program, seq, type NextStep } from '../../core/base/steps.js';
-import { FAULTS } from '../../lab/chaos/faults/index.js';
+import { defaultFaults } from '../../lab/chaos/faults/index.js';
 import type { ChaosReport } from '../../lab/chaos/report.js';
 import type { Cell, Result } from './result.js';
 
@@ -30,7 +30,8 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     [
       'cluster',
       `${report.nodes} nodes, ${report.sequencers} sequencers, ttl ${report.ttlMs} ms` +
-        `${report.tls ? ', TLS' : ''}${report.exec ? ', exec children' : ''}${report.apply ? ', state machines' : ''}`,
+        `${report.tls ? ', TLS' : ''}${report.exec ? ', exec children' : ''}${report.apply ? ', state machines' : ''}` +
+        `${report.autoRecover ? ', automatic recovery' : ''}`,
     ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
@@ -119,7 +120,8 @@ function again(report: ChaosReport): NextStep {
     tls: report.tls,
     producer: report.exec && 'exec',
     apply: report.apply,
-    faults: faults !== FAULTS.map(({ name }) => name).join(',') && (faults || 'none'),
+    'auto-recover': report.autoRecover,
+    faults: faults !== defaultFaults(report.autoRecover).join(',') && (faults || 'none'),
   });
 }
 

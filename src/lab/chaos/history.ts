@@ -85,12 +85,15 @@ export interface LeaderCommit {
   epoch: Epoch;
   height: Height;
   hash: Hash;
+  /** The number of earlier power cuts. */
+  cutsBefore?: number;
 }
 /** From a sequencer's log: it led under this epoch. */
 export interface Term {
   is: 'term';
   who: string;
   epoch: Epoch;
+  cutsBefore?: number;
 }
 
 /** From a sequencer's log: it handed the lane over for the sake of placement. */
@@ -129,6 +132,14 @@ export interface Trouble {
   text: string;
 }
 
+/** A power cut, when every process had ended. `height`, `epoch`: the highest that any store's head had. */
+export interface Cut {
+  is: 'cut';
+  t: number;
+  height: Height;
+  epoch: Epoch;
+}
+
 interface Note {
   is: 'note';
   t: number;
@@ -146,6 +157,7 @@ export type Entry =
   | Term
   | Move
   | Healing
+  | Cut
   | Trouble
   | Note;
 
@@ -190,6 +202,9 @@ export interface Anomaly {
 }
 
 export type Checker = (history: History) => Anomaly[];
+
+/** The names of the readers of the nodes' streams begin with this. */
+export const NODE_READER = 'tail of the nodes';
 
 /** The entries of one kind. */
 export function only<K extends Entry['is']>(history: Pick<History, 'entries'>, is: K): Extract<Entry, { is: K }>[] {

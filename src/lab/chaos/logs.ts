@@ -4,6 +4,9 @@ import { createReadStream, existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { LeaderCommit, Move, Term } from './history.js';
 
+/** The event of the line that a run adds to every log at a power cut. A sequencer's own clock may be wrong. */
+export const CUT_EVENT = 'power-cut';
+
 export interface LogFacts {
   entries: { lane: string; entry: LeaderCommit | Term | Move }[];
   /** By code. */
@@ -13,13 +16,18 @@ export interface LogFacts {
 export async function readLogFacts(who: string, file: string, ttlMs: number): Promise<LogFacts> {
   const facts: LogFacts = { entries: [], alarms: new Map() };
   if (!existsSync(file)) return facts;
+  let cutsBefore = 0;
   for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
     const fields = parse(line);
     if (fields === null) continue;
     const { event, epoch, height, hash, message } = fields;
     const add = (entry: LeaderCommit | Term | Move) =>
-      facts.entries.push({ lane: String(fields['lane'] ?? ''), entry });
-    if (event === 'role' && fields['to'] === 'leader') add({ is: 'term', who, epoch: Number(epoch) });
+      facts.entries.push({
+        lane: String(fields['lane'] ?? ''),
+        entry: { ...entry, ...(cutsBefore > 0 && { cutsBefore }) },
+      });
+    if (event === CUT_EVENT) cutsBefore++;
+    else if (event === 'role' && fields['to'] === 'leader') add({ is: 'term', who, epoch: Number(epoch) });
     else if (event === 'term-renewed') add({ is: 'term', who, epoch: Number(fields['to']) });
     else if (event === 'committed' && fields['by'] === 'leader')
       add({ is: 'commit', who, epoch: Number(epoch), height: Number(height), hash: String(hash) });

@@ -1,6 +1,6 @@
 // Which nodes still have their memory? If two of three nodes lose it at once, a quorum can promise nothing
-// (docs/PROTOCOL.md section 8). So the scheduler always keeps a quorum with memory. A node counts again only after a
-// leader has re-admitted it.
+// (docs/PROTOCOL.md section 8). So only a power cut takes the memory of a quorum. A node counts again only after a
+// leader or a recovery has admitted it.
 import { quorumOf } from '../../core/base/config.js';
 import { surveyRegistry } from '../../core/fleet/registry.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -24,13 +24,15 @@ export class Memory {
 
   /**
    * `nodes`: connections to the servers without any proxy. `restored` is called for every node that was admitted again.
-   * `lanes`: the same nodes, for each lane beside the default one.
+   * `lanes`: the same nodes, for each lane beside the default one. `inCluster`: the nodes of the default lane under
+   * a cluster's name, which a recovery changes.
    */
   constructor(
     private readonly nodes: readonly NodePort[],
     private readonly limitMs: number,
     private readonly restored: (node: string) => void,
     private readonly lanes: readonly (readonly NodePort[])[] = [],
+    private readonly inCluster: (name: string) => readonly NodePort[] = () => nodes,
   ) {}
 
   start(): void {
@@ -78,7 +80,13 @@ export class Memory {
       loss.lanesBack++;
     }
     if (lanes.length === 0) return true;
-    const { answers } = await surveyRegistry({ nodes, limitMs, clock: systemClock });
+    const reply = await nodes.find((node) => node.id === id)!.call({ script: 'inspect', brief: true }, limitMs);
+    if (reply.outcome !== 'accepted') return false;
+    const { answers } = await surveyRegistry({
+      nodes: this.inCluster(reply.value.cluster),
+      limitMs,
+      clock: systemClock,
+    });
     return answers.get(id)?.remembers === true;
   }
 

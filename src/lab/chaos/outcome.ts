@@ -6,7 +6,7 @@ import type { ChainBlock, FinalNode } from './history.js';
 
 /** Opens a sequencer's store for reading. The caller of the lab decides how. */
 export type OpenStore = (directory: string) => {
-  chainOf(lane: string): { range(from: number): Iterable<CommittedBlock> } | undefined;
+  chainOf(lane: string): { head(): { height: number }; range(from: number): Iterable<CommittedBlock> } | undefined;
   close(): Promise<void>;
 };
 

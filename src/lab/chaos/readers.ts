@@ -8,6 +8,7 @@ import { EXIT, SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import { liveBlocks } from '../feed.js';
 import { getJson } from '../http-get.js';
+import { NODE_READER } from './history.js';
 import type { Prng } from './prng.js';
 import type { Recorder } from './recorder.js';
 
@@ -39,25 +40,31 @@ export async function readFeedOf(name: string, url: string, record: Recorder, si
   }
 }
 
-/** Follows the nodes' streams by quorum, without sequencers and proxies, as `seq stream tail --follow` does. */
+/**
+ * Follows the nodes' streams by quorum, without sequencers and proxies, as `seq stream tail --follow` does. It starts
+ * over after a power cut, which may have taken its last blocks.
+ */
 export async function readNodes(
   nodes: readonly NodePort[],
   limitMs: number,
   record: Recorder,
-  signal: AbortSignal,
+  power: { untilCut: AbortSignal },
+  end: AbortSignal,
 ): Promise<void> {
   let from: number | 'floor' = 1;
-  for (let session = 1; !signal.aborted;) {
+  for (let session = 1; !end.aborted;) {
+    const signal = AbortSignal.any([end, power.untilCut]);
     try {
       for await (const block of tailBlocks({ nodes, limitMs, clock: systemClock, signal, from, follow: true })) {
-        record.block(session === 1 ? 'tail of the nodes' : `tail of the nodes (${session})`, block);
+        if (signal.aborted) break;
+        record.block(session === 1 ? NODE_READER : `${NODE_READER} (${session})`, block);
         from = block.height + 1;
       }
     } catch (error) {
       const code = error instanceof SeqError ? error.code : 'BUG';
-      if (code === 'CHAIN_MISMATCH') record.trouble('tail of the nodes', 'answer', (error as Error).message);
+      if (code === 'CHAIN_MISMATCH') record.trouble(NODE_READER, 'answer', (error as Error).message);
       else if (!(error instanceof SeqError))
-        record.trouble('tail of the nodes', 'bug', (error as Error).stack ?? String(error));
+        record.trouble(NODE_READER, 'bug', (error as Error).stack ?? String(error));
       // Blocks were trimmed while no quorum could be read; the feeds have them. From the floor on a new sequence of
       // heights begins.
       if (error instanceof SeqError && error.exit !== EXIT.noQuorum) {
@@ -66,6 +73,7 @@ export async function readNodes(
       }
     }
     await rest(AGAIN_MS * 4, signal);
+    if (signal.aborted) [from, session] = ['floor', session + 1];
   }
 }
 

@@ -26,6 +26,7 @@ export interface ChaosReport {
   tls: boolean;
   exec: boolean;
   apply: boolean;
+  autoRecover: boolean;
   /** 0: the default lane alone. */
   lanes: number;
   rounds: number;

@@ -23,6 +23,7 @@ import { readAnswers } from './queries.js';
 import { Recorder } from './recorder.js';
 import { Credentials } from './faults/credentials.js';
 import { LogPipe } from './faults/log-pipe.js';
+import { Power } from './power.js';
 import { Stalls } from './stalls.js';
 import { rounds } from './schedule.js';
 import type { Fault, Setting, Standing } from './faults/targets.js';
@@ -45,6 +46,8 @@ export interface ChaosOptions {
   producer: 'batch' | 'exec';
   /** A child of each sequencer applies the items. Clients ask for results, and a reader sends queries. */
   apply: boolean;
+  /** The cluster recovers by itself, which `power-cut` needs. */
+  autoRecover: boolean;
   /** The number of lanes that every sequencer runs. 0: the default lane alone. */
   lanes: number;
   signal: AbortSignal;
@@ -56,7 +59,8 @@ export interface ChaosOptions {
   ): Promise<{
     nodes: readonly NodePort[];
     cluster: string;
-    ofLane(lane: string): readonly NodePort[];
+    /** Under the cluster's first name, or under `cluster`; '' is any generation. */
+    ofLane(lane: string, cluster?: string): readonly NodePort[];
     close(): Promise<void>;
   }>;
   openStore: OpenStore;
@@ -101,6 +105,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       blockTimeMs: blockTimeOf(options),
       eager: new Prng(seed, 'eager').chance(0.5),
       ...(options.lanes > 0 && { lanes: options.lanes }),
+      autoRecover: options.autoRecover,
       proxies: true,
       detours: true,
       runArgs: runArgsOf(options),
@@ -112,12 +117,15 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     closers.push(() => cluster.close());
     const opened = await options.openNodes(cluster.nodeFlags, directory);
     closers.push(() => opened.close());
-    const { nodes, cluster: clusterName } = opened;
+    const { cluster: clusterName, ofLane } = opened;
+    const named = options.autoRecover ? '' : clusterName;
+    const nodes = options.autoRecover ? ofLane('', named) : opened.nodes;
     const lanes = (options.lanes > 0 ? laneNames(options.lanes) : ['']).map(
       (name, at) =>
-        new Lane(name, name === '' ? nodes : opened.ofLane(name), at === 0 ? record : record.forLane(name), cluster),
+        new Lane(name, name === '' ? nodes : ofLane(name, named), at === 0 ? record : record.forLane(name), cluster),
     );
-    return await new Run({ options, cluster, nodes, lanes, clusterName, record, disk, credentials, logPipes }).all();
+    const tools = { disk, credentials, logPipes, power: new Power(cluster, lanes, options.openStore) };
+    return await new Run({ options, cluster, nodes, ofLane, lanes, clusterName, record, ...tools }).all();
   } finally {
     for (const close of closers.reverse()) await close();
   }
@@ -153,17 +161,19 @@ function smallDisk(options: ChaosOptions, record: Recorder): SmallDisk | null {
 
 interface Stood {
   standing: Standing;
+  locks: readonly string[];
   /** Releases its locks. */
   free(effects: Pick<Standing, 'afterMs' | 'lingersMs'>): void;
   healing: Promise<void> | null;
 }
 
 /** What a run works with once it is open. */
-interface Opened extends Pick<Setting, 'disk' | 'credentials' | 'logPipes'> {
+interface Opened extends Pick<Setting, 'disk' | 'credentials' | 'logPipes' | 'power'> {
   options: ChaosOptions;
   cluster: PrivateCluster;
   /** Of the default lane. */
   nodes: readonly NodePort[];
+  ofLane(lane: string, cluster: string): readonly NodePort[];
   lanes: readonly Lane[];
   clusterName: string;
   record: Recorder;
@@ -203,7 +213,7 @@ class Run {
   private readonly clusterName: string;
   private readonly record: Recorder;
 
-  constructor({ options, cluster, nodes, lanes, clusterName, record, ...tools }: Opened) {
+  constructor({ options, cluster, nodes, ofLane, lanes, clusterName, record, ...tools }: Opened) {
     this.options = options;
     this.cluster = cluster;
     this.lanes = lanes;
@@ -221,7 +231,8 @@ class Run {
       this.readmissions++;
       record.note(`${node} was re-admitted`);
     };
-    this.memory = new Memory(nodes, 1000, readmitted, options.lanes > 0 ? lanes.map((lane) => lane.nodes) : []);
+    const fleet = options.lanes > 0 ? lanes.map((lane) => lane.nodes) : [];
+    this.memory = new Memory(nodes, 1000, readmitted, fleet, (name) => ofLane('', name));
     this.clients = Array.from({ length: KEYED_CLIENTS }, (_, at) => this.client(`client-${at + 1}`));
     this.big = this.client('big');
     this.others = new OtherLanes(lanes.slice(1), (lane) => this.client(lane.name, lane));
@@ -267,7 +278,9 @@ class Run {
           `${options.ttlMs} ms, block time ${cluster.settings.blockTimeMs} ` +
           `ms${cluster.settings.eager ? ', eager' : ''}`,
       );
-      await this.strike();
+      if (options.autoRecover) await this.setting.power.allOnRoster();
+      // Every lane gets a block first. A recovery gives a lane without blocks another genesis block.
+      if (!options.autoRecover || (await this.healAndCheck())) await this.strike();
       options.signal.throwIfAborted();
       // Clients get their last answers. A client without an answer within the bound records that in the history.
       this.finish.abort();
@@ -313,7 +326,7 @@ class Run {
       ...sequencers.map(({ name, url }) => readFeedOf(name, url, record, signal)),
       ...sequencers.map((one) => readStatus(one, STATUS_EVERY_MS, record, signal)),
       readHeads(sequencers, HEAD_EVERY_MS * paceOf(options), new Prng(options.seed, 'heads'), record, signal),
-      readNodes(nodes, options.nodeTimeoutMs, record, signal),
+      readNodes(nodes, options.nodeTimeoutMs, record, this.setting.power, signal),
       ...(options.apply ? [readAnswers({ sequencers, record, signal, ...queries })] : []),
     ];
   }
@@ -338,7 +351,8 @@ class Run {
   private async strike(): Promise<void> {
     const { options, record } = this;
     const endsAt = record.now() + options.durationMs;
-    for (const round of rounds(options.seed, options.faults, options.ttlMs)) {
+    const bag = options.faults.flatMap((name) => Array<string>(faultNamed(name).weight ?? 1).fill(name));
+    for (const round of rounds(options.seed, bag, options.ttlMs)) {
       const lengthMs = Math.min(round.lengthMs, endsAt - record.now());
       if (lengthMs < 4 * options.ttlMs || options.faults.length === 0) break;
       const startedAt = record.now();
@@ -368,6 +382,7 @@ class Run {
     };
     const aimed = fault.aim(this.setting, prng);
     if ('skip' in aimed) return skip(aimed.skip);
+    if (fault.displaces) await this.displace(aimed.locks);
     const taken = aimed.locks.find((lock) => this.locks.has(lock));
     if (taken !== undefined) return skip(`${taken} was under another fault`);
     for (const lock of aimed.locks) this.locks.add(lock);
@@ -391,7 +406,7 @@ class Run {
       const { leader } = this.record;
       const leads = leader !== null && aimed.target.startsWith(leader.name);
       this.record.note(`${fault.name}: ${standing.what}${leads ? ' (leads)' : ''}`);
-      const stood: Stood = { standing, free, healing: null };
+      const stood: Stood = { standing, locks: aimed.locks, free, healing: null };
       this.standing.add(stood);
       setTimeout(() => void this.heal(stood), standing.holdMs).unref();
     } catch (error) {
@@ -399,6 +414,14 @@ class Run {
       skip((error as Error).message);
       this.record.note(`${fault.name} on ${aimed.target} failed: ${(error as Error).message}`);
     }
+  }
+
+  /** Heals the faults that hold one of the other locks, unless a fault of the same kind holds `own`. */
+  private async displace([own, ...others]: readonly string[]): Promise<void> {
+    const { signal } = this.options;
+    const isHeld = (): boolean => others.some((lock) => this.locks.has(lock) || this.restarting.has(lock));
+    for (; !this.locks.has(own!) && isHeld() && !signal.aborted; await rest(10, signal))
+      for (const stood of this.standing) if (stood.locks.some((lock) => others.includes(lock))) void this.heal(stood);
   }
 
   private heal(stood: Stood): Promise<void> {
@@ -537,6 +560,7 @@ class Run {
       ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls },
       exec: options.producer === 'exec',
       apply: options.apply,
+      autoRecover: options.autoRecover,
       lanes: options.lanes,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],

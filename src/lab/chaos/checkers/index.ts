@@ -3,6 +3,7 @@ import type { Anomaly, Checker, History } from '../history.js';
 import { resultsAndAnswers } from './application.js';
 import { chainLinks, nodesIdentical, oneBlockPerHeight, readersInOrder, storesNeverGoBack } from './chain.js';
 import { childrenSawTheChain } from './children.js';
+import { withoutUnstored } from './cuts.js';
 import { clientOrder, itemsAsTold } from './items.js';
 import { linearizable } from './linearizable.js';
 import { everyKeyedItemAnswered, healsInTime, noTrouble } from './liveness.js';
@@ -29,5 +30,6 @@ const CHECKERS: readonly Checker[] = [
 ];
 
 export function checkHistory(history: History): Anomaly[] {
-  return CHECKERS.flatMap((checker) => checker(history));
+  const promised = withoutUnstored(history);
+  return CHECKERS.flatMap((checker) => checker(promised));
 }

@@ -1,6 +1,7 @@
 // Epochs: each belongs to one term (I1), and a later term never commits below what an earlier one committed (I3, I4).
 import type { Anomaly, History, LeaderCommit } from '../history.js';
 import { only } from '../history.js';
+import { nextCutIn } from './cuts.js';
 
 /** Blocks committed by the term itself. Epoch 0 stands on the blocks that were committed when it was promoted. */
 function committed(history: History): LeaderCommit[] {
@@ -8,12 +9,16 @@ function committed(history: History): LeaderCommit[] {
 }
 
 export function epochsUnique(history: History): Anomaly[] {
-  const holders = new Map<number, string>();
+  const holders = new Map<string, string>();
+  const nextCut = nextCutIn(history);
   const anomalies: Anomaly[] = [];
   const statuses = only(history, 'status').filter(({ role, epoch }) => role === 'leader' && epoch > 0);
   for (const entry of [...only(history, 'term'), ...committed(history), ...statuses]) {
-    const other = holders.get(entry.epoch);
-    if (other === undefined) holders.set(entry.epoch, entry.who);
+    // After a power cut, an epoch that no store had may be given out again, with a higher fence.
+    const cut = nextCut(entry);
+    const key = cut !== undefined && entry.epoch > cut.epoch ? `${entry.epoch} until ${cut.t}` : `${entry.epoch}`;
+    const other = holders.get(key);
+    if (other === undefined) holders.set(key, entry.who);
     else if (other !== entry.who)
       anomalies.push({
         checker: 'epochs unique',

@@ -7,7 +7,7 @@ import { SlowLink } from '../../tcp-proxy.js';
 import { command } from './control.js';
 import type { TellServers } from './credentials.js';
 import { hangDisk, mayHang } from './hung-disk.js';
-import { aPlace, aSequencer, proxiesAt, type Fault } from './targets.js';
+import { aPlace, aSequencer, logLock, proxiesAt, type Fault } from './targets.js';
 
 /** A server that another fault pauses or floods takes a command when that fault is over. */
 const TELL_LIMIT_MS = 300_000;
@@ -30,7 +30,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
     aim: (setting, prng) => {
       const aimed = aSequencer(setting, prng);
       // The sequencer stays free for other faults: it must lead, stop and start without its log.
-      return 'skip' in aimed ? aimed : { target: aimed.target, locks: [`the log of ${aimed.target}`] };
+      return 'skip' in aimed ? aimed : { target: aimed.target, locks: [logLock(aimed.target)] };
     },
     begin: async ({ logPipes, ttlMs }, target, prng) => {
       const holdMs = ttlMs * prng.between(2, 10);

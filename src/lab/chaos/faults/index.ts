@@ -9,6 +9,7 @@ import type { TcpProxy } from '../../tcp-proxy.js';
 import { command, openControl } from './control.js';
 import { DEPLOYMENT_FAULTS } from './deployment.js';
 import { MEMBER_FAULTS } from './members.js';
+import { POWER_CUT } from './power-cut.js';
 import { RESIZE } from './resize.js';
 import type { Memory } from '../memory.js';
 import type { Prng } from '../prng.js';
@@ -337,7 +338,13 @@ export const FAULTS: readonly Fault[] = [
       };
     },
   },
+  POWER_CUT,
 ];
+
+/** The faults of a run without `--faults`. */
+export function defaultFaults(autoRecover: boolean): string[] {
+  return FAULTS.filter((fault) => autoRecover || fault !== POWER_CUT).map(({ name }) => name);
+}
 
 /**
  * Ends a fault that drops bytes. No connection that lost bytes may stay open, because TCP would not allow that either.

@@ -24,7 +24,8 @@ export const RESIZE: Fault = {
     const due = { at: Infinity };
     const joined = (async () => {
       for (const id of added) {
-        const port = await cluster.startSpare(id);
+        // A power cut may end the server while it starts.
+        const port = await cluster.startSpare(id).catch(() => cluster.startSpare(id));
         await resize(cluster, ['--add', `${id}=${cluster.nodeUrlAt(port)}`], due);
       }
     })();

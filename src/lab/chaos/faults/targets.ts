@@ -7,11 +7,13 @@ import type { Prng } from '../prng.js';
 import type { Memory } from '../memory.js';
 import type { Credentials } from './credentials.js';
 import type { LogPipe } from './log-pipe.js';
+import type { Power } from '../power.js';
 import type { SmallDisk } from './small-disk.js';
 
 export interface Setting {
   cluster: PrivateCluster;
   memory: Memory;
+  power: Power;
   ttlMs: number;
   nodeTimeoutMs: number;
   /** The leader, as far as it is known. */
@@ -45,6 +47,10 @@ export interface Fault {
   help: string;
   /** Returns the target and the locks that the fault takes exclusively, or the reason why it cannot be done now. */
   aim(setting: Setting, prng: Prng): { target: string; locks: string[] } | { skip: string };
+  /** How often it is drawn while every other kind is drawn once. Default 1. */
+  weight?: number;
+  /** It does not give way to faults that hold its other locks: they are healed first. Its first lock is its own. */
+  displaces?: boolean;
   begin(setting: Setting, target: string, prng: Prng): Promise<Standing>;
 }
 
@@ -107,9 +113,13 @@ export function proxiesAt(cluster: PrivateCluster, target: string): TcpProxy[] {
   ];
 }
 
+export function logLock(sequencer: string): string {
+  return `the log of ${sequencer}`;
+}
+
 export async function revive(cluster: PrivateCluster, target: string): Promise<void> {
   if (cluster.state(target) === 'dead')
-    await cluster.startProcess(target, { wait: cluster.nodes.some(({ name }) => name === target) });
+    await cluster.startProcess(target, { wait: cluster.servers.some(({ name }) => name === target) });
 }
 
 export function sleep(ms: number): Promise<void> {
