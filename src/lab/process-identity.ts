@@ -2,9 +2,10 @@
 // Invariant: a process is ours only when its pid and its start time are both as recorded. Any other process counts as
 // "dead" and is never signalled. Linux reads /proc (many containers have no `ps`); other systems ask `ps`.
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { advice } from '../core/base/steps.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
+import { bootId, statOf } from '../core/base/processes.js';
 
 /**
  * Recorded when a process starts. `startToken` is opaque. It differs between any two processes that ever had the same
@@ -24,7 +25,7 @@ interface Seen {
 }
 
 const HAS_PROC = existsSync('/proc/self/stat');
-let bootId: string | undefined;
+let boot: string | undefined;
 
 /** The start token of a live process. Null when there is none (a zombie counts as none). */
 export function startTokenOf(pid: number): string | null {
@@ -58,29 +59,12 @@ function isGone(letter: string): boolean {
 
 function readProcess(pid: number): Seen | null {
   if (!Number.isSafeInteger(pid) || pid <= 0) return null;
-  return HAS_PROC ? readProc(pid) : readWithPs(pid);
+  return HAS_PROC ? readWithProc(pid) : readWithPs(pid);
 }
 
-function readProc(pid: number): Seen | null {
-  let stat: string;
-  try {
-    stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-  } catch {
-    return null;
-  }
-  // The command name (field 2) may contain blanks and parentheses, so count from the last parenthesis. Field 22 is the
-  // start in ticks since boot.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  bootId ??= readBootId();
-  return { letter: fields[0] ?? 'X', startToken: `${bootId}:${fields[19] ?? ''}` };
-}
-
-function readBootId(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
-  } catch {
-    return 'boot';
-  }
+function readWithProc(pid: number): Seen | null {
+  const stat = statOf(pid);
+  return stat && { letter: stat.letter, startToken: `${(boot ??= bootId() || 'boot')}:${stat.startedAt}` };
 }
 
 /** Exported so that a test can run it on systems that have /proc. */

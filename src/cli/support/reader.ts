@@ -3,6 +3,7 @@
 // processes that hold the other end. Where that cannot be known, nothing is concluded.
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { ReaderGone } from './output.js';
+import { processIds } from '../../core/base/processes.js';
 
 const POLL_MS = 500;
 
@@ -30,8 +31,7 @@ function reads(place: string, pipe: string): boolean {
 
 /** Where in /proc the reading ends of that pipe are, as far as this user may see. */
 function readersOf(pipe: string): string[] {
-  return list('/proc')
-    .filter((name) => /^\d+$/.test(name))
+  return processIds()
     .flatMap((pid) => list(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`))
     .filter((place) => reads(place, pipe));
 }

@@ -1,7 +1,7 @@
 // The processes of the command that `seq lock` runs, and their end at a deadline. `seq` and its guard each have one of
 // these, so the command ends in time while either of them runs. Without a terminal the command leads a process group.
 // On Linux, its descendants and whoever inherited its mark are found too, also outside of that group.
-import { readFileSync, readdirSync } from 'node:fs';
+import { kill, processIds, readProc, statOf, type ProcessStat } from '../../base/processes.js';
 
 export interface JobIdentity {
   /** The name of a variable in the command's environment. Each lock has its own, so that locks can be nested. */
@@ -16,16 +16,6 @@ export interface JobIdentity {
 export interface Deadlines {
   stopAt: number;
   killAt: number;
-}
-
-interface ProcessFacts {
-  pid: number;
-  parent: number;
-  group: number;
-  /** The foreground process group of its terminal; -1 without a terminal. */
-  foreground: number;
-  /** Tells it from a later process with the same id. */
-  startedAt: string;
 }
 
 const CHECK_MS = 10;
@@ -69,10 +59,12 @@ export class JobProcesses {
   /** Ids for `kill`, each process once: a negative one is a process group. */
   private targets(reach: 'group' | 'all'): number[] {
     const { pid, hasGroup } = this.identity;
-    const group = hasGroup ? pid : factsOf(process.pid)?.group;
-    const isAlive = pid > 0 && exists(hasGroup ? -pid : pid);
+    const group = hasGroup ? pid : statOf(process.pid)?.group;
+    const isAlive = pid > 0 && kill(hasGroup ? -pid : pid, 0);
     if (reach === 'group' && hasGroup && !isAlive) return [];
-    const all = livingProcesses();
+    const all = processIds()
+      .flatMap((id) => statOf(id) ?? [])
+      .filter(({ isDead }) => !isDead);
     if (all.length === 0) return isAlive ? [hasGroup ? -pid : pid] : [];
     const family = this.familyAmong(all).filter((one) => reach === 'all' || one.group === group);
     if (!hasGroup) return family.map((one) => one.pid);
@@ -80,14 +72,14 @@ export class JobProcesses {
     return family.length > outside.length ? [-pid, ...outside] : outside;
   }
 
-  private familyAmong(all: readonly ProcessFacts[]): ProcessFacts[] {
+  private familyAmong(all: readonly ProcessStat[]): ProcessStat[] {
     const { pid, hasGroup, mark } = this.identity;
     const family = new Set(
       all.filter(
         (one) =>
           (pid > 0 && (hasGroup ? one.group : one.pid) === pid) ||
           this.known.get(one.pid) === one.startedAt ||
-          read(`/proc/${one.pid}/environ`).includes(`${mark}=`),
+          readProc(`${one.pid}/environ`).includes(`${mark}=`),
       ),
     );
     for (const member of family) {
@@ -100,50 +92,10 @@ export class JobProcesses {
 
 /** True when keys such as Ctrl-C reach this process's group. Without /proc, that is assumed. */
 export function isInForeground(): boolean {
-  const own = factsOf(process.pid);
+  const own = statOf(process.pid);
   return own === null || own.foreground === own.group;
 }
 
-/** [] where there is no /proc. */
-function livingProcesses(): ProcessFacts[] {
-  try {
-    return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? (factsOf(Number(name)) ?? []) : []));
-  } catch {
-    return [];
-  }
-}
-
-/** Null for a process that is gone, or that only waits for its parent to ask for its exit status. */
-function factsOf(pid: number): ProcessFacts | null {
-  const stat = read(`/proc/${pid}/stat`);
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  if (stat === '' || fields[0] === 'Z' || fields[0] === 'X') return null;
-  const [parent, group, foreground] = [Number(fields[1]), Number(fields[2]), Number(fields[5])];
-  return { pid, parent, group, foreground, startedAt: fields[19] ?? '' };
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return '';
-  }
-}
-
-function exists(target: number): boolean {
-  try {
-    return process.kill(target, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
-}
-
 export function send(targets: readonly number[], signal: NodeJS.Signals): void {
-  for (const target of targets) {
-    try {
-      process.kill(target, signal);
-    } catch {
-      // It has ended meanwhile, or belongs to another user.
-    }
-  }
+  for (const target of targets) kill(target, signal);
 }

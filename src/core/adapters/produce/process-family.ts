@@ -4,8 +4,8 @@
 // of another user, or one with an empty environment outside of the group, cannot be found: EXEC.md says so.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, readdirSync } from 'node:fs';
 import type { Clock } from '../../base/ports.js';
+import { kill, processIds, readProc, statOf } from '../../base/processes.js';
 
 /** The name of the mark. */
 const MARK = 'SEQUENCER_CHILD';
@@ -86,41 +86,9 @@ export class ProcessFamily {
 
   /** The living processes that bear the mark. [] where there is no /proc. */
   private marked(): number[] {
-    return processes().filter((pid) => {
-      const environment = read(`/proc/${pid}/environ`);
-      return environment.split('\0').includes(`${MARK}=${this.mark}`) && !isDead(pid);
+    return processIds().filter((pid) => {
+      const environment = readProc(`${pid}/environ`);
+      return environment.split('\0').includes(`${MARK}=${this.mark}`) && !statOf(pid)?.isDead;
     });
-  }
-}
-
-function processes(): number[] {
-  try {
-    return readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? [Number(name)] : []));
-  } catch {
-    return [];
-  }
-}
-
-/** It was killed, and its parent has not asked for its exit status yet. */
-function isDead(pid: number): boolean {
-  const stat = read(`/proc/${pid}/stat`);
-  return /^ [ZX]/.test(stat.slice(stat.lastIndexOf(')') + 1));
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return '';
-  }
-}
-
-/** False: there is nobody to be signalled. */
-function kill(pid: number, signal: NodeJS.Signals | 0): boolean {
-  try {
-    process.kill(pid, signal);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }

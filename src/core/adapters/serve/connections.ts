@@ -1,21 +1,17 @@
 // Limits the number of open connections, because even a silent one costs a file descriptor. At the limit, the
 // connection that has been idle longest is closed. So health checks and callers get in, however many connections
 // another client holds open.
-import { readFileSync } from 'node:fs';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { readProc } from '../../base/processes.js';
 
 const MOST = 1024;
 const FEWEST = 64;
 
 /** Half of the descriptors that this process may have: nodes, store, log and health checks need the others. */
 export function mostConnections(): number {
-  try {
-    const [, files] = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? [];
-    return files === undefined ? MOST : Math.min(MOST, Math.max(FEWEST, Math.floor(Number(files) / 2)));
-  } catch {
-    return MOST; // no Linux
-  }
+  const [, files] = /^Max open files +(\d+)/m.exec(readProc('self/limits')) ?? [];
+  return files === undefined ? MOST : Math.min(MOST, Math.max(FEWEST, Math.floor(Number(files) / 2)));
 }
 
 export function limitConnections(server: Server, most: number, secure: boolean): void {

@@ -1,8 +1,9 @@
 // How much address space LMDB maps for a file. It is no disk space, but `ulimit -v` counts it, and LMDB ends the
 // process with a segmentation fault when the map is refused.
-import { existsSync, readFileSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { noAddressSpace } from './store-errors.js';
+import { readProc } from '../../base/processes.js';
 
 export const LEAST_MAP_BYTES: number = 64 * 1024 ** 3;
 const MOST_MAP_BYTES = 32 * 1024 ** 4;
@@ -32,12 +33,8 @@ function freeBeside(path: string): number {
 }
 
 function addressSpaceLeft(): number {
-  try {
-    const limit = /^Max address space\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-    if (limit === undefined) return Infinity;
-    const usedKib = /^VmSize:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
-    return Number(limit) - 1024 * Number(usedKib ?? 0);
-  } catch {
-    return Infinity; // A system without /proc.
-  }
+  const limit = /^Max address space\s+(\d+)/m.exec(readProc('self/limits'))?.[1];
+  if (limit === undefined) return Infinity;
+  const usedKib = /^VmSize:\s+(\d+)/m.exec(readProc('self/status'))?.[1];
+  return Number(limit) - 1024 * Number(usedKib ?? 0);
 }

@@ -19,6 +19,7 @@ import { join } from 'node:path';
 import { networkDisk } from './disk-kind.js';
 import { tryLock } from './file-lock.js';
 import { locked, noLocks, unreadable } from './store-errors.js';
+import { bootId, statOf } from '../../base/processes.js';
 
 interface Holder {
   pid: number;
@@ -149,7 +150,7 @@ function mayLive(holder: Holder, dir: string, held: Held): boolean {
 function self(held: Held): Holder {
   return {
     pid: process.pid,
-    started: processState(process.pid)?.started ?? '',
+    started: statOf(process.pid)?.startedAt ?? '',
     boot: bootId(),
     host: hostname(),
     pids: pidNamespace(),
@@ -163,24 +164,11 @@ function isAlive(holder: Holder): boolean {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
   }
-  const state = processState(holder.pid);
+  const state = statOf(holder.pid);
   if (state === null) return true;
   // A killed process stays in the process table until its parent reads its exit status. It does not write any more.
-  if (state.dead) return false;
-  return holder.started === '' || holder.started === state.started;
-}
-
-/** Reads /proc. Null on a system without it. */
-function processState(pid: number): { started: string; dead: boolean } | null {
-  const stat = readOrNull(`/proc/${pid}/stat`);
-  if (stat === null) return null;
-  // The command in parentheses may hold anything. Behind the last parenthesis are the fields 3… of proc(5).
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return { started: fields[19] ?? '', dead: fields[0] === 'Z' || fields[0] === 'X' };
-}
-
-function bootId(): string {
-  return (readOrNull('/proc/sys/kernel/random/boot_id') ?? '').trim();
+  if (state.isDead) return false;
+  return holder.started === '' || holder.started === state.startedAt;
 }
 
 function pidNamespace(): string {
