@@ -12,6 +12,7 @@ import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { differences } from '../support/lab.js';
 import { launchServer, onFreePort, startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
+import { askInfo } from '../support/node-info.js';
 
 const home = newHome();
 const servers: RedisServer[] = [];
@@ -144,7 +145,7 @@ it(
         sentinel: { name: 'main', nodes },
       });
       try {
-        return await node.probe(10_000);
+        return await askInfo(node, 10_000);
       } finally {
         await node.close();
       }
@@ -175,7 +176,7 @@ it('sentinel: its own password is replaced → read again at the next connect', 
       ...(renew === undefined ? {} : { renew }),
     });
     try {
-      return (await node.probe(10_000)).outcome;
+      return (await askInfo(node, 10_000)).outcome;
     } finally {
       await node.close();
     }
@@ -201,15 +202,15 @@ it('sentinel: a node that is moved to an address of sentinels → found through 
   try {
     node.moveTo(`sentinel://${sentinels.good}/main`);
     expect(node.url).toBe(`sentinel://${sentinels.good}/main`);
-    const master = await node.probe(10_000);
+    const master = await askInfo(node, 10_000);
     expect(master).toMatchObject({
       outcome: 'accepted',
-      value: { role: 'master', info: { tcp_port: String(cluster.master.port) } },
+      value: { role: 'master', tcp_port: String(cluster.master.port) },
     });
     node.moveTo(r1.url);
-    expect(await node.probe(10_000)).toMatchObject({
+    expect(await askInfo(node, 10_000)).toMatchObject({
       outcome: 'accepted',
-      value: { info: { tcp_port: String(r1.port) } },
+      value: { tcp_port: String(r1.port) },
     });
   } finally {
     await node.close();
@@ -315,7 +316,7 @@ it(
         ...(tls === undefined ? {} : { tls }),
       });
       try {
-        return await node.probe(10_000);
+        return await askInfo(node, 10_000);
       } finally {
         await node.close();
       }
@@ -323,7 +324,7 @@ it(
     const reply = await probe({ ca: pem(ca), cert: pem(cert), key: pem(key) });
     expect(reply).toMatchObject({
       outcome: 'accepted',
-      value: { role: 'master', info: { tcp_port: String(masterPort) } },
+      value: { role: 'master', tcp_port: String(masterPort) },
     });
     expect(await probe()).toMatchObject({ outcome: 'unknown' });
     expect(await probe({ ca: pem(ca) })).toMatchObject({ outcome: 'unknown' });

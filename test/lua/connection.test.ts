@@ -13,6 +13,7 @@ import { freePort } from '../../src/lab/free-port.js';
 import { makeCertificates } from '../support/certificates.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, chain, lead, LIMIT, must, nodeOf, openNode, picture, plainClient, write } from './fixture.js';
+import { askInfo } from '../support/node-info.js';
 
 /** Only a call that hangs is later than its limit by this much. */
 const SLACK_MS = 60_000;
@@ -104,7 +105,7 @@ test('closed port → unknown at connect at once, and again without a connection
   for (const reply of [
     await node.read({ from: 1, to: 2, limit: 1, data: false }, 100),
     await node.tail('', 20, 1),
-    await node.probe(100),
+    await askInfo(node, 100),
   ])
     expectUnknown(reply, 'connect');
   const [unsent] = await node.backfill(
@@ -201,7 +202,7 @@ test.each([
 
 test('a password for a server that needs none → used without it', async () => {
   const server = await redisServer();
-  expect((await nodeAt(server.port, { password: 'x' }).probe(LIMIT)).outcome).toBe('accepted');
+  expect((await askInfo(nodeAt(server.port, { password: 'x' }), LIMIT)).outcome).toBe('accepted');
 });
 
 test(
@@ -324,6 +325,6 @@ test.each([
     () => void front.close(),
     () => node.close(),
   );
-  await node.probe(LIMIT);
+  await askInfo(node, LIMIT);
   expect(names).toEqual([expected]);
 });

@@ -8,6 +8,7 @@ import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
 import { redisMajor, startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, bootstrap, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
+import { askInfo } from '../support/node-info.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -62,7 +63,7 @@ async function view(node: RedisNode): Promise<NodeView> {
 async function poll(node: RedisNode): Promise<NodeView> {
   await view(node);
   await view(node);
-  await node.probe(LIMIT); // behind the WATCH, on the same connection
+  await askInfo(node, LIMIT); // behind the WATCH, on the same connection
   return view(node);
 }
 
@@ -299,7 +300,7 @@ test('a change after DEBUG RELOAD is not vouched for: its data was replaced', as
   const one = await open();
   const node = nodeAt(one);
   await lead(node, blocks.slice(0, 2));
-  await node.probe(LIMIT);
+  await askInfo(node, LIMIT);
   await one.redis.call('DEBUG', 'RELOAD');
   await one.redis.call('DEBUG', 'CHANGE-REPL-ID');
   expect((await view(node)).admission).toBe('restarted');

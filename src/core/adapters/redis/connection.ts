@@ -5,7 +5,7 @@
 import { isIP } from 'node:net';
 import { Redis, type RedisOptions } from 'ioredis';
 import { backoffMs, type Backoff } from '../../base/backoff.js';
-import type { Refused, Step, Unknown } from '../../protocol/types.js';
+import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
 import { fairDeadline, idleDeadline } from './deadline.js';
 import { parseErrorReply } from './error-replies.js';
 import { assertMaster, sentinelOptions, type SentinelSettings } from './sentinel.js';
@@ -15,6 +15,7 @@ import type { NodeUrl } from './url.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { ClientWire } from './wire/client-wire.js';
 import type { Part, Wire } from './wire/wire.js';
+import { readOrUnknown } from './replies.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -52,6 +53,9 @@ export interface ConnectionSettings {
   leastLimitMs?: number;
 }
 
+/** How a server is reached, apart from its address. User and password take precedence over those of the address. */
+export type ServerAccess = Omit<ConnectionSettings, 'address' | 'gathers' | 'leastLimitMs'>;
+
 export type Answer<T> = { answered: true; value: T } | { answered: false; reply: Refused | Unknown };
 type Work<T> = (client: Wire, at: { step: Step }) => Promise<T>;
 type Session = { client: Wire } | { failed: Refused | Unknown };
@@ -68,6 +72,12 @@ const CONNECT_LIMIT_MS = 1000;
 const MAX_SILENCES = 2;
 const RECONNECT: Backoff = { firstMs: 50, mostMs: 1000 };
 const RESOLVE_ERRORS = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL', 'EAI_NODATA', 'EAI_NONAME']);
+
+/** The reply to a command that is no script. `read` gets the server's raw answer, and may throw. */
+export function readAnswer<Raw, T>(answer: Answer<Raw>, read: (raw: Raw) => T): NodeReply<T> {
+  if (!answer.answered) return answer.reply;
+  return readOrUnknown(() => ({ outcome: 'accepted', incarnation: '', value: read(answer.value) }));
+}
 
 export function unknown(step: Step, cause: string, limitMs?: number): Unknown {
   // What is left of a larger limit is a fraction. Show people whole milliseconds.

@@ -3,7 +3,7 @@
 // entry is found here. Damaged entries are listed, never dropped.
 import { blockHash } from '../../format/block.js';
 import { MAX_NUMBER, type DamagedEntry, type EntriesRead, type Entry } from '../../protocol/types.js';
-import { list, text, UnreadableReply } from './replies.js';
+import { entryFields, list, text, UnreadableReply } from './replies.js';
 
 const ID = /^(0|[1-9]\d{0,19})-(0|[1-9]\d{0,19})$/;
 export const HASH = /^[0-9a-f]{64}$/;
@@ -218,13 +218,9 @@ export function parseEntries(raw: unknown, options: { data: boolean }): EntriesR
     const id = text(rawId);
     const parts = ID.exec(id);
     if (parts === null) throw new UnreadableReply(`'${id.slice(0, 50)}' is not a stream id`);
-    const fields = new Map<string, Buffer>();
+    let fields = new Map<string, Buffer>();
     try {
-      const flat = list(rawFields);
-      for (let i = 0; i + 1 < flat.length; i += 2) {
-        const value = flat[i + 1];
-        if (Buffer.isBuffer(value)) fields.set(text(flat[i]), value);
-      }
+      fields = entryFields(rawFields);
       entries.push(readEntry(id, fields, options.data));
     } catch (error) {
       if (!(error instanceof UnreadableReply)) throw error;

@@ -28,13 +28,14 @@ import {
   Connection,
   isCut,
   isErrorReply,
+  readAnswer,
   received,
   send,
   unknown,
   type Answer,
   type ConnectionSettings,
   type SentinelSettings,
-  type TlsSettings,
+  type ServerAccess,
 } from './connection.js';
 import { checkUp } from './checkup.js';
 import { parseEntries } from './entries.js';
@@ -53,16 +54,7 @@ import { ORPHAN_MS, orphanBlock, readOrphans } from './orphans.js';
 import { readInPieces } from './read-in-pieces.js';
 import { ReadSize } from './read-size.js';
 import { parseSentinelUrl } from './sentinel.js';
-import {
-  memoryOf,
-  parseInfo,
-  parseMemoryInfo,
-  parseReply,
-  list,
-  readOrUnknown,
-  text,
-  UnreadableReply,
-} from './replies.js';
+import { list, memoryOf, parseMemoryInfo, parseReply, readOrUnknown, text } from './replies.js';
 import { scanLanes } from './scan-lanes.js';
 import { allRights } from './rights.js';
 import { OwnWire } from './own-resp/own-wire.js';
@@ -74,40 +66,17 @@ import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script
 import type { Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
 
-export interface RedisNodeOptions {
+export interface RedisNodeOptions extends ServerAccess {
   id: string;
   /** `redis://…`, `rediss://…`, `unix:…` or `host:port` (url.ts). */
   url: string;
   identity: ClusterIdentity;
-  /** These values take precedence over the url. */
-  username?: string;
-  password?: string;
-  /** Reads the secrets again, before every connect. */
-  renew?: ConnectionSettings['renew'];
-  tls?: TlsSettings;
-  sentinel?: SentinelSettings;
   /** The id is a guess, made while the node did not answer. `inspect` ignores a wrong id. Other scripts refuse it. */
   guessed?: boolean;
-  /** false: ioredis writes the commands and reads the answers, and fastAppend is off (SEQ_DISABLE=own-resp). */
-  ownResp?: boolean;
-  /** false: every block goes through the script write_block (SEQ_DISABLE=fast-append). */
+  /** false: every block goes through the script write_block (SEQ_DISABLE=fast-append), as it does without `ownResp`. */
   fastAppend?: boolean;
   /** The connections of a process that has many lanes. Then every block goes through the script write_block. */
   pool?: LinePool;
-}
-
-/** What kind of server this is. Checked before the server is used at all. */
-export interface Probe {
-  version: string;
-  runId: string;
-  /** True for a Redis Cluster. Scripts over several keys cannot run there. */
-  clusterEnabled: boolean;
-  role: string;
-  maxmemoryPolicy: string;
-  maxmemory: number;
-  usedMemory: number;
-  /** Every line of INFO. */
-  info: Record<string, string>;
 }
 
 interface Lines {
@@ -247,15 +216,7 @@ export class RedisNode implements NodePort {
     const address = named === null ? parsed(url) : { ...parsed(named.url), redacted: url };
     const sentinel = named === null ? watched : { ...watched, ...named.sentinel };
     const { username, password, tls, identity, ownResp, renew } = this.options;
-    const settings: ConnectionSettings = {
-      address,
-      ...(username === undefined ? {} : { username }),
-      ...(password === undefined ? {} : { password }),
-      ...(renew === undefined ? {} : { renew }),
-      ...(tls === undefined ? {} : { tls }),
-      ...(sentinel === undefined ? {} : { sentinel }),
-      ...(ownResp === undefined ? {} : { ownResp }),
-    };
+    const settings: ConnectionSettings = { address, username, password, renew, tls, sentinel, ownResp };
     const hintChannel = hintChannelOf(identity.lane);
     const { lock } = this.context.keys;
     const shared = pool?.at(settings) ?? null;
@@ -507,15 +468,12 @@ export class RedisNode implements NodePort {
     const answer = await this.bulk.run(limitMs, (client) =>
       send(client, 'xrevrange', [this.context.keys.audit, '+', '-', 'COUNT', limit]),
     );
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<Record<string, string>[]> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: list(answer.value).map((one) => {
+    return readAnswer(answer, (raw) =>
+      list(raw).map((one) => {
         const fields = list(list(one)[1]).map(text);
         return Object.fromEntries(fields.flatMap((name, at) => (at % 2 === 0 ? [[name, fields[at + 1] ?? '']] : [])));
       }),
-    }));
+    );
   }
 
   scanLanes(limitMs: number): ReturnType<typeof scanLanes> {
@@ -524,24 +482,14 @@ export class RedisNode implements NodePort {
 
   async readOrphans(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>> {
     const answer = await this.bulk.run(limitMs + ORPHAN_MS, (client) => readOrphans(client, this.context.keys, limit));
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<OrphansRead> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: answer.value(),
-    }));
+    return readAnswer(answer, (read) => read());
   }
 
   async readOrphan(id: string, limitMs: number): Promise<NodeReply<Block>> {
     const answer = await this.bulk.run(limitMs + ORPHAN_MS, (client) =>
       send(client, 'xrange', [this.context.keys.orphans, id, id]),
     );
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<Block> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: orphanBlock(list(answer.value)[0]),
-    }));
+    return readAnswer(answer, (raw) => orphanBlock(list(raw)[0]));
   }
 
   onHint(listener: (hint: NodeHint) => void): () => void {
@@ -550,31 +498,6 @@ export class RedisNode implements NodePort {
       this.listeners.get(listener)?.();
       this.listeners.delete(listener);
     };
-  }
-
-  /** Reads INFO for the checks at start (Redis Cluster, eviction policy, version, role). */
-  async probe(limitMs: number): Promise<NodeReply<Probe>> {
-    const answer = await this.calls.run(limitMs, (client) => send(client, 'info', []));
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<Probe> => {
-      const info = parseInfo(text(answer.value));
-      const runId = info['run_id'];
-      if (runId === undefined) throw new UnreadableReply('INFO has no run_id');
-      return {
-        outcome: 'accepted',
-        incarnation: '',
-        value: {
-          version: info['valkey_version'] ?? info['redis_version'] ?? '',
-          runId,
-          clusterEnabled: info['cluster_enabled'] === '1',
-          role: info['role'] ?? '',
-          maxmemoryPolicy: info['maxmemory_policy'] ?? '',
-          maxmemory: Number(info['maxmemory'] ?? 0),
-          usedMemory: Number(info['used_memory'] ?? 0),
-          info,
-        },
-      };
-    });
   }
 
   /** For `seq doctor`: settings, rights and round trips of this server, as far as this user may see them. */

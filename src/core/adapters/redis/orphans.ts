@@ -6,7 +6,7 @@ import type { OrphanEntry, OrphansRead } from '../../base/ports.js';
 import type { Block } from '../../protocol/types.js';
 import { send } from './connection.js';
 import type { NodeKeys } from './keys.js';
-import { list, pttl, text, UnreadableReply, whole } from './replies.js';
+import { entryFields, list, pttl, text, UnreadableReply, whole } from './replies.js';
 import type { Wire } from './wire/wire.js';
 
 const PIECE = 16;
@@ -70,12 +70,7 @@ export function orphanBlock(raw: unknown): Block {
 
 function fieldsOf(raw: unknown): { id: unknown; fields: Map<string, Buffer>; data: Buffer | undefined } {
   const [id, rawFields] = list(raw);
-  const flat = list(rawFields);
-  const fields = new Map<string, Buffer>();
-  for (let at = 0; at + 1 < flat.length; at += 2) {
-    const value = flat[at + 1];
-    if (Buffer.isBuffer(value)) fields.set(text(flat[at]), value);
-  }
+  const fields = entryFields(rawFields);
   return { id, fields, data: fields.get('data') };
 }
 

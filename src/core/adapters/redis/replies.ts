@@ -56,7 +56,18 @@ export function byName(raw: unknown): (name: string) => unknown {
   };
 }
 
-/** Goes through such a list. */
+/** The fields of a stream entry. A value that is no string of bytes is left out, so that damage can still be shown. */
+export function entryFields(raw: unknown): Map<string, Buffer> {
+  const flat = list(raw);
+  const fields = new Map<string, Buffer>();
+  for (let at = 0; at + 1 < flat.length; at += 2) {
+    const value = flat[at + 1];
+    if (Buffer.isBuffer(value)) fields.set(text(flat[at]), value);
+  }
+  return fields;
+}
+
+/** Goes through a flat list of names and values. */
 export function eachPair(raw: unknown, take: (name: string, value: unknown) => unknown): void {
   const flat = list(raw);
   if (flat.length % 2 !== 0) throw new UnreadableReply('a list of pairs has an odd length');

@@ -2,9 +2,9 @@
 // while a quorum remembers it.
 import type { LanesScanned } from '../../base/ports.js';
 import type { NodeReply } from '../../protocol/types.js';
-import { send, type Connection } from './connection.js';
+import { readAnswer, send, type Connection } from './connection.js';
 import { keysOf } from './keys.js';
-import { list, readOrUnknown, text } from './replies.js';
+import { list, text } from './replies.js';
 
 /** A lane's record, or the presence that its sequencers write on a server that has lost everything. */
 const KEY_OF_LANE = /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/;
@@ -15,11 +15,10 @@ export async function scanLanes(connection: Connection, limitMs: number): Promis
   if (names.outcome !== 'accepted') return names;
   // In capitals, because ioredis turns the answer to `hgetall` into an object.
   const answer = await connection.run(limitMs, (wire) => send(wire, 'HGETALL', [keysOf('').lanes]));
-  if (!answer.answered) return answer.reply;
-  return readOrUnknown((): NodeReply<LanesScanned> => {
-    const fields = list(answer.value).map(text);
+  return readAnswer(answer, (raw) => {
+    const fields = list(raw).map(text);
     const listed = fields.flatMap((name, at) => (at % 2 === 0 ? [{ name, text: fields[at + 1] ?? '' }] : []));
-    return { ...names, value: { names: names.value, listed } };
+    return { names: names.value, listed };
   });
 }
 
@@ -29,15 +28,10 @@ async function scanNames(connection: Connection, limitMs: number): Promise<NodeR
     const answer = await connection.run(limitMs, (wire) =>
       send(wire, 'scan', [cursor, 'MATCH', 'seq:*', 'COUNT', 2000]),
     );
-    if (!answer.answered) return answer.reply;
-    const page = readOrUnknown((): NodeReply<string[]> => {
-      const [next, keys] = list(answer.value);
+    const page = readAnswer(answer, (raw) => {
+      const [next, keys] = list(raw);
       cursor = text(next);
-      return {
-        outcome: 'accepted',
-        incarnation: '',
-        value: list(keys).flatMap((key) => KEY_OF_LANE.exec(text(key))?.[1] ?? []),
-      };
+      return list(keys).flatMap((key) => KEY_OF_LANE.exec(text(key))?.[1] ?? []);
     });
     if (page.outcome !== 'accepted') return page;
     for (const lane of page.value) lanes.add(lane);

@@ -13,29 +13,15 @@ import {
   type WrongKey,
 } from '../../../fuel/types.js';
 import type { NodeReply } from '../../../protocol/types.js';
-import {
-  Connection,
-  isErrorReply,
-  send,
-  type ConnectionSettings,
-  type SentinelSettings,
-  type TlsSettings,
-} from '../connection.js';
-import { list, parseInfo, readOrUnknown, text, UnreadableReply } from '../replies.js';
+import { Connection, isErrorReply, readAnswer, send, type ServerAccess } from '../connection.js';
+import { entryFields, list, parseInfo, text, UnreadableReply } from '../replies.js';
 import { parseNodeUrl } from '../url.js';
 import type { Wire } from '../wire/wire.js';
 
-export interface FuelNodeOptions {
+export interface FuelNodeOptions extends ServerAccess {
   id: string;
   url: string;
   leaseKey: string;
-  username?: string;
-  password?: string;
-  tls?: TlsSettings;
-  renew?: ConnectionSettings['renew'];
-  sentinel?: SentinelSettings;
-  /** false: ioredis writes the commands and reads the answers (SEQ_DISABLE=own-resp). */
-  ownResp?: boolean;
 }
 
 type ReadCommand =
@@ -48,21 +34,12 @@ export class FuelNode implements FuelPort {
   private readonly connection: Connection;
   private readonly keys: { lock: string; epoch: string; stream: string; index: string };
 
-  constructor(options: FuelNodeOptions) {
-    const address = parseNodeUrl(options.url);
-    const { leaseKey: lock, username, password, tls, sentinel, ownResp, renew } = options;
-    this.id = options.id;
+  constructor({ id, url, leaseKey: lock, ...access }: FuelNodeOptions) {
+    const address = parseNodeUrl(url);
+    this.id = id;
     this.url = address.redacted;
     this.keys = { lock, epoch: `${lock}:epoch:token`, stream: `${lock}:block:stream`, index: `${lock}:heights:index` };
-    this.connection = new Connection({
-      address,
-      ...(username === undefined ? {} : { username }),
-      ...(password === undefined ? {} : { password }),
-      ...(renew === undefined ? {} : { renew }),
-      ...(tls === undefined ? {} : { tls }),
-      ...(sentinel === undefined ? {} : { sentinel }),
-      ...(ownResp === undefined ? {} : { ownResp }),
-    });
+    this.connection = new Connection({ ...access, address });
   }
 
   async probe(limitMs: number): Promise<NodeReply<FuelProbeResult>> {
@@ -82,12 +59,7 @@ export class FuelNode implements FuelPort {
       );
       return { owner, pttl, token, entries, indexed, about, info };
     });
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<FuelProbeResult> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: probeOf(answer.value, this.keys),
-    }));
+    return readAnswer(answer, (raw) => probeOf(raw, this.keys));
   }
 
   async entries(
@@ -102,12 +74,7 @@ export class FuelNode implements FuelPort {
         : read(client, 'xrange', [this.keys.stream, from, '+', 'COUNT', count])
       ).catch(wrongType(this.keys.stream)),
     );
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<FuelPiece> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: pieceOf(answer.value instanceof WrongType ? [] : answer.value),
-    }));
+    return readAnswer(answer, (raw) => pieceOf(raw instanceof WrongType ? [] : raw));
   }
 
   async index(
@@ -129,12 +96,7 @@ export class FuelNode implements FuelPort {
           ])
       ).catch(wrongType(this.keys.index)),
     );
-    if (!answer.answered) return answer.reply;
-    return readOrUnknown((): NodeReply<IndexPiece> => ({
-      outcome: 'accepted',
-      incarnation: '',
-      value: indexOf(answer.value instanceof WrongType ? [] : answer.value, newest ? Infinity : count),
-    }));
+    return readAnswer(answer, (raw) => indexOf(raw instanceof WrongType ? [] : raw, newest ? Infinity : count));
   }
 
   async close(): Promise<void> {
@@ -226,10 +188,7 @@ function pieceOf(raw: unknown): FuelPiece {
     const id = text(rawId);
     if (!/^\d+-\d+$/.test(id)) throw new UnreadableReply(`'${id.slice(0, 50)}' is not a stream id`);
     lastId = id;
-    const flat = list(rawFields);
-    const fields = new Map<string, Buffer>();
-    for (let at = 0; at + 1 < flat.length; at += 2)
-      if (Buffer.isBuffer(flat[at + 1])) fields.set(text(flat[at]), flat[at + 1] as Buffer);
+    const fields = entryFields(rawFields);
     largest = Math.max(largest, ...[...fields.values()].map((value) => value.length));
     const entry = entryOf(id, fields);
     if ('why' in entry) unreadable.push(entry);
