@@ -81,20 +81,16 @@ export async function waitUntil<T>(
         retryable: true,
       });
     }
-    await delay(options.everyMs ?? 20, undefined, options.signal === undefined ? {} : { signal: options.signal });
+    await delay(options.everyMs ?? 20, undefined, { signal: options.signal });
   }
 }
 
 /** Waits until the process has ended. False at the bound. */
-export async function waitUntilDead(
-  identity: ProcessIdentity,
-  timeoutMs: number,
-  signal?: AbortSignal,
-): Promise<boolean> {
+export async function waitUntilDead(identity: ProcessIdentity, timeoutMs: number): Promise<boolean> {
   const startedAt = performance.now();
   while (stateOf(identity) !== 'dead') {
     if (performance.now() - startedAt >= timeoutMs) return false;
-    await delay(10, undefined, signal === undefined ? {} : { signal });
+    await delay(10);
   }
   return true;
 }

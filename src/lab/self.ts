@@ -13,31 +13,18 @@ export interface Ended {
   stderr: string;
 }
 
-interface RunningSelf {
-  pid: number;
-  /**
-   * Writes to its stdin and waits while it is slow. A reader that has ended is not an error here; `ended` reports it.
-   */
-  write(bytes: Uint8Array): Promise<void>;
-  endInput(): void;
-  ended: Promise<Ended>;
-  kill(signal: NodeJS.Signals): void;
-}
-
 export interface SelfOptions {
   env?: NodeJS.ProcessEnv;
   limitMs: number;
-  /** Without it stdin is closed. */
-  input?: boolean;
   signal?: AbortSignal;
 }
 
 const MOST_OUTPUT = 64 * 1024 * 1024;
 
-function startSelf(args: readonly string[], options: SelfOptions): RunningSelf {
+export function runSelf(args: readonly string[], options: SelfOptions): Promise<Ended> {
   const child = spawn(process.execPath, [SELF, ...args], {
     env: options.env ?? process.env,
-    stdio: [options.input === true ? 'pipe' : 'ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe'],
   });
   const chunks: Buffer[] = [];
   const errors: Buffer[] = [];
@@ -47,12 +34,11 @@ function startSelf(args: readonly string[], options: SelfOptions): RunningSelf {
     if (size > MOST_OUTPUT) child.kill('SIGKILL');
     else into.push(chunk);
   };
-  child.stdout?.on('data', keep(chunks));
-  child.stderr?.on('data', keep(errors));
-  child.stdin?.on('error', () => undefined);
+  child.stdout.on('data', keep(chunks));
+  child.stderr.on('data', keep(errors));
   const onAbort = (): void => void child.kill('SIGTERM');
   options.signal?.addEventListener('abort', onAbort, { once: true });
-  const ended = new Promise<Ended>((resolve, reject) => {
+  return new Promise<Ended>((resolve, reject) => {
     const timer = setTimeout(() => child.kill('SIGKILL'), options.limitMs);
     child.once('error', (error) => {
       clearTimeout(timer);
@@ -64,22 +50,6 @@ function startSelf(args: readonly string[], options: SelfOptions): RunningSelf {
       resolve({ code, signal, stdout: Buffer.concat(chunks), stderr: Buffer.concat(errors).toString('utf8') });
     });
   });
-  return {
-    pid: child.pid ?? 0,
-    write: (bytes) =>
-      new Promise((resolve) => {
-        const { stdin } = child;
-        if (stdin === null || stdin.destroyed || !stdin.writable) resolve();
-        else stdin.write(bytes, () => resolve());
-      }),
-    endInput: () => child.stdin?.end(),
-    ended,
-    kill: (signal) => void child.kill(signal),
-  };
-}
-
-export function runSelf(args: readonly string[], options: SelfOptions): Promise<Ended> {
-  return startSelf(args, options).ended;
 }
 
 /** Runs a command on this terminal, as if it had been typed. Resolves with its exit code. */

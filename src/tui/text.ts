@@ -110,11 +110,5 @@ export function bytes(text: string | undefined): string {
 
 export function duration(ms: number | null): string {
   if (ms === null) return '?';
-  return ms < 1
-    ? `${ms.toFixed(1)}ms`
-    : ms < 9.95
-      ? `${ms.toFixed(1)}ms`
-      : ms < 1000
-        ? `${Math.round(ms)}ms`
-        : `${(ms / 1000).toFixed(1)}s`;
+  return ms < 9.95 ? `${ms.toFixed(1)}ms` : ms < 1000 ? `${Math.round(ms)}ms` : `${(ms / 1000).toFixed(1)}s`;
 }

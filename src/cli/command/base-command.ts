@@ -45,7 +45,7 @@ import { terminalWrap } from '../support/terminal-wrap.js';
 import { askedFormat, type MachineFormat } from './asked-format.js';
 import { CommandNodes, type OpenRequest } from './command-nodes.js';
 import { Deadline, DEFAULT_TIMEOUT_MS, GRACE_MS } from './deadline.js';
-import { failureDocument, showFailure, showResult, type Showing, type Wraps } from './rendering.js';
+import { showFailure, showResult, type Showing, type Wraps } from './rendering.js';
 import { watchLoop } from './watch-loop.js';
 
 type AnyFlags = Record<string, unknown>;
@@ -340,10 +340,6 @@ export abstract class SeqCommand extends Command {
     await showFailure(error, await this.failureFormat(), this.showing(colour, await this.aim()), this.known);
     if (this.argv.includes('--trace'))
       writeErr(`${(error.cause instanceof Error ? error.cause : thrown).stack ?? ''}\n`);
-  }
-
-  override toErrorJson(thrown: unknown): unknown {
-    return failureDocument(toSeqError(thrown, this.progress), this.showing(false, {}));
   }
 
   /** The format from the command line, else from the settings where they can be read. */

@@ -63,7 +63,7 @@ export async function showFailure(
   }
 }
 
-export function failureDocument(error: SeqError, { kind, meta, warnings, aim }: Showing, result: Result | null = null) {
+function failureDocument(error: SeqError, { kind, meta, warnings, aim }: Showing, result: Result | null) {
   return envelope(kind, meta, { error, aim, warnings: [...warnings], ...(result === null ? {} : { result }) });
 }
 

@@ -3,13 +3,11 @@ import type { FuelHeight } from './types.js';
 
 export class HeightList {
   private readonly pieces: Uint32Array[] = [];
-  length = 0;
 
   /** `heights` must ascend and be above all heights in the list. */
   push(heights: readonly FuelHeight[]): void {
     if (heights.length === 0) return;
     this.pieces.push(Uint32Array.from(heights));
-    this.length += heights.length;
   }
 
   get last(): FuelHeight | undefined {
