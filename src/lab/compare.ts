@@ -1,6 +1,7 @@
 // Was every line sequenced exactly once, in order, byte for byte? Pure: compares what was sent with what was read and
 // returns the differences with a witness. Repeated lines of the file are counted. A line is lost when it came out fewer
 // times than it went in.
+import { asBuffer } from '../core/format/items.js';
 
 export interface Comparison {
   sent: number;
@@ -70,5 +71,5 @@ function differenceOf(sent: readonly Uint8Array[], read: readonly Uint8Array[]):
 
 /** A text for bytes. Two texts are equal exactly when the bytes are. */
 function keyOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
+  return asBuffer(bytes).toString('latin1');
 }

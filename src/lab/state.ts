@@ -19,6 +19,7 @@ import { USE_NEWER_RELEASE } from '../core/format/newer.js';
 import { makeFolder, stateHome } from '../core/base/home.js';
 import type { LabSettings, Place } from './plan.js';
 import { startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
+import { parseObject } from '../core/base/http-answer.js';
 
 export interface ProcessRecord extends Place {
   /** Null until the process was started for the first time. */
@@ -146,8 +147,8 @@ function takeLock(directory: string): () => void {
       unlinkSync(temporary);
     }
     const held = readOrEmpty(lock);
-    const holder = parseHolder(held);
-    if (holder !== null && stateOf(holder) !== 'dead') throw busy(holder);
+    const holder = parseObject(held);
+    if (isIdentity(holder) && stateOf(holder) !== 'dead') throw busy(holder);
     // Renames the stale lock aside. Of two processes that find it, one moves it. A process that moved a fresh lock
     // instead puts it back.
     const aside = `${temporary}.stale`;
@@ -185,23 +186,14 @@ function isRecord(one: Partial<ProcessRecord> | null): boolean {
   );
 }
 
-function isIdentity(one: Partial<ProcessIdentity> | null | undefined): boolean {
+function isIdentity(one: Partial<Record<keyof ProcessIdentity, unknown>> | null | undefined): one is ProcessIdentity {
   return (
     typeof one === 'object' &&
     one !== null &&
     Number.isSafeInteger(one.pid) &&
-    one.pid! > 0 &&
+    Number(one.pid) > 0 &&
     typeof one.startToken === 'string'
   );
-}
-
-function parseHolder(text: string): ProcessIdentity | null {
-  try {
-    const holder = JSON.parse(text) as ProcessIdentity;
-    return isIdentity(holder) ? holder : null;
-  } catch {
-    return null;
-  }
 }
 
 function busy(holder: ProcessIdentity | null): SeqError {

@@ -10,6 +10,7 @@ import { wantedEntries, wantedPinned } from './model-entries.js';
 import type { WatchInput } from './model.js';
 import { wantsEntries } from './layout.js';
 import type { WatchState } from './model-state.js';
+import { pause } from '../core/nodes/pause.js';
 
 export interface PollOptions {
   nodes: readonly NodePort[];
@@ -117,11 +118,8 @@ export class Poller {
     // A node that takes longer than a probe waits has no outcome yet. Without an outcome there is no verdict.
     const { clock, limitMs, state } = this.options;
     const until = clock.now() + 2 * limitMs + 100;
-    while (!this.stopped && clock.now() < until && state().data.nodes.some((node) => node.probe === null)) {
-      await new Promise<void>((resolve) => {
-        clock.after(10, resolve);
-      });
-    }
+    while (!this.stopped && clock.now() < until && state().data.nodes.some((node) => node.probe === null))
+      await pause(clock, 10);
     if (state().data.polls === 0 && !this.stopped)
       this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
     await this.poll();

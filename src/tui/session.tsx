@@ -10,6 +10,7 @@ import { lastWords, verdictOf } from './panels/banner.js';
 import { Budget, Poller, type PollOptions } from './poll.js';
 import { WatchStore } from './store.js';
 import type { Theme } from './theme.js';
+import { pause } from '../core/nodes/pause.js';
 
 /** One chain to watch: its name, its nodes, and how its verdict is made. */
 interface SessionLane {
@@ -97,7 +98,7 @@ class Session {
     const stopClock = this.startClock();
     if (nested === true) this.tell('Esc goes back to all lanes');
     try {
-      const probing = () => watching(this.pollers, still === true, this.pause);
+      const probing = () => watching(this.pollers, still === true, (ms) => pause(this.options.clock, ms));
       return await this.terminal.show(render, <App store={this.store} onKey={this.onKey} />, probing);
     } finally {
       for (const poller of this.pollers) poller.stop();
@@ -166,11 +167,6 @@ class Session {
     beat();
     return () => stop();
   }
-
-  private readonly pause = (ms: number): Promise<void> =>
-    new Promise((resolve) => {
-      this.options.clock.after(ms, resolve);
-    });
 
   private readonly onKey = (key: Key): void => {
     const { clock, still } = this.options;

@@ -1,6 +1,5 @@
 // A table on a small terminal: rows stay rows, the last column is broken at words, and the verdict is in sight at the
 // end as well when the answer is longer than the screen.
-import { table as drawTable } from 'table';
 import { describe, expect, test } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';
 import { renderText, type TextStyle } from '../../src/cli/present/text.js';
@@ -9,6 +8,7 @@ import type { Result } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
 import type { Term } from '../../src/core/inspect/report/history.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
+import { drawTable } from '../../src/cli/present/draw-table.js';
 
 const CHECKS: Result = {
   data: null,

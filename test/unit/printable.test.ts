@@ -2,7 +2,6 @@
 import { openSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { table as drawTable } from 'table';
 import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { nagiosText, prometheusText } from '../../src/cli/present/cluster/check.js';
@@ -14,6 +13,7 @@ import { stepLine } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import { openLog } from '../../src/core/adapters/log/log.js';
+import { drawTable } from '../../src/cli/present/draw-table.js';
 
 const HOSTILE = 'a\u001b[2J\u009b1m\u0007\u007f\r\u202e|b\nnext: forged';
 // eslint-disable-next-line no-control-regex

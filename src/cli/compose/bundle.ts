@@ -6,6 +6,7 @@ import { BundleNode } from '../../core/adapters/bundle/node.js';
 import type { Clock } from '../../core/base/ports.js';
 import { chosen, noteAnswers, type Cluster } from './open-cluster.js';
 import { asLane } from '../config/settings.js';
+import { systemClock } from '../../core/nodes/system-clock.js';
 
 /**
  * The size of the file bounds the read, not the limit for a node. On a busy machine a known answer must not become
@@ -79,12 +80,5 @@ export async function openBundle(
 
 /** The wall clock stands still at the time when the bundle was made, so ages are those of that moment. Waits work. */
 function clockAt(madeAtMs: number): Clock {
-  return {
-    now: () => performance.now(),
-    wall: () => madeAtMs,
-    after(ms, run) {
-      const timer = setTimeout(run, Math.max(0, ms));
-      return () => clearTimeout(timer);
-    },
-  };
+  return { ...systemClock, wall: () => madeAtMs };
 }

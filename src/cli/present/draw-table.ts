@@ -1,3 +1,7 @@
 // The only place that loads the table package. It is a separate module, so that an answer without a table does not load
 // it.
-export { table as drawTable } from 'table';
+import { getBorderCharacters, table, type TableUserConfig } from 'table';
+
+export function drawTable(cells: string[][], config: TableUserConfig): string {
+  return table(cells, { border: getBorderCharacters('void'), ...config });
+}

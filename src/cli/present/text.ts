@@ -1,6 +1,6 @@
 // Result → text for people (table, wide) and for pipes (plain, csv). Order: verdict, facts, rows, text, next. Pure. A
 // table fits the terminal; plain is tab-separated, untruncated and without colour.
-import type { table as DrawTable } from 'table';
+import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
 import type { Cell, Column, Result, Table } from './result.js';
 import type { Wrap } from './wrap.js';
@@ -99,25 +99,6 @@ function drawn(table: Table, style: TextStyle): string[] {
     lines.push(...padded(columns, cells));
   } else {
     const text = style.drawTable!(cells, {
-      border: Object.fromEntries(
-        [
-          'topBody',
-          'topJoin',
-          'topLeft',
-          'topRight',
-          'bottomBody',
-          'bottomJoin',
-          'bottomLeft',
-          'bottomRight',
-          'bodyLeft',
-          'bodyRight',
-          'bodyJoin',
-          'joinBody',
-          'joinLeft',
-          'joinRight',
-          'joinJoin',
-        ].map((name) => [name, '']),
-      ),
       columnDefault: { paddingLeft: 0, paddingRight: 2, wrapWord: false },
       columns: columns.map((column, at) => ({
         alignment: column.align ?? 'left',

@@ -283,6 +283,7 @@ function startsWith(bytes: Buffer, tag: Buffer): boolean {
   return bytes.length >= tag.length && bytes.compare(tag, 0, tag.length, 0, tag.length) === 0;
 }
 
-function asBuffer(data: Uint8Array): Buffer {
+/** The same bytes, without a copy. */
+export function asBuffer(data: Uint8Array): Buffer {
   return Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }

@@ -6,6 +6,7 @@ import { isProducerWord } from '../protocol/producers.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import type { MembersChange } from '../protocol/configuration.js';
 import type { LeaderRequest } from '../protocol/types.js';
+import { parseObject } from '../base/http-answer.js';
 
 const REPORT_MS = 10_000;
 const LIMIT_MS = 100;
@@ -20,24 +21,14 @@ export interface AdmitPlan {
 }
 
 export function admitPlan(text: string): AdmitPlan | null {
-  try {
-    const plan = JSON.parse(text) as Partial<AdmitPlan>;
-    return typeof plan.incarnation === 'string' && typeof plan.why === 'string'
-      ? { incarnation: plan.incarnation, why: plan.why }
-      : null;
-  } catch {
-    return null;
-  }
+  const { incarnation, why } = parseObject(text) ?? {};
+  return typeof incarnation === 'string' && typeof why === 'string' ? { incarnation, why } : null;
 }
 
 /** The new address of the node in a `replace` request. null when the request does not say. */
 export function urlOfPlan(text: string): string | null {
-  try {
-    const { url } = JSON.parse(text) as { url?: unknown };
-    return typeof url === 'string' && /^\S{1,512}$/.test(url) ? url : null;
-  } catch {
-    return null;
-  }
+  const { url } = parseObject(text) ?? {};
+  return typeof url === 'string' && /^\S{1,512}$/.test(url) ? url : null;
 }
 
 /** In a `replace` request that only tries an address: the node whose credentials are used. The plan has an address. */

@@ -1,7 +1,7 @@
 // Picks and encodes the items of the next request. A batch takes the items of the waiting calls in their order, up to a
 // size that grows while requests succeed, and shrinks when one is too large or the inbox is full.
 import { isUtf8 } from 'node:buffer';
-import { itemDigest } from '../format/items.js';
+import { asBuffer, itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Call, Outgoing } from './call.js';
 import { itemChangedFault, itemTooLargeFault, type Fault } from './faults.js';
@@ -124,8 +124,4 @@ function lineOf({ key, data, bytes }: Outgoing): string {
   }
   const raw = typeof data === 'string' ? Buffer.from(data, 'utf8') : asBuffer(data);
   return `{"key":${JSON.stringify(key)},"base64":"${raw.toString('base64')}"}\n`;
-}
-
-function asBuffer(data: Uint8Array): Buffer {
-  return Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }

@@ -2,7 +2,7 @@
 // UTF-8 is shown unchanged. Any other item, and one that itself starts with `base64:`, becomes `base64:…`. So every
 // line can be read back to the same bytes.
 import { seq } from '../../../core/base/steps.js';
-import { decodeBlockData } from '../../../core/format/items.js';
+import { asBuffer, decodeBlockData } from '../../../core/format/items.js';
 import { EXIT, SeqError } from '../../../core/base/errors.js';
 import type { CommittedBlock } from '../../../core/base/ports.js';
 import type { Column } from '../result.js';
@@ -95,8 +95,4 @@ export function blockCells(block: CommittedBlock): Record<string, string | numbe
 export function blockData(block: CommittedBlock): Record<string, unknown> {
   const { height, epoch, ...rest } = blockCells(block);
   return { height: String(height), epoch: String(epoch), ...rest, data: asBuffer(block.data).toString('base64') };
-}
-
-function asBuffer(data: Uint8Array): Buffer {
-  return Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }

@@ -6,6 +6,7 @@ import type { BenchServer } from '../../base/ports.js';
 import { Connection, send, type ConnectionSettings } from './connection.js';
 import { keysOf, type NodeKeys } from './keys.js';
 import { parseNodeUrl } from './url.js';
+import { asBuffer } from '../../format/items.js';
 
 const OWN = /^bench-[0-9a-f]{8}$/;
 
@@ -24,7 +25,7 @@ export class BenchLane implements BenchServer {
   }
 
   async set(data: Uint8Array, lifeMs: number, limitMs: number): Promise<boolean> {
-    const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
+    const bytes = asBuffer(data);
     return (await this.connection.run(limitMs, (client) => send(client, 'set', [this.bare, bytes, 'PX', lifeMs])))
       .answered;
   }

@@ -6,10 +6,11 @@ import { once } from 'node:events';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { envelope, failureFrom } from './envelope.js';
 import { movedLine, onMoved } from './moved.js';
+import { asBuffer } from '../../format/items.js';
 
 export function blockLine(block: CommittedBlock): string {
   const { data } = block;
-  const base64 = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64');
+  const base64 = asBuffer(data).toString('base64');
   // All fields are digits, hex or base64 and need no escaping. So a template is exact, and saves a copy.
   const { height, hash, parent, timestamp, epoch } = block;
   return (

@@ -6,6 +6,7 @@ import { itemDigest, keyProblem } from '../../format/items.js';
 import type { Item, SequencerApi } from '../../base/ports.js';
 import { HttpError, malformed } from './envelope.js';
 import { maxItemBytes, type HttpLimits } from './limits.js';
+import { parseObject } from '../../base/http-answer.js';
 
 type Receipts = Pick<SequencerApi, 'receipt'>;
 
@@ -75,25 +76,14 @@ function isBatch(body: Buffer, type: string): boolean {
   // `{`: nearly every other body is passed on after one byte.
   if (body[0] !== 0x7b) return false;
   const end = body.indexOf(NEWLINE);
-  const first = objectOf(body.toString('utf8', 0, end < 0 ? body.length : end));
-  if (first === null) return false;
+  const first = parseObject(body.toString('utf8', 0, end < 0 ? body.length : end));
+  if (first === undefined) return false;
   const names = Object.keys(first);
   if (names.every((name) => name === 'key' || name === 'data' || name === 'base64'))
     return typeof first['data'] === 'string' || typeof first['base64'] === 'string';
   if (end < 0 || !/[/+]json$/.test(type)) return false;
   const next = body.indexOf(NEWLINE, end + 1);
-  return objectOf(body.toString('utf8', end + 1, next < 0 ? body.length : next)) !== null;
-}
-
-function objectOf(text: string): Record<string, unknown> | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? (value as Record<string, unknown>)
-      : null;
-  } catch {
-    return null;
-  }
+  return parseObject(body.toString('utf8', end + 1, next < 0 ? body.length : next)) !== undefined;
 }
 
 /** The whole body is the item. `keys` are the values of the Idempotency-Key header. */
