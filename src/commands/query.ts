@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { Verbatim } from '../cli/present/envelope.js';
 import type { Result } from '../cli/present/result.js';
@@ -31,12 +31,7 @@ export default class Query extends SeqCommand {
   static override flags = {
     after: Flags.string({ helpValue: 'HEIGHT|CURSOR', description: 'answer from a state at this place or later' }),
     'give-up': durationFlag({ description: 'end after this long without an answer (10s)' }),
-    http: Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpValue: 'URL',
-      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
-    }),
+    ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
   protected readonly kind = 'query';

@@ -1,15 +1,12 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { fleetOf } from '../cli/compose/lanes.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { Result } from '../cli/present/result.js';
 import { presentSnapshots } from '../cli/present/snapshot.js';
-import { announcedAddresses } from '../cli/submit/addresses.js';
-import { usageError } from '../cli/support/failure.js';
-import { targetOf } from '../core/base/http-call.js';
-import { advice } from '../core/base/steps.js';
+import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { requireProcessViews } from '../core/change/steer/fleet-state.js';
 import { takeSnapshots } from '../core/change/take-snapshots.js';
 import { lanePattern } from '../core/fleet/pattern.js';
@@ -30,12 +27,7 @@ export default class Snapshot extends SeqCommand {
     '<%= config.bin %> snapshot --http http://10.0.0.5:7070 --http-token-file token',
   ];
   static override flags = {
-    http: Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpValue: 'URL',
-      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
-    }),
+    ...HTTP_FLAG,
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
@@ -48,10 +40,7 @@ export default class Snapshot extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Snapshot);
-    for (const url of flags.http ?? []) {
-      const target = targetOf(url, '/');
-      if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
-    }
+    checkAddresses(flags.http);
     const wanted = lanePattern(flags.lanes ?? '*');
     const access = await this.callerAccess();
     const { urls, lane } = flags.http ? { urls: flags.http, lane: flags.lane } : await this.announced(flags.lanes);

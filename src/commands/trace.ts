@@ -1,16 +1,13 @@
-import { Args, Flags } from '@oclif/core';
-import { advice } from '../core/base/steps.js';
+import { Args } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { usageError } from '../cli/support/failure.js';
 import { countFlag, heightFlag } from '../cli/support/flags.js';
-import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { Result } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
-import { announcedAddresses } from '../cli/submit/addresses.js';
+import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
-import { targetOf } from '../core/base/http-call.js';
 import { laneAddresses } from '../core/nodes/sequencer-client.js';
 import { traceItem } from '../core/inspect/report/trace.js';
 import { inspectCluster } from '../core/inspect/view/inspect.js';
@@ -38,12 +35,7 @@ export default class Trace extends SeqCommand {
   static override flags = {
     height: heightFlag({ description: 'instead of the key: the block that holds the item' }),
     index: countFlag({ dependsOn: ['height'], description: 'which item of the block, from 0 (0)' }),
-    http: Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpValue: 'URL',
-      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
-    }),
+    ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
   protected readonly kind = 'trace';
@@ -51,10 +43,7 @@ export default class Trace extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags, args } = await this.parse(Trace);
     const wanted = wantedItem(args.key, flags.height, flags.index);
-    for (const url of flags.http ?? []) {
-      const target = targetOf(url, '/');
-      if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
-    }
+    checkAddresses(flags.http);
     const access = await this.callerAccess();
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));

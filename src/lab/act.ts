@@ -71,7 +71,7 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
         next: [seq('lab up')],
       });
     }
-    await startRecorded({ directory, state, record, ...(abort === undefined ? {} : { signal: abort }) });
+    await startRecorded({ directory, state, record, signal: abort });
     return seen(record);
   });
 }
@@ -93,7 +93,7 @@ export async function labWipe(directory: string, name: string, abort?: AbortSign
       await stopProcess(record.identity, 0);
     }
     rmSync(pathsOf(directory, name).data, { recursive: true, force: true });
-    await startRecorded({ directory, state, record, ...(abort === undefined ? {} : { signal: abort }) });
+    await startRecorded({ directory, state, record, signal: abort });
     return seen(record);
   });
 }

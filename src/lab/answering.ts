@@ -23,25 +23,20 @@ export async function waitUntilAnswering(
   signal?: AbortSignal,
 ): Promise<void> {
   const what = `${place.name} to answer ${place.kind === 'redis' ? 'PING' : '/livez'} on port ${place.port}`;
-  await waitUntil(
-    { what, timeoutMs: START_LIMIT_MS, everyMs: 20, ...(signal === undefined ? {} : { signal }) },
-    async () => {
-      if (await answersAs(place, identity.pid)) return true;
-      if (stateOf(identity) !== 'dead') return undefined;
-      const { why, steps } = endOfLog(lastLines(pathsOf(directory, place.name).log, 10));
-      throw new SeqError({
-        code: 'PROCESS_ENDED',
-        exit: EXIT.noQuorum,
-        message: `${place.name} ended while it was starting`,
-        why,
-        changed: 'nothing',
-        next:
-          steps.length > 0
-            ? [...steps, seq('lab start', place.name)]
-            : [seq('lab logs', place.name), seq('lab status')],
-      });
-    },
-  );
+  await waitUntil({ what, timeoutMs: START_LIMIT_MS, everyMs: 20, signal }, async () => {
+    if (await answersAs(place, identity.pid)) return true;
+    if (stateOf(identity) !== 'dead') return undefined;
+    const { why, steps } = endOfLog(lastLines(pathsOf(directory, place.name).log, 10));
+    throw new SeqError({
+      code: 'PROCESS_ENDED',
+      exit: EXIT.noQuorum,
+      message: `${place.name} ended while it was starting`,
+      why,
+      changed: 'nothing',
+      next:
+        steps.length > 0 ? [...steps, seq('lab start', place.name)] : [seq('lab logs', place.name), seq('lab status')],
+    });
+  });
 }
 
 /** A sequencer's last output is its error in five parts. The lines before that may be those of an earlier process. */

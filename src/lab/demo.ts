@@ -350,7 +350,7 @@ export async function readBack(
     clock: systemClock,
     signal: options.signal,
     from,
-    ...(to === undefined ? {} : { to }),
+    to,
   });
   for await (const block of blocks) {
     const content = decodeBlockData(block.data);

@@ -140,7 +140,7 @@ async function untilCommit({ directory, signal }: UpOptions, state: LabState, fr
 async function untilAllLed({ outside, signal }: UpOptions, state: LabState, lanes: string[]): Promise<string> {
   await waitForLeaders(state, lanes, signal);
   const wait = { what: 'a leader of the default lane', timeoutMs: fleetLimitMs(state), everyMs: 250 };
-  await waitUntil({ ...wait, ...(signal ? { signal } : {}) }, async () => (await outside.isLed(state)) || undefined);
+  await waitUntil({ ...wait, signal }, async () => (await outside.isLed(state)) || undefined);
   return `all ${lanes.length} lanes are led`;
 }
 
@@ -214,7 +214,7 @@ async function startMissing(options: UpOptions, state: LabState, kind: ProcessKi
   for (let at = 0, lost = 0; at < missing.length;) {
     const record = missing[at]!;
     try {
-      await startRecorded({ directory, state, record, ...(signal === undefined ? {} : { signal }) });
+      await startRecorded({ directory, state, record, signal });
     } catch (error) {
       // A free port may be taken a moment later. With another port it may work.
       lost += 1;
@@ -264,7 +264,7 @@ async function commitAbove(head: number, directory: string, state: LabState, sig
       what: head === 0 ? 'the first committed block' : `a committed block above height ${head}`,
       timeoutMs,
       everyMs: 25,
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     },
     async () => {
       for (const record of sequencers) {

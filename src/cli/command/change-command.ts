@@ -10,7 +10,7 @@ import { operatorOf } from '../support/operator.js';
 import { SeqCommand } from './base-command.js';
 
 /** The values of ACT_FLAGS. */
-interface ChangeFlags {
+export interface ChangeFlags {
   'dry-run'?: boolean | undefined;
   yes?: boolean | undefined;
   confirm?: string | undefined;

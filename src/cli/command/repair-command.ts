@@ -19,6 +19,7 @@ import type { Result } from '../present/result.js';
 import { asDuration } from '../config/settings.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
+import type { ChangeFlags } from './change-command.js';
 
 const HASH = /^[0-9a-fA-F]{8,64}$/;
 const hashFlag = Flags.custom<string>({
@@ -70,13 +71,7 @@ export interface RepairFlags {
   lanes?: string | undefined;
 }
 
-export interface ApplyFlags extends RepairFlags {
-  yes?: boolean | undefined;
-  confirm?: string | undefined;
-  reason?: string | undefined;
-  'expect-leader'?: string | undefined;
-  'expect-epoch'?: number | undefined;
-}
+export type ApplyFlags = RepairFlags & ChangeFlags;
 
 type Against = NonNullable<Change['against']>;
 

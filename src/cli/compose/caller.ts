@@ -17,6 +17,16 @@ export const CALLER_FLAGS = {
   'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of --http-cert' }),
 };
 
+/** For a command that asks the sequencers of a lane, not its nodes. */
+export const HTTP_FLAG = {
+  http: Flags.string({
+    multiple: true,
+    multipleNonGreedy: true,
+    helpValue: 'URL',
+    description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
+  }),
+};
+
 export interface CallerAccess {
   token?: string;
   tls: ClientTls;

@@ -46,7 +46,7 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
       const node = nodes.map(({ id, url }) => `${id}=${url}`);
       const found = await openCluster(await surroundings({ node }, plainEnvironment(directory)), {
         members: 'as-listed',
-        ...(signal === undefined ? {} : { signal }),
+        signal,
       });
       const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;
       const opened = await Promise.all(

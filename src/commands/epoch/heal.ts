@@ -29,7 +29,7 @@ export default class EpochHeal extends ChangeCommand {
     const command = this.asGiven;
     const done = await healEpochs({
       ...this.changeOptions(flags, cluster),
-      ...(flags.to === undefined ? {} : { to: flags.to }),
+      to: flags.to,
       mayDepose: Boolean(flags['depose-leader']),
       confirm: (plan) =>
         this.confirmed(

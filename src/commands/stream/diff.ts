@@ -67,8 +67,8 @@ export default class StreamDiff extends SeqCommand {
       progress: progress.at,
       on,
       limit: flags.limit,
-      ...(flags.from === undefined ? {} : { from: flags.from }),
-      ...(flags.to === undefined ? {} : { to: flags.to }),
+      from: flags.from,
+      to: flags.to,
     });
     progress.end();
     const result = diffResult(diff, on);

@@ -111,8 +111,8 @@ export default class StreamExport extends SeqCommand {
         payloads,
         progress,
         write: (line) => writer.write(line),
-        ...(flags.from === undefined ? {} : { from: flags.from }),
-        ...(flags.to === undefined ? {} : { to: flags.to }),
+        from: flags.from,
+        to: flags.to,
       });
       written = await writer.finish();
       return exportResult(exported, { path, payloads, ...written });

@@ -61,12 +61,7 @@ export default class StreamInspect extends SeqCommand {
         signal: this.signal,
         ...(cluster.settings.on === null ? {} : { only }),
       },
-      {
-        ...(from === undefined ? {} : { from }),
-        ...(to === undefined ? {} : { to }),
-        limit,
-        keepData: Boolean(flags.data),
-      },
+      { from, to, limit, keepData: Boolean(flags.data) },
     );
     const summary = new MatrixSummary();
     const now = cluster.clock.wall();

@@ -60,8 +60,8 @@ export default class StreamVerify extends SeqCommand {
       signal: this.signal,
       progress,
       ...only,
-      ...(flags.from === undefined ? {} : { from: flags.from }),
-      ...(flags.to === undefined ? {} : { to: flags.to }),
+      from: flags.from,
+      to: flags.to,
     });
     const result = verifyResult(verified);
     const exit = verified.total > 0 ? EXIT.no : result.verdict?.verdict === 'UNKNOWN' ? EXIT.noQuorum : EXIT.ok;

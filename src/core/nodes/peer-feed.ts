@@ -207,10 +207,7 @@ function notAFeed(
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
   const idleMs = range.idleMs ?? 10_000;
   const target = targetOf(range.url, `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`) as URL;
-  const request = openRequest(target, {
-    ...(range.token === undefined ? {} : { token: range.token }),
-    ...(range.tls === undefined ? {} : { tls: range.tls }),
-  });
+  const request = openRequest(target, { token: range.token, tls: range.tls });
   const stop = () => request.destroy(new Error('given up by the caller'));
   range.signal.addEventListener('abort', stop, { once: true });
   let timer: NodeJS.Timeout | undefined;

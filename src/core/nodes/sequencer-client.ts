@@ -51,7 +51,7 @@ export async function askStatus(
     limitMs,
     connectMs: limitMs,
     maxReplyBytes: MAX_STATUS_BYTES,
-    ...(signal ? { signal } : {}),
+    signal,
   });
   if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why };
   const said = parseObject(answer.body);

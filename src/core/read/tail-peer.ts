@@ -21,7 +21,7 @@ const MOST_MOVES = 3;
 
 export function peerArchive(id: string, url: string, access: PeerAccess): Archive {
   const { token, tls, limitMs } = access;
-  const secrets = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+  const secrets = { token, tls };
   /**
    * Continues after the last block, at the lane's new address as a drained process gives it. Later reads begin there.
    */
@@ -53,7 +53,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         limitMs,
         connectMs: limitMs,
         maxReplyBytes: 32 * 1024 * 1024,
-        ...(signal === undefined ? {} : { signal }),
+        signal,
       });
       if (first.outcome !== 'answered') throw new Error(first.why);
       const body = parseObject(first.body);

@@ -28,7 +28,7 @@ export function fleetLimitMs({ settings }: LabState): number {
  */
 export function waitForLeaders(state: LabState, lanes: readonly string[], signal?: AbortSignal): Promise<Leaders> {
   const what = `a leader of each of ${lanes.length} lanes`;
-  return waitUntil({ what, timeoutMs: fleetLimitMs(state), everyMs: 250, ...(signal ? { signal } : {}) }, async () => {
+  return waitUntil({ what, timeoutMs: fleetLimitMs(state), everyMs: 250, signal }, async () => {
     const running = rowsOf(state).filter((row) => row.kind === 'sequencer' && row.state === 'running');
     if (running.length === 0) throw noSequencer();
     const leaders = new Map<string, { id: string; epoch: number }>();

@@ -44,15 +44,7 @@ export function malformed(
   next: string[] = [],
   facts?: Record<string, number | string>,
 ): HttpError {
-  return new HttpError({
-    status: 400,
-    code: 'MALFORMED',
-    message,
-    why,
-    next,
-    retryable: false,
-    ...(facts ? { facts } : {}),
-  });
+  return new HttpError({ status: 400, code: 'MALFORMED', message, why, next, retryable: false, facts });
 }
 
 export function unavailable(code: ErrorCode, message: string, why: string, retryAfterMs = 1000): HttpError {
@@ -139,12 +131,7 @@ const REFUSED: Record<
 export function failureOf(outcome: Exclude<SubmitOutcome, { outcome: 'committed' }>, keyed: boolean): HttpFailure {
   if (outcome.outcome === 'unknown') return outcomeUnknown(outcome.why, keyed);
   const { next, ...fixed } = REFUSED[outcome.reason];
-  return {
-    ...fixed,
-    why: outcome.why,
-    next: [next],
-    ...(outcome.retryAfterMs === undefined ? {} : { retryAfterMs: outcome.retryAfterMs }),
-  };
+  return { ...fixed, why: outcome.why, next: [next], retryAfterMs: outcome.retryAfterMs };
 }
 
 /** Accepts anything that a handler may throw. An unexpected error is reported as a bug, without its details. */

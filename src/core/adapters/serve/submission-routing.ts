@@ -294,16 +294,7 @@ async function passOn(
   gone.addEventListener('abort', left, { once: true });
   try {
     if (gone.aborted) left();
-    return await forward({
-      url: leader.url,
-      body,
-      headers,
-      limitMs,
-      connectMs,
-      signal: broken.signal,
-      ...(token === undefined ? {} : { token }),
-      ...(tls === undefined ? {} : { tls }),
-    });
+    return await forward({ url: leader.url, body, headers, limitMs, connectMs, signal: broken.signal, token, tls });
   } finally {
     stop();
     clearTimeout(succeeded);
