@@ -45,17 +45,15 @@ export const bench: Bench = {
         idleMs.push(await filled.ended);
         filled.stop();
         const backMs = Math.round(performance.now() - killedAt);
-        const text = `round ${at + 1}: ${backMs} ms from the kill of its server to the node counting again`;
-        on.say(text);
-        on.note(text);
+        on.say(`round ${at + 1}: ${backMs} ms from the kill of its server to the node counting again`);
       }
       on.figure({
-        what: 'begun to admitted, a block a second',
+        what: 'the fill of a cluster that makes a block a second, median',
         value: rate(spread(idleMs).value),
         unit: 'MB/s',
         goal: atLeast(24),
       });
-      on.figure({ what: 'the slowest of them', value: rate(quantile(idleMs, 1)), unit: 'MB/s' });
+      on.figure({ what: 'the same, the slowest round', value: rate(quantile(idleMs, 1)), unit: 'MB/s' });
 
       const client = submitClient(cluster.port(leader), itemsBody(1, 200), 1);
       const send = async (): Promise<number> => {
@@ -115,7 +113,7 @@ export const bench: Bench = {
         value: rate(spread(loadedMs).value),
         unit: 'MB/s',
       });
-      on.figure({ what: 'the slowest of those', value: quantile(loadedMs, 1) / 1000, unit: 's', goal: atMost(5) });
+      on.figure({ what: 'the same, the longest fill', value: quantile(loadedMs, 1) / 1000, unit: 's', goal: atMost(5) });
       client.close();
     } finally {
       await cluster.close();

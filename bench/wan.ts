@@ -120,6 +120,6 @@ export const bench: Bench = {
       on.say(`links of ${roundTripMs} ms`);
       await overLinks(on, roundTripMs);
     }
-    on.note('the proxies delay in user space: their own cost, some tenths of a ms, is in every figure');
+    on.note("The lab's proxies make the delay in user space. Their own cost, some tenths of a ms, is in every figure.");
   },
 };

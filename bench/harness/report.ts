@@ -93,7 +93,7 @@ const markdown = (cells: string[][]): string => {
 };
 
 /** The benches whose own times a user meets. Of the others the page has the ratios and figures alone. */
-const WITH_TABLES = new Set(['client', 'submit', 'failover']);
+const WITH_TABLES = new Set(['client', 'failover']);
 
 /** The page has the median, the tail and the rate. The other columns are in bench/latest.json. */
 function pageCells({ unit, rows }: Table): string[][] {
