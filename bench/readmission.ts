@@ -113,7 +113,12 @@ export const bench: Bench = {
         value: rate(spread(loadedMs).value),
         unit: 'MB/s',
       });
-      on.figure({ what: 'the same, the longest fill', value: quantile(loadedMs, 1) / 1000, unit: 's', goal: atMost(5) });
+      on.figure({
+        what: 'the same, the longest fill',
+        value: quantile(loadedMs, 1) / 1000,
+        unit: 's',
+        goal: atMost(5),
+      });
       client.close();
     } finally {
       await cluster.close();

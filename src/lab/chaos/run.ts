@@ -136,7 +136,8 @@ function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
     ...['--node-timeout', `${nodeTimeoutMs}ms`, '--log-level', 'debug'],
     ...['--max-block-bytes', '5MiB', '--retain-blocks', '150', '--retain-bytes', '16MiB'],
     ...(producer === 'exec' ? ['--producer', 'exec', '--', process.execPath, JOURNAL] : []),
-    ...(apply ? ['--apply', '--', process.execPath, TALLY] : []),
+    // Without frequent snapshots a restarted child replays the whole run, which would be counted as a stall.
+    ...(apply ? ['--apply', '--snapshot-every', '100', '--', process.execPath, TALLY] : []),
   ];
 }
 
