@@ -1,5 +1,5 @@
 // Snapshots and divergence with real servers, sequencers and children (docs/EXEC.md).
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
@@ -171,4 +171,21 @@ test('many lanes: each has its snapshots and its own verdict', async () => {
   await replicas.untilFinding(new RegExp(`at height ${height} .*b is outvoted`), '--lane', 'two');
   expect((await ask('check', 'all', '--lanes', '*', ...nodes)).data.reasonCode).toBe('STATE_DIVERGED');
   expect(await replicas.state(b, 'one')).toMatchObject({ items: 1 });
+});
+
+test('dispute: its file has a newer format → that lane waits, and later opens from its snapshot', async () => {
+  const replicas = await Replicas.make(['--apply', '--lanes', '*', '--snapshot-every', '1']);
+  await ask('lane', 'add', 'x', ...flagsOf(replicas.nodes), '--node-timeout', '2s');
+  const before = await replicas.start('a');
+  await replicas.submit(before, 'k', 'x');
+  await until('a snapshot', async () => before.log.find((line) => line.includes('"taken"')));
+  await replicas.kill(before);
+  const path = join(replicas.folder('a'), 'dispute.json');
+  writeFileSync(path, '{"format":99}');
+  const a = await replicas.start('a');
+  await until('the refusal', async () => a.log.find((line) => line.includes('FORMAT_NEWER')));
+  expect(readFileSync(path, 'utf8')).toBe('{"format":99}');
+  rmSync(path);
+  const { items, openedAt } = await replicas.state(a, 'x');
+  expect([items, openedAt > 0]).toEqual([1, true]);
 });

@@ -2,7 +2,8 @@
 // server and one stop, and decides their order. At the stop the locks are released first. Its lane source decides which
 // lanes run (lane-source.ts).
 import type { SeqError } from '../base/errors.js';
-import type { SeqEvent, StopCode } from '../base/events.js';
+import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
+import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { HOST_TIMES } from '../base/times.js';
@@ -145,19 +146,16 @@ export class Host {
   private async openLane(name: string): Promise<HostedLane> {
     const { settings, ports, instance, roster } = this;
     const seat = await this.source.seat(name);
-    const store = await ports.openStore(seat.identity, seat.agreed).catch(async (error: unknown) => {
-      await Promise.all(seat.nodes.map((node) => node.close()));
+    const emit: EmitEvent = (event) => this.emit(name, event);
+    let store: ChainStore | undefined;
+    let lane: HostedLane;
+    try {
+      store = await ports.openStore(seat.identity, seat.agreed);
+      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit });
+    } catch (error) {
+      await Promise.all([store?.close(), ...seat.nodes.map((node) => node.close())]);
       throw error;
-    });
-    const lane = new HostedLane({
-      settings,
-      ports,
-      instance,
-      seat,
-      store,
-      roster,
-      emit: (event) => this.emit(name, event),
-    });
+    }
     roster?.opened(lane.generation);
     if (name === this.source.only) this.only = lane;
     if (this.url !== null) this.startLane(lane, this.url);

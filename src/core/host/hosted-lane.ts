@@ -74,7 +74,13 @@ export class HostedLane implements RunningLane {
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
-    this.sequencer = new Sequencer(this.parts);
+    try {
+      this.sequencer = new Sequencer(this.parts);
+    } catch (error) {
+      // Nobody gets a lane to close, and its producer would keep the lane's place in the child.
+      this.parts.producer.close().catch(() => undefined);
+      throw error;
+    }
     this.failure = this.sequencer.failure;
     this.store = options.store;
     this.needed = new NeededBlocks(this.parts, () => this.sequencer.status());
