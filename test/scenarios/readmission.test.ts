@@ -55,6 +55,35 @@ describe('re-admission', () => {
     });
   });
 
+  it('the store is trimmed beyond a node that is being filled → its admission begins again at the floor', async () => {
+    const cluster = new VirtualCluster();
+    const leader = cluster.start('seq-a');
+    await cluster.until(() => leader.store.head().height > 30, 10_000, 'a chain');
+    const [node, port] = [cluster.servers[2]!, leader.nodes[2]!];
+    const { backfill } = port;
+    const lost = (limitMs: number) =>
+      new Promise<Awaited<ReturnType<typeof backfill>>>((resolve) =>
+        cluster.clock.after(limitMs, () => resolve([{ outcome: 'unknown', step: 'call', cause: 'no answer' }])),
+      );
+    port.backfill = (_, limitMs) => lost(limitMs);
+    node.restart('none');
+    await cluster.until(() => Boolean(node.state.record?.pending), 3000, 'the admission to begin');
+    const begunAt = leader.store.head().height;
+    await cluster.until(() => leader.store.head().height > begunAt + 30, 10_000, 'more blocks');
+    await leader.store.trim(begunAt + 5);
+    expect(leader.store.first()).toBe(begunAt + 5);
+
+    port.backfill = backfill;
+    await cluster.until(() => node.state.record?.pending === '', 10_000, 're-admission');
+    expect(JSON.stringify(leader.events)).toContain('the store no longer has block');
+    expect(cluster.leader()).toBe(leader);
+    const healed = cluster.chainOf(node);
+    expect(Math.min(...healed.keys())).toBeGreaterThanOrEqual(leader.store.first());
+    const committed = [...healed].filter(([height]) => height <= leader.store.head().height);
+    expect(committed.length).toBeGreaterThan(0);
+    for (const [height, hash] of committed) expect(hash).toBe(leader.store.header(height)!.hash);
+  });
+
   it('under continuous load → a node is still re-admitted', async () => {
     const cluster = new VirtualCluster({ eager: true });
     cluster.start('seq-a');
