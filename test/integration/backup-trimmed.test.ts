@@ -1,15 +1,16 @@
 // Backups of stores that begin above block 1, and restores that leave old blocks out.
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
-import { presentVerified } from '../../src/cli/present/backup.js';
+import { presentRestored, presentVerified } from '../../src/cli/present/backup.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
+import { ResidentPages } from '../../src/core/adapters/store/resident-pages.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import { DEFAULT_AGREED, type Configuration } from '../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
@@ -144,6 +145,62 @@ test.each([
 ])('restore: from height %d → the store begins at %d, with every remembered key', async (fromHeight, first) => {
   for (const head of [10, 28, 30]) await hold(1, head).then(() => save());
   expect(await restored({ fromHeight })).toEqual([first, 30]);
+});
+
+const restoring = (more: object) =>
+  restoreBackup({ target: target(), dir: at('new'), lane: undefined, toHeight: undefined, ...watcher, ...more });
+
+test.each([{}, { fromHeight: Infinity }])(
+  'restore: to a height whose remembered keys were trimmed (%j) → KEYS_MISSING, until the window fits',
+  async (from) => {
+    await hold(11, 20);
+    await save();
+    await expect(restoring({ ...from, toHeight: 14 })).rejects.toMatchObject({
+      code: 'KEYS_MISSING',
+      next: [expect.stringContaining('--to-height 20'), expect.stringContaining('--accept-missing-keys')],
+    });
+    expect(existsSync(at('new'))).toBe(false);
+    expect(await restored({ ...from, toHeight: 15 })).toEqual([11, 15]);
+  },
+);
+
+test('restore: missing keys are accepted → it warns, and a backup of that store is refused in turn', async () => {
+  await hold(11, 20);
+  await save();
+  const lanes = await restoring({ toHeight: 12, acceptsMissingKeys: true });
+  expect(presentRestored('backup', 'new', lanes).warnings).toEqual([expect.stringContaining('blocks below 11')]);
+  rmSync(at('backup'), { recursive: true });
+  await save({ dir: 'new' });
+  await expect(restoring({ dir: at('again') })).rejects.toMatchObject({ code: 'KEYS_MISSING' });
+});
+
+test('restore: the store was trimmed for a later head while it was saved → KEYS_MISSING, until a repeat', async () => {
+  await hold(11, 20);
+  await save({ bend: ({ chains }) => ({ registry: undefined, chains: [{ ...chains[0]!, first: 5, head: 12 }] }) });
+  await expect(restoring({})).rejects.toMatchObject({ code: 'KEYS_MISSING' });
+  await save();
+  expect(await restored()).toEqual([11, 20]);
+});
+
+test('restore: a trimmed store has fewer keys than its window allows → it is restored without a warning', async () => {
+  const [store, maker] = [await openStore({ dir: at('a'), cluster: 'c1', lane: '' }), new ChainMaker()];
+  store.keepSettings(FIVE_KEYS);
+  for (let height = 1; height <= 6; height++) await store.append(maker.block(height > 4 ? keyed(`k${height}`) : []));
+  await store.trim(5);
+  await store.close();
+  await save();
+  expect(presentRestored('backup', 'new', await restoring({}))).toMatchObject({
+    data: { lanes: [{ heightFrom: 5, height: 6 }] },
+    warnings: [],
+  });
+});
+
+test('backup and restore: resident memory grows → the store is mapped again, and no block or key is lost', async () => {
+  const due = vi.spyOn(ResidentPages.prototype, 'isDueAfter').mockReturnValue(true);
+  onTestFinished(() => due.mockRestore());
+  for (const head of [7, 10]) await hold(1, head).then(() => save());
+  expect(await restored()).toEqual([1, 10]);
+  expect(due).toHaveBeenCalled();
 });
 
 test('tail: a trimmed store and its backup → together they give every block; the store alone says where it begins', async () => {

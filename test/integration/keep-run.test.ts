@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import {
   afterTest,
+  client,
   endAllAfterEach,
   flagsOf,
   initialise,
@@ -13,6 +14,7 @@ import {
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
+import type { RedisServer } from '../support/redis-server.js';
 import { runSeq } from '../support/run-seq.js';
 import { newHome, root } from '../support/spawn-seq.js';
 
@@ -65,9 +67,9 @@ test('keep: an empty store joins a trimmed peer → it leads with the same keys;
   }
   const told = { code: 'BLOCK_TRIMMED', message: expect.stringContaining(`begins at ${firstHeight}`) };
   expect((await ask('stream', 'tail', ...flagsOf(nodes), '--from', '1')).error).toMatchObject(told);
-  const client = new SequencerClient({ urls: [a.url] });
-  afterTest(() => client.close());
-  await expect(client.follow({ from: 1 })[Symbol.asyncIterator]().next()).rejects.toMatchObject(told);
+  const reader = new SequencerClient({ urls: [a.url] });
+  afterTest(() => reader.close());
+  await expect(reader.follow({ from: 1 })[Symbol.asyncIterator]().next()).rejects.toMatchObject(told);
 
   const b = await start('b', nodes, RETAIN);
   expect(await statusWhen(b, ({ ready }) => ready)).toMatchObject({ firstHeight });
@@ -99,6 +101,8 @@ test('keep: the peers were trimmed beyond a stopped store → it says so, and be
   const unbounded = await start('b', nodes, RETAIN, store);
   await logged(unbounded, new RegExp(`the chain now begins at ${firstHeight}: .*an empty --store`));
   expect(await unbounded.get('/v1/status')).toMatchObject({ firstHeight: 1, ready: false });
+  const stranded = /peers have trimmed the blocks that it needs: restart it with a --backup .* with --keep/;
+  await until('the finding', async () => stranded.exec(JSON.stringify(await ask('status', ...flagsOf(nodes))))?.[0]);
   await kill(unbounded);
   const bounded = await start('b', nodes, KEEP, store);
   expect(await statusWhen(bounded, ({ ready }) => ready)).toMatchObject({ firstHeight });
@@ -135,6 +139,27 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
   const alone = await start('b', nodes, [...RETAIN, ...backup]);
   expect(await until('a receipt', () => alone.submit('k30'))).toMatchObject({ height });
   expect(await alone.get('/v1/status')).toMatchObject({ firstHeight: 1 });
+});
+
+test('keep: all is lost, and the restore ends just above the first block → every step warns of missing keys', async () => {
+  const [nodes, home] = [await cluster(), newHome()];
+  const [store, backup, restored] = ['store', 'backup', 'restored'].map((name) => join(home, name)) as [string, string, string];
+  const a = await start('a', nodes, KEEP, store);
+  await submit(a, 'k', 20);
+  await trimmed(a);
+  await kill(a);
+  await ask('backup', 'create', backup, '--store', store);
+  const { heightFrom } = (await ask('backup', 'ls', backup)).data.lanes[0];
+  const restore = ['backup', 'restore', backup, '--store', restored, '--to-height', String(Number(heightFrom) + 1)];
+  expect((await ask(...restore)).error).toMatchObject({ code: 'KEYS_MISSING' });
+  expect((await ask(...restore, '--accept-missing-keys')).warnings.join()).toContain('sequenced twice');
+
+  for (const node of Object.values(nodes)) await client(node as RedisServer).flushall();
+  const recover = ['cluster', 'recover', ...flagsOf(nodes), '--node-timeout', '2s', '--store', restored];
+  const planned = await ask(...recover, '--dry-run');
+  expect(planned.warnings.join()).toContain('KEYS_MISSING');
+  expect(await ask(...recover, '--accept-possible-loss', '--confirm', planned.data.digest)).toMatchObject({ ok: true });
+  await logged(await start('a', nodes, KEEP, restored), /ALARM KEYS_MISSING/);
 });
 
 test('keep: a fleet → one size for all lanes; what cannot go is named in the log, status and metrics', async () => {

@@ -83,7 +83,7 @@ describe.each([
   test.each([0, 4])('begin: a store of %i blocks → it has the new blocks and their keys alone', async (held) => {
     const [store, blocks] = [await open(), chainOf(12)];
     await fill(store, blocks.slice(0, held));
-    await store.begin(blocks[9]!);
+    await store.begin(blocks[9]!, 12);
     await fill(store, blocks.slice(10));
     expect([store.first(), store.head().height, store.get(4), store.get(9)]).toEqual([10, 12, undefined, undefined]);
     expect(['k4', 'k10', 'k12'].map((key) => store.receipt(key))).toMatchObject([
@@ -95,7 +95,7 @@ describe.each([
 
   test('begin: a block that does not match its hash → refused', async () => {
     const store = await open();
-    await expect(store.begin({ ...chainOf(3)[2]!, timestamp: 1 })).rejects.toThrow(/I6/);
+    await expect(store.begin({ ...chainOf(3)[2]!, timestamp: 1 }, 3)).rejects.toThrow(/I6/);
   });
 });
 

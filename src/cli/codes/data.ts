@@ -206,6 +206,20 @@ export const DATA = {
     causes: ['a large batch', 'a proxy in front of the sequencers has a lower limit'],
     todo: ['send smaller requests', 'raise the limit of the proxy'],
   },
+  KEYS_MISSING: {
+    meaning:
+      'A chain begins so shortly below its last block that keys of the de-duplication window may lie in blocks that ' +
+      'were trimmed. An item that is sent again under such a key would be sequenced twice.',
+    causes: [
+      'a restore to a height below the one at which a trimmed store was first saved',
+      'the first backup of a trimmed store was interrupted',
+      'a recovery from a store that had not caught up yet',
+    ],
+    todo: [
+      'restore a later height, or complete the backup with seq backup create',
+      'otherwise restore with --accept-missing-keys, and send no item again that is older than the first block',
+    ],
+  },
   KEY_CONFLICT: {
     meaning: 'The key was used before for other bytes. No item was accepted.',
     causes: ['one key for two contents', 'a file changed between two submissions'],

@@ -286,8 +286,10 @@ export const VERDICTS = {
       'sequencer, and cannot lead until then.',
     causes: ['it was away for long', 'it is new', 'it was too slow for the load'],
     todo: [
-      'nothing while another sequencer with --http is running',
+      'nothing while another sequencer with --http is running and has the blocks',
       '--peer URL names one that does not announce itself',
+      'if the peers have trimmed them, too: restart it with the --backup that holds them',
+      'without such a backup: save its blocks with seq backup create TARGET --store DIR, then restart it with --keep',
     ],
   },
   ITEM_FOUND: {

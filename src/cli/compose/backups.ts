@@ -1,6 +1,6 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import { currentChains, firstOf, headOf, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
-import { backupNotFound } from '../../core/adapters/backup/errors.js';
+import { currentChains, firstOf, headOf, keysWholeAt, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
+import { backupNotFound, keysMissing } from '../../core/adapters/backup/errors.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
 import { mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
 import type { BackupSource } from '../../core/adapters/backup/save.js';
@@ -35,9 +35,13 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
   const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
   const chains = folder.lanes.map((name) => {
-    const { cluster, lane, generation, config, first, head, range } = folder.chainOf(name)!;
+    const chain = folder.chainOf(name)!;
+    const { cluster, lane, generation, config } = chain;
     const [note, snapshots] = [{ cluster, lane, generation, config }, snapshotFolder(dir, { cluster, lane })];
-    return { note, first: first(), head: head().height, read: range, snapshots };
+    const [first, head] = [chain.first(), chain.head().height];
+    // A trim since then was made for a later head.
+    const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
+    return { note, first, head, keysWholeAt, read: chain.range, snapshots };
   });
   return { chains, registry: folder.registry };
 }
@@ -50,34 +54,27 @@ export interface Restore extends Watcher {
   toHeight: Height | undefined;
   /** The store may begin here. It begins lower where its remembered keys need that. */
   fromHeight?: Height | undefined;
+  acceptsMissingKeys?: boolean;
 }
 
 interface RestoredLane {
   chain: NotedChain;
   first: Height;
   height: Height;
+  /** Above `height`: the store may lack remembered keys. */
+  keysWholeAt: Height;
   snapshot?: SnapshotToRestore | undefined;
 }
 
 /** Progress is counted in blocks. Resolves with the range of each restored lane. */
 export async function restoreBackup(request: Restore): Promise<RestoredLane[]> {
-  const { target, toHeight, fromHeight, signal } = request;
+  const { target, toHeight, signal } = request;
   const catalog = await requireCatalog(target, request.lane);
   const chains = currentChains(catalog, target.name);
   if (toHeight !== undefined && chains.length > 1)
     throw usageError(`--to-height needs --lane: the backup has ${chains.length} lanes, each with its own heights`, []);
-  const wanted = chains.map((chain): RestoredLane => ({ chain, first: 1, height: toHeight ?? headOf(chain) }));
-  for (const lane of wanted) {
-    const { chain, height } = lane;
-    if (height > headOf(chain)) throw backupNotFound(target.name, `block ${height}: it ends at ${headOf(chain)}`);
-    lane.first = firstOf(chain, height);
-    lane.snapshot = await snapshotToRestore(target, chain, height);
-    if (fromHeight !== undefined && fromHeight > lane.first && height > 0) {
-      mustHold(target, chain, height, height);
-      lane.first = Math.min(fromHeight, await windowFrom(target, chain, height), (lane.snapshot?.height ?? height) + 1);
-    }
-    mustHold(target, chain, lane.first, height);
-  }
+  const wanted: RestoredLane[] = [];
+  for (const chain of chains) wanted.push(await planLane(chain, request));
   const total = wanted.reduce((sum, { first, height }) => sum + height - first + 1, 0);
   let done = 0;
   async function* counted(parts: AsyncIterable<CommittedBlock[]>): AsyncGenerator<CommittedBlock[]> {
@@ -90,14 +87,33 @@ export async function restoreBackup(request: Restore): Promise<RestoredLane[]> {
   const { restoreStore } = await import('../../core/adapters/store/restore.js');
   await restoreStore(
     request.dir,
-    wanted.map(({ chain, first, height, snapshot }) => ({
+    wanted.map(({ chain, first, height, ...rest }) => ({
       ...chain.note,
-      snapshot,
+      ...rest,
       blocks: counted(readBackup(target, chain, first, height)),
     })),
     catalog.registry,
   );
   return wanted;
+}
+
+async function planLane(chain: NotedChain, request: Restore): Promise<RestoredLane> {
+  const { target, fromHeight = 1, toHeight: height = headOf(chain) } = request;
+  if (height > headOf(chain)) throw backupNotFound(target.name, `block ${height}: it ends at ${headOf(chain)}`);
+  const lowest = firstOf(chain, height);
+  const snapshot = await snapshotToRestore(target, chain, height);
+  const noted = lowest === 1 ? 0 : keysWholeAt(chain, lowest);
+  let keysFrom: Height | undefined;
+  if (height > 0 && (fromHeight > lowest || height < noted)) {
+    mustHold(target, chain, height, height);
+    keysFrom = await windowFrom(target, chain, height);
+  }
+  const first = Math.max(lowest, Math.min(fromHeight, keysFrom ?? lowest, (snapshot?.height ?? height) + 1));
+  mustHold(target, chain, first, height);
+  const lane = { chain, first, height, snapshot, keysWholeAt: keysFrom === undefined ? noted : height };
+  if (lane.keysWholeAt > height && request.acceptsMissingKeys !== true)
+    throw keysMissing(target.name, request.dir, { ...lane, lane: chain.lane }, headOf(chain));
+  return lane;
 }
 
 /** One lane of a backup, as a reader of blocks needs it. */

@@ -7,7 +7,7 @@ import {
   type Catalog,
   type NotedChain,
 } from '../../core/adapters/backup/catalog.js';
-import { describeDamage, laneName, type Damage } from '../../core/adapters/backup/errors.js';
+import { describeDamage, describeShortOfKeys, laneName, type Damage } from '../../core/adapters/backup/errors.js';
 import type { SavedChain } from '../../core/adapters/backup/save.js';
 import type { BackedSnapshot, SavedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
@@ -149,7 +149,7 @@ export function presentVerified(
 export function presentRestored(
   target: string,
   store: string,
-  restored: { chain: NotedChain; first: Height; height: Height; snapshot?: { height: Height } | undefined }[],
+  restored: { chain: NotedChain; first: Height; height: Height; keysWholeAt: Height; snapshot?: { height: Height } | undefined }[],
 ): Result {
   const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,
@@ -160,6 +160,9 @@ export function presentRestored(
   }));
   return {
     data: { target, store, lanes },
+    warnings: restored
+      .filter(({ height, keysWholeAt }) => height < keysWholeAt)
+      .map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
     verdict: ok(`${store} is a store of ${count(lanes.length, 'lane')}`),
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [

@@ -22,6 +22,9 @@ export default class BackupRestore extends BackupCommand {
       description: 'leave out the blocks below this height, except those that the remembered keys need',
     }),
     'to-height': heightFlag({ description: 'the last block to restore (of one lane)' }),
+    'accept-missing-keys': Flags.boolean({
+      description: 'restore although remembered keys may lie in blocks that were trimmed before they were saved',
+    }),
   };
   protected readonly kind = 'backup.restore';
 
@@ -32,8 +35,9 @@ export default class BackupRestore extends BackupCommand {
       from === 'head' ? Infinity : from === undefined ? from : parseCount(from, '--from-height', 1, 'head or ');
     const target = await this.openTarget(args.target);
     const wanted = { dir: flags.store, lane: flags.lane, fromHeight, toHeight: flags['to-height'] };
+    const acceptsMissingKeys = flags['accept-missing-keys'];
     this.step('restoring the store');
-    const restored = await restoreBackup({ target, ...wanted, ...this.watcher('restored', 'blocks') });
+    const restored = await restoreBackup({ target, ...wanted, acceptsMissingKeys, ...this.watcher('restored', 'blocks') });
     return presentRestored(args.target, flags.store, restored);
   }
 }

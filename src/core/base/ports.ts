@@ -183,10 +183,13 @@ export interface ChainStore {
    */
   trim(first: Height): Promise<void>;
   /**
-   * Gives up all blocks and keys, and begins with this block above head+1. The caller has proven it, and the blocks of
-   * the de-duplication window are not below it. Resolves once it is synced. Nothing may be appended meanwhile.
+   * Gives up all blocks and keys, and begins with this block above head+1. The caller has proven it, and the
+   * de-duplication window of block `keysWholeAt` does not reach below it. Resolves once it is synced. Nothing may be
+   * appended meanwhile.
    */
-  begin(block: CommittedBlock): Promise<void>;
+  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
+  /** While its head is below this height, it may lack keys of the window that lie in blocks below its first one. */
+  readonly keysWholeAt?: Height;
   /**
    * Sees appended blocks at once, whether they are synced or not. A block whose hash does not match is given to nobody:
    * undefined, and `damaged` knows it.
@@ -350,6 +353,8 @@ export interface SequencerStatus {
   /** The lowest block of the local store, and the lowest that its remembered keys need. Absent in 0.1.0. */
   firstHeight?: Height;
   keysFrom?: Height;
+  /** Present only while the store is below this height, and so may lack remembered keys. */
+  keysWholeAt?: Height;
   /** Epoch of the term that this process holds. 0 when it holds none. */
   epoch: Epoch;
   /** The fencing token of that term. Absent when it does not lead. */

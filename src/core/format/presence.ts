@@ -97,6 +97,8 @@ const SEQUENCER = {
   storeDamaged: text,
   /** A follower's store is about to leave the range that the nodes retain, or has left it. */
   margin: oneOf('falling', 'outside'),
+  /** It has left that range and the peers have trimmed what it needs: what it waits for. */
+  stranded: text,
   /** The digests of its child's state, and its standing among the replicas. */
   states: stateRecord,
 };

@@ -3,7 +3,7 @@
 import { itemCountOf } from '../format/items.js';
 import { pause } from '../nodes/pause.js';
 import type { CommittedBlock } from '../base/ports.js';
-import type { Block, Epoch } from '../protocol/types.js';
+import type { Block, Epoch, Height } from '../protocol/types.js';
 import { BlockFeed } from './block-feed.js';
 import { RecentBlockTimes } from './block-times.js';
 import { CommitPipeline } from './commit-pipeline.js';
@@ -67,9 +67,9 @@ export class Commits {
   }
 
   /** The store begins anew with this proven block. Resolves when the next one may follow. */
-  async begin(block: CommittedBlock): Promise<void> {
+  async begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
     await this.pipeline.drained();
-    await this.options.store.begin(block);
+    await this.options.store.begin(block, keysWholeAt);
     this.parts.clusterState.reached(block.height);
     await this.deliver(block);
   }

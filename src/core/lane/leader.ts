@@ -62,12 +62,24 @@ export class Leader {
     const barred = first ? this.barred : '';
     if (barred !== '') return leadership.driver?.stepdown('STOPPED', barred);
     if (first) this.begin();
+    if (first) this.warnOfMissingKeys();
     clusterState.leadsItself();
     const term = leadership.driver?.state;
     inbox.open(term?.epoch ?? 0, term && fenceOf(term));
     role.tellWaiters();
     // Nobody waits for an empty first block, unless the last leader watches for it.
     if (first && !election.state.named && schedule.isBusy()) blockBuilder.postpone(leadership.driver?.leaseMs() ?? 0);
+  }
+
+  /** Only a recovery that has lost blocks lets a store lead below the height that it was being filled to. */
+  private warnOfMissingKeys(): void {
+    const { store, emit } = this.options;
+    const { keysWholeAt = 0 } = store;
+    if (store.head().height >= keysWholeAt) return;
+    const reason =
+      `its store begins at block ${store.first()} and has not reached block ${keysWholeAt}: an item of a block ` +
+      'below its first one may be sequenced again, although its key is within the de-duplication window';
+    emit({ type: 'alarm', code: 'KEYS_MISSING', reason });
   }
 
   /** Its own term has committed or adopted this block. */

@@ -170,6 +170,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
         seen,
       ),
     needsPeer: (seen) => void bringUp.from(seen),
+    stranded: () => bringUp.stranded,
     isBehind: () => parts.follower.probeAfter(TIMES.turnMs),
   });
   parts.follower = new Follower({

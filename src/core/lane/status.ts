@@ -45,6 +45,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   const { role, clusterState, eligibility } = parts;
   const { height, hash } = parts.commits.pipeline;
   const term = role.current === 'leader' ? parts.leadership.driver : null;
+  const { keysWholeAt = 0 } = store;
   // A leader that makes no blocks is not ready, and says why.
   const stalled = term ? parts.disk.why || parts.blockBuilder.stalled : '';
   return {
@@ -56,6 +57,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     hash,
     firstHeight: store.first(),
     keysFrom: store.keysFrom(),
+    ...(keysWholeAt > height && { keysWholeAt }),
     epoch: term?.state.epoch ?? 0,
     ...(term && { fence: fenceOf(term.state) }),
     leaseMs: term?.leaseMs() ?? 0,
@@ -97,6 +99,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       epoch,
       seenAtMs: clock.wall(),
       states: parts.child.states?.record(),
+      stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       ...parts.clocks.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),

@@ -32,7 +32,7 @@ export class BackupReader {
       },
       async keysFrom() {
         const chain = await chainUpTo(Infinity);
-        return chain && windowFrom(await target(), chain, headOf(chain));
+        return chain && ((await windowFrom(await target(), chain, headOf(chain))) ?? firstOf(chain));
       },
       async *read(from, to) {
         const chain = await chainUpTo(to);

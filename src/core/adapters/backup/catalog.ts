@@ -29,8 +29,8 @@ export interface BackedChain {
   note: ChainNote | undefined;
   /** When its first note was written. */
   begunAtMs: number;
-  /** The `begins` of all its notes. */
-  begins: Height[];
+  /** The `begins` of all its notes, each with its `keysWholeAt`. */
+  begins: { first: Height; keysWholeAt: Height | undefined }[];
   /** In the order of their first heights. They may overlap. */
   segments: SegmentFile[];
 }
@@ -65,8 +65,8 @@ export async function readCatalog(target: BackupTarget): Promise<Catalog> {
       const note = await readNote(file, lane, (bytes) => ofFolder(decodeChainNote(bytes), folder));
       chain.begunAtMs ||= timeOfNote(file.name);
       if (note === undefined) continue;
-      const { begins, ...rest } = note;
-      if (begins !== undefined) chain.begins.push(begins);
+      const { begins, keysWholeAt, ...rest } = note;
+      if (begins !== undefined) chain.begins.push({ first: begins, keysWholeAt });
       if (!isBehind(note, chain.note)) chain.note = rest;
     }
   }
@@ -120,12 +120,22 @@ export function headOf({ segments }: Pick<BackedChain, 'segments'>): Height {
   return segments.reduce((head, { to }) => Math.max(head, to), 0);
 }
 
+export function beginsAt({ begins }: Pick<BackedChain, 'begins'>, height: Height): boolean {
+  return begins.some(({ first }) => first === height);
+}
+
+/** The lowest height at which a writer's store had all its remembered keys in blocks from `from` on. */
+export function keysWholeAt(chain: BackedChain, from: Height): Height {
+  const noted = chain.begins.filter(({ first }) => first >= from);
+  return Math.min(...noted.map((one) => one.keysWholeAt ?? headOf(chain)));
+}
+
 /** The ranges below `to` that were trimmed from the writers' stores before the backup got them. */
 export function neverSaved(
   chain: Pick<BackedChain, 'segments' | 'begins'>,
   to: Height,
 ): { from: Height; to: Height }[] {
-  return gapsIn(chain.segments, 1, to).filter((gap) => chain.begins.includes(gap.to + 1) && gap.to < to);
+  return gapsIn(chain.segments, 1, to).filter((gap) => beginsAt(chain, gap.to + 1) && gap.to < to);
 }
 
 /** The block with which a chain that ends at `to` begins in this backup. */

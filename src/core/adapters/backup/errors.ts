@@ -1,5 +1,5 @@
 // The errors of backups. A backup that is refused is not changed.
-import { advice, seq } from '../../base/steps.js';
+import { advice, blank, seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';
 
@@ -42,6 +42,40 @@ export function backupForeign(target: string, why: string): SeqError {
     why,
     changed: 'nothing',
     next: [seq('backup ls', target), advice('keep that backup as it is, and name another target for this chain')],
+  });
+}
+
+/** A restored range whose de-duplication window may reach below its first block. */
+export interface ShortOfKeys {
+  lane: string;
+  first: Height;
+  height: Height;
+  keysWholeAt: Height;
+}
+
+export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): string {
+  return (
+    `the keys that ${laneName(lane)} remembers at block ${height} may lie in blocks below ${first}, which were ` +
+    'trimmed before they were saved: an item of such a block that is sent again would be sequenced twice'
+  );
+}
+
+/** `head`: of the lane in the backup. */
+export function keysMissing(target: string, store: string, short: ShortOfKeys, head: Height): SeqError {
+  const { lane, keysWholeAt } = short;
+  const later = { store, 'to-height': keysWholeAt };
+  return new SeqError({
+    code: 'KEYS_MISSING',
+    exit: EXIT.precondition,
+    message: `the backup in ${target} is known to hold every remembered key only from block ${keysWholeAt} on`,
+    why: describeShortOfKeys(short),
+    changed: 'nothing',
+    next: [
+      keysWholeAt <= head
+        ? { ...seq('backup restore', target, later), lane }
+        : seq('backup create', target, { store: blank('DIR') }),
+      advice('or add --accept-missing-keys, if no item of the trimmed blocks will be sent again'),
+    ],
   });
 }
 

@@ -33,6 +33,8 @@ export interface ChainNote {
   config?: string | undefined;
   /** The writer's store began at this block, and the backup lacked the one below. That gap is no damage. */
   begins?: Height;
+  /** With `begins`: from this height on, the de-duplication window does not reach below that block. */
+  keysWholeAt?: Height;
 }
 
 export interface SegmentFile {
@@ -103,10 +105,11 @@ export async function encodeNote(folder: string, note: ChainNote | RegistryCopy,
 export const timeOfNote = (name: string): number => Number(/note-(\d+)-/.exec(name)?.[1]);
 
 export function decodeChainNote(bytes: Buffer): ChainNote | undefined {
-  const { cluster, lane, generation, config, begins } = parseObject(bytes) ?? {};
+  const { cluster, lane, generation, config, begins, keysWholeAt } = parseObject(bytes) ?? {};
   if (typeof cluster !== 'string' || typeof lane !== 'string' || typeof generation !== 'number') return undefined;
   const note = { cluster, lane, generation, config: typeof config === 'string' ? config : undefined };
-  return typeof begins === 'number' ? { ...note, begins } : note;
+  if (typeof begins !== 'number') return note;
+  return typeof keysWholeAt === 'number' ? { ...note, begins, keysWholeAt } : { ...note, begins };
 }
 
 export function decodeRegistryNote(bytes: Buffer): RegistryCopy | undefined {

@@ -38,13 +38,19 @@ export async function peerSource(address: string, access: SequencerAccess, signa
 async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal): Promise<SourceChain | string> {
   const answer = await askStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
-  const { cluster, lane, height, config, firstHeight = 1 } = answer.status;
+  const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
   if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it names a lane that cannot be one';
   const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
     first: firstHeight,
     head: height,
+    async keysWholeAt(first) {
+      if (first === firstHeight) return keysWholeAt;
+      const now = await chainAt(url, access, signal);
+      if (typeof now === 'string') throw unanswered(url, now);
+      return now.keysWholeAt(now.first);
+    },
     snapshots: peerSnapshots(url, access, signal),
     async *read(from, to) {
       let next = from;

@@ -37,11 +37,14 @@ export function mustHold(target: BackupTarget, chain: NotedChain, from: Height, 
   throw backupDamaged(target.name, { lane: chain.lane, range, file: null, why: NOT_HELD });
 }
 
-/** A height below which no block belongs to the de-duplication window of block `to`. It reads the window's segments. */
-export async function windowFrom(target: BackupTarget, chain: NotedChain, to: Height): Promise<Height> {
+/**
+ * A height below which no block belongs to the de-duplication window of block `to`. It reads the window's segments.
+ * Undefined: they do not show that the window ends above the backup's first block.
+ */
+export async function windowFrom(target: BackupTarget, chain: NotedChain, to: Height): Promise<Height | undefined> {
   const first = firstOf(chain, to);
   const settings = parseConfiguration(chain.note.config ?? '')?.settings;
-  if (settings === undefined) return first;
+  if (settings === undefined) return undefined;
   const { dedupMs, dedupItems } = workingSettings(settings, {});
   let [from, keyed, oldestMs] = [to + 1, 0, -Infinity];
   while (from > first) {
@@ -54,7 +57,7 @@ export async function windowFrom(target: BackupTarget, chain: NotedChain, to: He
       [from, keyed] = [height, keyed + keyNamesOf(data).length];
     }
   }
-  return first;
+  return keyed >= dedupItems ? first : undefined;
 }
 
 /**

@@ -21,7 +21,7 @@ import {
 import { clusterIdOf } from '../../format/generation.js';
 import type { Clock, CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { gapsIn, headOf, isBehind, readCatalog, type BackedChain, type Catalog } from './catalog.js';
+import { beginsAt, gapsIn, headOf, isBehind, readCatalog, type BackedChain, type Catalog } from './catalog.js';
 import { backupForeign, laneName } from './errors.js';
 import { readSegment } from './read.js';
 import type { BackupTarget } from './target.js';
@@ -32,6 +32,8 @@ export interface SourceChain {
   note: ChainNote;
   first: Height;
   head: Height;
+  /** A height at which the source has had all its remembered keys in blocks from `first` on. */
+  keysWholeAt(first: Height): Height | Promise<Height>;
   snapshots?: SnapshotSource;
   /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
   read(from: Height, to: Height): AsyncIterable<CommittedBlock> | Iterable<CommittedBlock>;
@@ -105,10 +107,13 @@ export class BackupWriter {
 
   private async saveChain(target: BackupTarget, chain: SourceChain, known: Known, written: Written): Promise<void> {
     const { note, first, head } = chain;
-    const isAboveGap = first > 1 && lacking(known, first - 1, first - 1).length > 0 && !known.begins.includes(first);
-    if (isAboveGap || (!isSame(note, known.note) && !isBehind(note, known.note)))
-      await this.writeNote(target, known.folder, isAboveGap ? { ...note, begins: first } : note);
-    if (isAboveGap) known.begins.push(first);
+    const isAboveGap = first > 1 && lacking(known, first - 1, first - 1).length > 0 && !beginsAt(known, first);
+    if (isAboveGap) {
+      const keysWholeAt = await chain.keysWholeAt(first);
+      await this.writeNote(target, known.folder, { ...note, begins: first, keysWholeAt });
+      known.begins.push({ first, keysWholeAt });
+    } else if (!isSame(note, known.note) && !isBehind(note, known.note))
+      await this.writeNote(target, known.folder, note);
     known.note = note;
     const gaps = lacking(known, first, head);
     try {

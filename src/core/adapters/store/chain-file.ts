@@ -62,6 +62,8 @@ export const META = {
   window: Buffer.from('window'),
   /** The height of the lowest block. Absent: 1. */
   first: Buffer.from('first'),
+  /** In a chain that began above block 1: `ChainStore.keysWholeAt`. */
+  keysWholeAt: Buffer.from('keys whole at'),
   /** There while the table of keys is being made anew. */
   rebuild: Buffer.from('rebuild'),
   /** The configuration, as text, with which the lane's agreed settings last changed. */
@@ -228,6 +230,10 @@ export function readRetained(file: ChainFile): KeyWindow {
 
 export function readFirst(file: ChainFile): Height {
   return Number(file.meta.get(META.first)?.toString() ?? 1);
+}
+
+export function readKeysWholeAt(file: ChainFile): Height {
+  return Number(file.meta.get(META.keysWholeAt)?.toString() ?? 0);
 }
 
 /** Highest height with a header, 0 when there is none. */

@@ -1,6 +1,7 @@
 // Opens an LMDB file of a store, and gives each chain its part of the four tables. `overlappingSync` is off, so that a
 // write resolves only after fdatasync of the data and a synced meta page (docs/PROTOCOL.md section 6.2: synced before
 // any receipt).
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
@@ -12,12 +13,20 @@ import { MOST_PAGES } from './tree-pages.js';
 
 type Plain = Database<Buffer, Buffer>;
 
-export interface Environment {
+interface Tables {
   root: RootDatabase<Buffer, Buffer>;
   meta: Plain;
   headers: Plain;
   blocks: Plain;
   keys: Plain;
+}
+
+export interface Environment extends Tables {
+  /**
+   * Maps the file again, which frees its resident pages (resident-pages.ts). No write may be under way. For a reader it
+   * is done when the call returns.
+   */
+  mapAgain(): Promise<void> | undefined;
 }
 
 export interface Opening {
@@ -38,6 +47,23 @@ export const lanesPath = (dir: string): string => join(dir, 'lanes.mdb');
 /** Throws STORE_UNREADABLE (78). */
 export function openEnvironment(dir: string, path: string, { readOnly = false, afterCrash }: Opening): Environment {
   checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : MOST_PAGES });
+  const tables = openTables(dir, path, readOnly);
+  const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
+  const opened = inode();
+  const openAgain = (): undefined => void Object.assign(environment, openTables(dir, path, readOnly));
+  const environment: Environment = {
+    ...tables,
+    mapAgain() {
+      // A file that was moved or replaced can only be read on through the map that is open.
+      if (inode() !== opened) return undefined;
+      const closed = environment.root.close();
+      return readOnly ? openAgain() : closed.then(openAgain);
+    },
+  };
+  return environment;
+}
+
+function openTables(dir: string, path: string, readOnly: boolean): Tables {
   try {
     const root = open<Buffer, Buffer>({
       ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: mapBytes(dir, path) },
@@ -90,42 +116,45 @@ export function wholeFile(environment: Environment): ChainFile {
   return chainFile(environment, Buffer.alloc(0));
 }
 
-function chainFile({ root, meta, headers, blocks, keys }: Environment, prefix: Buffer): ChainFile {
+/** It holds no table itself, because `mapAgain` replaces them. */
+function chainFile(environment: Environment, prefix: Buffer): ChainFile {
   return {
-    root,
-    meta: tableUnder(meta, prefix),
-    headers: tableUnder(headers, prefix),
-    blocks: tableUnder(blocks, prefix),
-    keys: tableUnder(keys, prefix),
+    get root() {
+      return environment.root;
+    },
+    meta: tableUnder(() => environment.meta, prefix),
+    headers: tableUnder(() => environment.headers, prefix),
+    blocks: tableUnder(() => environment.blocks, prefix),
+    keys: tableUnder(() => environment.keys, prefix),
   };
 }
 
-function tableUnder(table: Plain, prefix: Buffer): Table {
+function tableUnder(table: () => Plain, prefix: Buffer): Table {
   const within = (key: Buffer): Buffer => Buffer.concat([prefix, key]);
   const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
   const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
   const downwards = { ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }), reverse: true };
   const firstOf = (range: RangeOptions): Buffer | undefined => {
-    for (const key of table.getKeys({ ...range, limit: 1 })) return key.subarray(prefix.length);
+    for (const key of table().getKeys({ ...range, limit: 1 })) return key.subarray(prefix.length);
     return undefined;
   };
   return {
-    get: (key) => table.get(within(key)),
-    put: (key, value) => table.put(within(key), value),
-    remove: (key) => table.remove(within(key)),
-    prefetch: async (keys) => void (await table.prefetch(keys.map(within))),
+    get: (key) => table().get(within(key)),
+    put: (key, value) => table().put(within(key), value),
+    remove: (key) => table().remove(within(key)),
+    prefetch: async (keys) => void (await table().prefetch(keys.map(within))),
     clearAsync: async () => {
       for (;;) {
-        const some = [...table.getKeys({ ...upwards, limit: CLEARED_AT_ONCE })];
+        const some = [...table().getKeys({ ...upwards, limit: CLEARED_AT_ONCE })];
         if (some.length === 0) return;
-        await Promise.all(some.map((key) => table.remove(key)));
+        await Promise.all(some.map((key) => table().remove(key)));
       }
     },
     firstKey: () => firstOf(upwards),
     lastKey: () => firstOf(downwards),
     entries: (after, limit) => {
       const from = after === undefined ? {} : { start: within(after), exclusiveStart: true };
-      const found = [...table.getRange({ ...upwards, ...from, limit })];
+      const found = [...table().getRange({ ...upwards, ...from, limit })];
       return found.map(({ key, value }) => ({ key: key.subarray(prefix.length), value }));
     },
   };

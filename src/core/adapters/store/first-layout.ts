@@ -4,7 +4,7 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isMarker, readAbout, syncDirectory, writeMarker, type About, type ChainFile } from './chain-file.js';
-import { openEnvironment, wholeFile, type Opening } from './environment.js';
+import { openEnvironment, wholeFile, type Environment, type Opening } from './environment.js';
 import { readFailed } from './store-errors.js';
 
 export const chainPath = (dir: string): string => join(dir, 'chain.mdb');
@@ -12,6 +12,7 @@ export const chainPath = (dir: string): string => join(dir, 'chain.mdb');
 export interface FirstChain {
   file: ChainFile;
   about: About;
+  environment: Environment;
   close(): Promise<void>;
 }
 
@@ -25,7 +26,7 @@ export function openFirstChain(dir: string, opening: Opening): FirstChain | 'mar
   try {
     if (isMarker(file)) return 'marker';
     about = readAbout(file, dir);
-    return about === undefined ? 'none' : { file, about, close: () => environment.root.close() };
+    return about === undefined ? 'none' : { file, about, environment, close: () => environment.root.close() };
   } catch (error) {
     throw readFailed(dir, error);
   } finally {

@@ -49,7 +49,7 @@ export class LaneStores {
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
       await migrate(dir, opened, { ...watcher, afterCrash });
-      const stopWatching = watchReaders(opened().root, (pid) => watcher.heldBack?.(pid));
+      const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
       return new LaneStores(dir, opened(), stopWatching, () => lock.release());
     } catch (error) {
       await environment?.root.close();
@@ -122,6 +122,11 @@ export class LaneStores {
   /** The bytes of the pages in use. The file is larger by the pages that wait to be used again. */
   usedBytes(): number {
     return usedBytes(this.environment);
+  }
+
+  /** Frees the file's resident pages. Every append must have been synced. */
+  async mapAgain(): Promise<void> {
+    await this.environment.mapAgain();
   }
 
   dormantLanes(): number {

@@ -15,11 +15,13 @@ import {
   readBlock,
   readFirst,
   readHeader,
+  readKeysWholeAt,
   type About,
   type ChainFile,
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
+import { ResidentPages } from './resident-pages.js';
 import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 
@@ -32,6 +34,8 @@ export interface StoreReader {
   readonly config: string | undefined;
   /** The lowest block. It rises while a sequencer with `--keep` runs. */
   first(): Height;
+  /** See `ChainStore.keysWholeAt`. */
+  keysWholeAt(): Height;
   /** Highest synced block; height 0 and the genesis hash when empty. */
   head(): { height: Height; hash: Hash };
   /** Throws STORE_DAMAGED when the block's bytes do not match its hash. */
@@ -57,6 +61,7 @@ export interface StoreFolder {
 interface Chain {
   file: ChainFile;
   about: About;
+  environment: Environment;
 }
 
 /** Throws SeqError STORE_NOT_FOUND (66), STORE_FOREIGN (76) or STORE_UNREADABLE (78). */
@@ -81,16 +86,19 @@ export function openStoreFolder(dir: string): StoreFolder {
       for (const lane of lanesIn(environment)) {
         const [file, other] = [laneFile(environment, lane), chains.get(lane)];
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
-        if (about) chains.set(lane, other ? longerOf(other, { file, about }, dir) : { file, about });
+        const chain = about && { file, about, environment };
+        if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);
       }
     } else if (chains.size === 0) throw absent(dir);
   } catch (error) {
     void close();
     throw readFailed(dir, error);
   }
+  const resident = new ResidentPages();
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const chain = chains.get(lane);
-    return chain && reader(chain.file, dir, chain.about);
+    const afterRead = (bytes: number): void => void (resident.isDueAfter(bytes) && chain!.environment.mapAgain());
+    return chain && reader(chain.file, dir, chain.about, afterRead);
   };
   return { lanes: [...chains.keys()], registry, roster, chainOf, close };
 }
@@ -118,7 +126,7 @@ function longerOf(a: Chain, b: Chain, dir: string): Chain {
   if (a.about.cluster !== b.about.cluster) throw twoChains(dir, a.about.lane);
   mustBeOneChain(a.file, b.file, dir, a.about.lane);
   const generation = Math.max(a.about.generation, b.about.generation);
-  return { file: lastHeight(a.file) > lastHeight(b.file) ? a.file : b.file, about: { ...a.about, generation } };
+  return { ...(lastHeight(a.file) > lastHeight(b.file) ? a : b), about: { ...a.about, generation } };
 }
 
 /** The chain of `lane`. Without a lane, a store of a single lane gives that one. Throws as `openStoreFolder`. */
@@ -130,7 +138,7 @@ export function openStoreReader(dir: string, lane = ''): StoreReader {
   throw noSuchLane(dir, lane, folder.lanes);
 }
 
-function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, 'close'> {
+function reader(file: ChainFile, dir: string, about: About, afterRead?: (bytes: number) => void): Omit<StoreReader, 'close'> {
   /** Each read has a transaction of its own. One that stayed open would keep the writer from reusing pages. */
   const fresh = <T>(read: () => T): T => {
     file.root.resetReadTxn();
@@ -163,6 +171,7 @@ function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, '
     generation: about.generation,
     config: file.meta.get(META.config)?.toString(),
     first,
+    keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
     head,
     get,
     *range(from, to = head().height) {
@@ -170,6 +179,7 @@ function reader(file: ChainFile, dir: string, about: About): Omit<StoreReader, '
         const block = get(height);
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
         if (block === undefined) return;
+        afterRead?.(block.data.length);
         yield block;
       }
     },

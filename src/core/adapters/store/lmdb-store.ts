@@ -14,7 +14,7 @@ import {
   type Configuration,
 } from '../../protocol/configuration.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { META, commitReason, readBlock, readHeader, written, type ChainFile } from './chain-file.js';
+import { META, commitReason, readBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
 import { FirstBlock } from './first-block.js';
 import {
   decodeReceipt,
@@ -73,6 +73,7 @@ interface Pending {
 }
 
 export class LmdbStore implements ChainStore {
+  keysWholeAt: Height;
   private readonly genesis: string;
   private keepItems: number;
   private keepMs: number;
@@ -127,6 +128,7 @@ export class LmdbStore implements ChainStore {
     this.keepItems = options.keepItems ?? KEEP_ITEMS;
     this.keepMs = options.keepMs ?? KEEP_MS;
     this.prunedTo = window.prunedTo;
+    this.keysWholeAt = readKeysWholeAt(file);
     this.floors = new RetainedFloor((height) => this.storedHeader(height).size);
   }
 
@@ -157,7 +159,7 @@ export class LmdbStore implements ChainStore {
     await moved;
   }
 
-  async begin(block: CommittedBlock): Promise<void> {
+  async begin(block: CommittedBlock, keysWholeAt: Height = 0): Promise<void> {
     this.beginning = true;
     await Promise.all([this.writing, this.firstBlock.moving]);
     this.mustBeOpen();
@@ -172,12 +174,14 @@ export class LmdbStore implements ChainStore {
       void headers.put(heightKey(height), encodeHeader(header));
       void meta.put(META.window, Buffer.from(JSON.stringify(window)));
       void meta.put(META.head, Buffer.from(String(height)));
+      void meta.put(META.keysWholeAt, Buffer.from(String(keysWholeAt)));
       // The keys of the old blocks must go, also when the process dies in between.
       void meta.put(META.rebuild, Buffer.from('1'));
       this.firstBlock.record(height);
     });
     await written(this.options.dir, transaction);
     [this.top, this.window, this.prunedTo, this.beginning] = [header, window, window.prunedTo, false];
+    this.keysWholeAt = keysWholeAt;
     await Promise.all([this.trim(height), this.makeKeysAnew()]);
   }
 

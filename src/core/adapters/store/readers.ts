@@ -15,9 +15,10 @@ const CHECK_EVERY_MS = 1000;
 const BEHIND_TRANSACTIONS = 200;
 
 /** Clears dead readers, and names each living one that holds space back, once. Returns the function that stops it. */
-export function watchReaders(root: Root, holdsBack: (pid: number) => void): () => void {
+export function watchReaders(file: { root: Root }, holdsBack: (pid: number) => void): () => void {
   let named = new Set<number>();
   const timer = setInterval(() => {
+    const { root } = file;
     root.readerCheck();
     const behind = readersBehind(root);
     for (const pid of behind) if (!named.has(pid)) holdsBack(pid);

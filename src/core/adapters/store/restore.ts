@@ -6,16 +6,21 @@ import { makeFolder } from '../../base/home.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
+import { workingSettings } from '../../protocol/open-settings.js';
+import type { Height } from '../../protocol/types.js';
 import { syncDirectory, type About } from './chain-file.js';
 import { lanesPath } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain } from './first-layout.js';
 import { LaneStores } from './lane-stores.js';
+import { ResidentPages } from './resident-pages.js';
 import { cannotBeMade, notEmpty } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 export interface RestoredChain extends Omit<About, 'format'> {
   config?: string | undefined;
   blocks: AsyncIterable<CommittedBlock[]>;
+  /** Where the blocks begin above block 1: see `ChainStore.keysWholeAt`. */
+  keysWholeAt?: Height;
   /** Writes the snapshot of its child into a store's directory. */
   snapshot?: { install(store: string): Promise<void> } | undefined;
 }
@@ -34,7 +39,8 @@ export async function restoreStore(dir: string, chains: RestoredChain[], registr
     rmSync(draft, { recursive: true, force: true });
     const stores = await LaneStores.open(draft);
     try {
-      for (const chain of chains) await fill(stores, chain);
+      const resident = new ResidentPages();
+      for (const chain of chains) await fill(stores, chain, resident);
       if (registry) await stores.keepRegistry(registry);
     } finally {
       await stores.close();
@@ -63,18 +69,20 @@ async function isMarked(dir: string): Promise<boolean> {
   return first === 'marker';
 }
 
-async function fill(stores: LaneStores, { cluster, lane, generation, config, blocks }: RestoredChain): Promise<void> {
+async function fill(stores: LaneStores, chain: RestoredChain, resident: ResidentPages): Promise<void> {
+  const { cluster, lane, generation, config, blocks, keysWholeAt } = chain;
   const configuration = parseConfiguration(config ?? '');
   // Where the lane's window is not known, every key is kept. The sequencer narrows the window at its first block.
-  const { dedupItems = Infinity, dedupMs = Infinity } = configuration?.settings ?? {};
+  const { dedupItems, dedupMs } = workingSettings(configuration?.settings ?? null, {});
   const store = await stores.lane({ cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
   if (configuration) store.keepSettings(configuration);
   // One part is synced while the next is read.
   let syncing: Promise<unknown> = Promise.resolve();
   for await (const some of blocks) {
     await syncing;
+    if (resident.isDueAfter(some.reduce((sum, { data }) => sum + data.length, 0))) await stores.mapAgain();
     const begins = some[0]!.height > store.head().height + 1;
-    if (begins) await store.begin(some[0]!);
+    if (begins) await store.begin(some[0]!, keysWholeAt);
     syncing = Promise.all(some.slice(Number(begins)).map((block) => store.append(block)));
     syncing.catch(() => undefined);
   }

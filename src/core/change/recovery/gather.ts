@@ -59,6 +59,8 @@ export interface StoreAtHand {
   config?: string | undefined;
   /** Its lowest block. Absent: 1. */
   first?(): number;
+  /** See `ChainStore.keysWholeAt`. */
+  keysWholeAt?(): number;
   head(): { height: number; hash: Hash };
   range(from: number): Iterable<CommittedBlock>;
 }

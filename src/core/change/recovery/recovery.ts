@@ -354,6 +354,9 @@ function cautions(
       !witnesses.registry(cluster).has(lane) &&
       ![...witnesses.processes.values()].some((lanes) => lanes.has(lane)),
   );
+  const shortOfKeys = plans.filter(({ lane, top }) =>
+    stores.some((store) => (store.chainOf(lane)?.keysWholeAt?.() ?? 0) > top.height),
+  );
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   return [
     guessed !== undefined &&
@@ -366,6 +369,9 @@ function cautions(
     unlisted.length > 0 &&
       `only stores know ${laneNamesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
         'repeat seq lane rm before the sequencers start',
+    shortOfKeys.length > 0 &&
+      `a store may lack remembered keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING): an item of a block below ` +
+        'its first one would be sequenced again if its key is repeated',
   ].filter((text) => text !== false);
 }
 

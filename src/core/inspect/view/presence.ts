@@ -30,6 +30,8 @@ export interface SequencerRow {
   backupBehind?: string;
   /** Why its store holds more than `--keep` allows. Absent while it does not. */
   overBound?: string;
+  /** What it waits for, while the nodes and its peers have trimmed the blocks that it needs. */
+  stranded?: string;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
   /** The leaders to which it cannot forward. Absent when there are none. */
@@ -79,6 +81,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const restMs = factOf(presence, 'restMs');
       const backupBehind = factOf(presence, 'backupBehind');
       const overBound = factOf(presence, 'overBound');
+      const stranded = factOf(presence, 'stranded');
       const dispute = factOf(presence, 'states')?.dispute;
       const unreached = factOf(presence, 'unreached');
       const unable = unsaidObstacle(presence, level);
@@ -99,6 +102,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...(backupBehind ? { backupBehind } : {}),
         ...(overBound ? { overBound } : {}),
+        ...(stranded ? { stranded } : {}),
         ...(dispute ? { dispute } : {}),
         ...(unreached ? { unreached } : {}),
         producer: factOf(presence, 'producer') ?? '',

@@ -29,7 +29,7 @@ export interface BringUpOptions {
 /** Where blocks go that are checked against the chain. Both resolve when more may come. */
 export interface Taker {
   follow(block: Block, epoch: Epoch): Promise<void> | undefined;
-  begin(block: CommittedBlock): Promise<void>;
+  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
 }
 
 /** The lowest block that a producer needs. */
@@ -38,6 +38,8 @@ export function neededBy(producer: Producer): Height {
 }
 
 export class BringUp {
+  /** Why it cannot catch up by itself, and what helps; '' while nothing shows that. */
+  stranded = '';
   private catchingUp = false;
   /** The store holds nothing but what this catch-up has fetched. */
   private isNew = false;
@@ -83,21 +85,26 @@ export class BringUp {
         signal: this.signal,
         apply: (block) => {
           if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
-          return block.height === store.head().height + 1 ? this.taker.follow(block, block.epoch) : this.begin(block);
+          if (block.height === store.head().height + 1) return this.taker.follow(block, block.epoch);
+          // A node's newest block may not be committed.
+          return this.begin(block, target.head - 1);
         },
       });
       this.isNew = this.isOvertaken = false;
-      this.lowestHeld = 0;
+      [this.lowestHeld, this.stranded] = [0, ''];
     } catch (error) {
       const couldBegin = this.mayBeginAnew();
       const trimmed = error instanceof SeqError && error.cause instanceof BlockTrimmed ? error.cause : undefined;
       this.isOvertaken = trimmed !== undefined;
       this.lowestHeld = trimmed?.firstHeight ?? this.lowestHeld;
+      this.stranded = '';
       if (!couldBegin && this.mayBeginAnew()) return; // The next attempt begins anew.
+      if (trimmed) this.stranded = this.whyStranded(trimmed.firstHeight);
+      const reason = error instanceof Error ? error.message : String(error);
       emit({
         type: 'alarm',
         code: error instanceof SeqError ? error.code : 'CATCH_UP_FAILED',
-        reason: error instanceof Error ? error.message : String(error),
+        reason: this.stranded === '' ? reason : `${reason}: ${this.stranded}`,
       });
     } finally {
       this.catchingUp = false;
@@ -112,6 +119,18 @@ export class BringUp {
     return this.isNew || (this.isOvertaken && bounded && (backup?.savedTo() ?? height) >= height);
   }
 
+  /** It names no height that moves, because the text is announced whenever it changes. */
+  private whyStranded(firstHeld: Height): string {
+    const { bounded, producer } = this.options;
+    if (this.mayBeginAnew())
+      return neededBy(producer) < firstHeld
+        ? 'its child needs older blocks, so it waits for a snapshot (seq snapshot) or a --backup that holds them'
+        : '';
+    return bounded
+      ? 'it gives up its old blocks and begins anew as soon as its --backup holds them'
+      : 'restart it with a --backup that holds the gap, with --keep (which removes its old blocks) or an empty --store';
+  }
+
   private anew(): BeginAnew {
     const { store, producer, bounded } = this.options;
     const needed = neededBy(producer);
@@ -121,10 +140,10 @@ export class BringUp {
     return { needed, takes: hasSnapshot ? 'needed' : bounded ? 'stored' : 'all' };
   }
 
-  private async begin(block: CommittedBlock): Promise<void> {
+  private async begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
     const { store, emit } = this.options;
     const { height } = store.head();
-    await this.taker.begin(block);
+    await this.taker.begin(block, keysWholeAt);
     const why =
       height === 0 ? 'it was empty' : `its blocks up to ${height} were given up, because nobody continues them`;
     emit({ type: 'store-begun', height: block.height, why });

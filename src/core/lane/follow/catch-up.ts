@@ -6,7 +6,7 @@ import { advice } from '../../base/steps.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import type { BackedBlocks, BlockTrimmed } from '../../base/trimmed.js';
+import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
@@ -115,7 +115,7 @@ function sourcesOf({ peers, backup, token, tls, signal }: CatchUpOptions): Sourc
 function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, unknown>): SeqError {
   const said = [...failures].map(([{ name }, error]) => `${name}: ${error instanceof Error ? error.message : error}`);
   const trimmed = lowestTrimmed([...failures.values()]);
-  const stuck = trimmed ? whyStuck(trimmed, options) : 'no peer has them';
+  const stuck = trimmed ? `the chain now begins at ${trimmed.firstHeight}` : 'no peer has them';
   const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
   return new SeqError({
     code: 'NO_PEER',
@@ -127,11 +127,4 @@ function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, un
     retryable: true,
     cause: trimmed,
   });
-}
-
-function whyStuck({ firstHeight }: BlockTrimmed, { anew }: CatchUpOptions): string {
-  const begins = `the chain now begins at ${firstHeight}`;
-  if (anew === undefined) return `${begins}: give this sequencer the --backup that holds them, or an empty --store`;
-  if (anew.needed >= firstHeight) return begins;
-  return `${begins}: its child needs block ${anew.needed}, so it waits for a snapshot or the --backup that holds it`;
 }

@@ -26,6 +26,8 @@ export interface EligibilityOptions {
   height(): Height;
   /** Only a peer has what it needs next. */
   needsPeer(seen: ProbeResult): void;
+  /** Why no peer can help, and what does; '' while nothing shows that. */
+  stranded?(): string;
   /** What its link carries, and what it would need. */
   pace(seen: ProbeResult): LinkPace;
   /** The nodes have it: it will be here soon. */
@@ -54,6 +56,11 @@ export class Eligibility {
     return this.retained;
   }
 
+  /** Its store is below the nodes' range and cannot catch up by itself: why, and what helps. Otherwise ''. */
+  get stranded(): string {
+    return (this.retained === 'outside' && this.options.stranded?.()) || '';
+  }
+
   constructor(private readonly options: EligibilityOptions) {
     this.setBack = new SetBack(options.id, options.height());
   }
@@ -73,7 +80,7 @@ export class Eligibility {
       this.reason = `${answering} of the ${quorum} nodes needed answer and are admitted: ${why}`;
     } else if (heads.floor > head) {
       this.reason =
-        `its store ends at ${head}, below the nodes' retained range (floor ${heads.floor}): ` + 'it needs a peer';
+        `its store ends at ${head}, below the nodes' retained range (floor ${heads.floor}): ` + (this.stranded || 'it needs a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
       this.reason = this.lag(heads.head - head, this.options.pace(seen));

@@ -69,6 +69,9 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[]
     );
   if (s.margin === 'falling') {
     found.push(warning('RETENTION_CLOSING', `${behind} and about to fall below what the nodes retain`, [], watch));
+  } else if (s.stranded !== undefined) {
+    const stranded = `${behind}, and the nodes and its peers have trimmed the blocks that it needs: ${s.stranded}`;
+    found.push(warning('RETENTION_LOST', stranded, [], seq('explain', 'RETENTION_LOST')));
   } else if (s.margin === 'outside') {
     const lost = 'below what the nodes retain: it needs the feed of another sequencer';
     found.push(warning('RETENTION_LOST', `${behind}, ${lost}`, [], watch));
