@@ -196,10 +196,10 @@ test('restore: a trimmed store has fewer keys than its window allows → it is r
 });
 
 test('backup and restore: resident memory grows → the store is mapped again, and no block or key is lost', async () => {
-  const due = vi.spyOn(ResidentPages.prototype, 'isDueAfter').mockReturnValue(true);
+  const due = vi.spyOn(ResidentPages.prototype, 'isDue').mockReturnValue(true);
   onTestFinished(() => due.mockRestore());
-  for (const head of [7, 10]) await hold(1, head).then(() => save());
-  expect(await restored()).toEqual([1, 10]);
+  for (const head of [40, 42]) await hold(1, head).then(() => save());
+  expect(await restored()).toEqual([1, 42]);
   expect(due).toHaveBeenCalled();
 });
 

@@ -143,16 +143,23 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
 
 test('keep: all is lost, and the restore ends just above the first block → every step warns of missing keys', async () => {
   const [nodes, home] = [await cluster(), newHome()];
-  const [store, backup, restored] = ['store', 'backup', 'restored'].map((name) => join(home, name)) as [string, string, string];
+  const [store, backup, restored] = ['store', 'backup', 'restored'].map((name) => join(home, name)) as [
+    string,
+    string,
+    string,
+  ];
   const a = await start('a', nodes, KEEP, store);
   await submit(a, 'k', 20);
   await trimmed(a);
   await kill(a);
   await ask('backup', 'create', backup, '--store', store);
   const { heightFrom } = (await ask('backup', 'ls', backup)).data.lanes[0];
-  const restore = ['backup', 'restore', backup, '--store', restored, '--to-height', String(Number(heightFrom) + 1)];
-  expect((await ask(...restore)).error).toMatchObject({ code: 'KEYS_MISSING' });
-  expect((await ask(...restore, '--accept-missing-keys')).warnings.join()).toContain('sequenced twice');
+  const restore = ['backup', 'restore', backup, '--to-height', String(Number(heightFrom) + 1), '--store'];
+  expect((await ask(...restore, join(home, 'refused'))).error).toMatchObject({ code: 'KEYS_MISSING' });
+  expect(await ask(...restore, restored, '--accept-missing-keys')).toMatchObject({
+    error: null,
+    warnings: [expect.stringContaining('sequenced twice')],
+  });
 
   for (const node of Object.values(nodes)) await client(node as RedisServer).flushall();
   const recover = ['cluster', 'recover', ...flagsOf(nodes), '--node-timeout', '2s', '--store', restored];

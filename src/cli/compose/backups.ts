@@ -1,5 +1,12 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import { currentChains, firstOf, headOf, keysWholeAt, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
+import {
+  currentChains,
+  firstOf,
+  headOf,
+  keysWholeAt,
+  requireCatalog,
+  type NotedChain,
+} from '../../core/adapters/backup/catalog.js';
 import { backupNotFound, keysMissing } from '../../core/adapters/backup/errors.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
 import { mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';

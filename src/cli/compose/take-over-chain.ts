@@ -52,7 +52,8 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   // A recovery may have gone on below that store's head. The first release recorded no generation.
   if (Math.max(1, chain.generation) !== generation)
     return `its ${total} blocks are from before a recovery; to use them, name it with --store`;
-  if (from === 0 && chain.first() > 1) await store.begin(chain.get(chain.first())!, Math.max(chain.head().height, chain.keysWholeAt()));
+  if (from === 0 && chain.first() > 1)
+    await store.begin(chain.get(chain.first())!, Math.max(chain.head().height, chain.keysWholeAt()));
   const { height: held, hash } = store.head();
   if (held < total && chain.get(held + 1)?.parent !== hash)
     return `its block ${held + 1} does not follow the head of this store`;

@@ -149,7 +149,13 @@ export function presentVerified(
 export function presentRestored(
   target: string,
   store: string,
-  restored: { chain: NotedChain; first: Height; height: Height; keysWholeAt: Height; snapshot?: { height: Height } | undefined }[],
+  restored: {
+    chain: NotedChain;
+    first: Height;
+    height: Height;
+    keysWholeAt: Height;
+    snapshot?: { height: Height } | undefined;
+  }[],
 ): Result {
   const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,

@@ -37,7 +37,12 @@ export default class BackupRestore extends BackupCommand {
     const wanted = { dir: flags.store, lane: flags.lane, fromHeight, toHeight: flags['to-height'] };
     const acceptsMissingKeys = flags['accept-missing-keys'];
     this.step('restoring the store');
-    const restored = await restoreBackup({ target, ...wanted, acceptsMissingKeys, ...this.watcher('restored', 'blocks') });
+    const restored = await restoreBackup({
+      target,
+      ...wanted,
+      acceptsMissingKeys,
+      ...this.watcher('restored', 'blocks'),
+    });
     return presentRestored(args.target, flags.store, restored);
   }
 }

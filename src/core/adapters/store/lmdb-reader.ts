@@ -138,7 +138,12 @@ export function openStoreReader(dir: string, lane = ''): StoreReader {
   throw noSuchLane(dir, lane, folder.lanes);
 }
 
-function reader(file: ChainFile, dir: string, about: About, afterRead?: (bytes: number) => void): Omit<StoreReader, 'close'> {
+function reader(
+  file: ChainFile,
+  dir: string,
+  about: About,
+  afterRead?: (bytes: number) => void,
+): Omit<StoreReader, 'close'> {
   /** Each read has a transaction of its own. One that stayed open would keep the writer from reusing pages. */
   const fresh = <T>(read: () => T): T => {
     file.root.resetReadTxn();

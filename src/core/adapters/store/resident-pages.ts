@@ -12,10 +12,14 @@ export class ResidentPages {
   private least = Infinity;
   private unmeasured = 0;
 
-  /** Counts blocks of this many bytes. True: the caller maps the file again now. */
+  /** As `isDue`, for a reader that asks after each block. Measuring takes longer than reading a small one. */
   isDueAfter(bytes: number): boolean {
     this.unmeasured += Math.max(bytes, LEAST_BLOCK_BYTES);
-    if (this.unmeasured < MEASURED_EVERY_BYTES) return false;
+    return this.unmeasured >= MEASURED_EVERY_BYTES && this.isDue();
+  }
+
+  /** True: the caller maps the file again now. */
+  isDue(): boolean {
     const resident = process.memoryUsage.rss();
     const isDue = resident - this.least > MOST_GROWTH_BYTES;
     [this.least, this.unmeasured] = [isDue ? Infinity : Math.min(this.least, resident), 0];

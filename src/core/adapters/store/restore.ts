@@ -4,6 +4,7 @@ import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeFolder } from '../../base/home.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { keyNamesOf } from '../../format/items.js';
 import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { workingSettings } from '../../protocol/open-settings.js';
@@ -15,6 +16,9 @@ import { LaneStores } from './lane-stores.js';
 import { ResidentPages } from './resident-pages.js';
 import { cannotBeMade, notEmpty } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
+
+/** Each key that a transaction adds or removes may touch a page of its own, and the kernel maps its neighbours, too. */
+const KEYS_AT_ONCE = 128;
 
 export interface RestoredChain extends Omit<About, 'format'> {
   config?: string | undefined;
@@ -78,9 +82,9 @@ async function fill(stores: LaneStores, chain: RestoredChain, resident: Resident
   if (configuration) store.keepSettings(configuration);
   // One part is synced while the next is read.
   let syncing: Promise<unknown> = Promise.resolve();
-  for await (const some of blocks) {
+  for await (const some of transactionsOf(blocks)) {
     await syncing;
-    if (resident.isDueAfter(some.reduce((sum, { data }) => sum + data.length, 0))) await stores.mapAgain();
+    if (resident.isDue()) await stores.mapAgain();
     const begins = some[0]!.height > store.head().height + 1;
     if (begins) await store.begin(some[0]!, keysWholeAt);
     syncing = Promise.all(some.slice(Number(begins)).map((block) => store.append(block)));
@@ -88,4 +92,16 @@ async function fill(stores: LaneStores, chain: RestoredChain, resident: Resident
   }
   await syncing;
   await store.close();
+}
+
+async function* transactionsOf(parts: AsyncIterable<CommittedBlock[]>): AsyncGenerator<CommittedBlock[]> {
+  for await (const part of parts) {
+    let [from, keys] = [0, 0];
+    for (const [at, { data }] of part.entries()) {
+      keys += keyNamesOf(data).length;
+      if (keys < KEYS_AT_ONCE && at < part.length - 1) continue;
+      yield part.slice(from, at + 1);
+      [from, keys] = [at + 1, 0];
+    }
+  }
 }

@@ -80,7 +80,8 @@ export class Eligibility {
       this.reason = `${answering} of the ${quorum} nodes needed answer and are admitted: ${why}`;
     } else if (heads.floor > head) {
       this.reason =
-        `its store ends at ${head}, below the nodes' retained range (floor ${heads.floor}): ` + (this.stranded || 'it needs a peer');
+        `its store ends at ${head}, below the nodes' retained range (floor ${heads.floor}): ` +
+        (this.stranded || 'it needs a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
       this.reason = this.lag(heads.head - head, this.options.pace(seen));
