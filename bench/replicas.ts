@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { RedisNode } from '../src/core/adapters/redis/node.js';
 import { snapshotFolder } from '../src/core/adapters/snapshot/folder.js';
 import { LaneStores } from '../src/core/adapters/store/lane-stores.js';
+import { inTurns } from '../src/core/change/members/lane-nodes.js';
 import { familyOf } from '../src/core/format/generation.js';
 import { mergePresence } from '../src/core/inspect/view/presence.js';
 import { laneNames } from '../src/lab/plan.js';
@@ -12,10 +13,13 @@ import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-c
 import { ChainMaker, keyed } from '../test/support/blocks.js';
 import { timed } from './harness/rounds.js';
 import { median } from './harness/statistics.js';
-import { atMost, type Bench, type Measuring } from './harness/words.js';
+import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 
 const LIMIT_MS = 120_000;
 const KEYS = 10_000;
+const KINDS = ['clock', 'random', 'order', 'bit'];
+/** A round is mostly waiting. */
+const BUGS_AT_ONCE = 3;
 const CHILD = ['--apply', '--', process.execPath, resolve('test/support/state-child.mjs')];
 const TIMING = { nodes: 3, persist: 'none', ttlMs: 3000, blockTimeMs: 1000, eager: true } as const;
 
@@ -97,7 +101,7 @@ async function joining(on: Measuring): Promise<void> {
 /** From the submission of the item that sets the bug off, until a node shows its height and both digests. */
 async function namedMs(cluster: PrivateCluster, lane: string, round: number): Promise<number> {
   const wrong = cluster.sequencers[round % 3]!.name;
-  const kind = ['clock', 'random', 'order', 'bit'][round % 4]!;
+  const kind = KINDS[round % KINDS.length]!;
   const call = (name: string, route: string, body: string) =>
     cluster.waitFor(`${route} at ${name}`, LIMIT_MS, async () => {
       const answer = await cluster.http(name, 'POST', `/v1/${lane && `lanes/${lane}/`}${route}`, { body });
@@ -127,16 +131,19 @@ async function bugs(on: Measuring): Promise<void> {
   const tell = (where: string, took: number[]): void => {
     const what = `${took.length} seeded bugs ${where}: the first differing height is named`;
     on.figure({ what: `${what}, median`, value: median(took), unit: 'ms' });
+    const inTime = took.filter((ms) => ms <= 2000).length;
+    on.figure({ what: `${what} within 2 s, how many`, value: inTime, unit: '', goal: atLeast(took.length) });
     on.figure({ what: `${what}, at worst`, value: Math.max(...took), unit: 'ms', goal: atMost(2000) });
   };
-  const [alone, many]: [number[], number[]] = [[], []];
-  while (alone.length < on.pick(12, 2))
+  // A lone lane takes one bug, and then needs a new cluster. So the hundred bugs are in lanes.
+  const alone: number[] = [];
+  while (alone.length < on.pick(KINDS.length, 2))
     alone.push(await withCluster({ sequencers: 3, runArgs: CHILD }, (cluster) => namedMs(cluster, '', alone.length)));
   tell('in a lone lane', alone);
   const lanes = on.pick(100, 10);
-  await withCluster({ sequencers: 3, lanes, runArgs: CHILD }, async (cluster) => {
-    for (const lane of laneNames(lanes)) many.push(await namedMs(cluster, lane, many.length));
-  });
+  const many = await withCluster({ sequencers: 3, lanes, runArgs: CHILD }, (cluster) =>
+    inTurns([...laneNames(lanes).entries()], BUGS_AT_ONCE, ([round, lane]) => namedMs(cluster, lane, round)),
+  );
   tell(`in ${lanes} lanes`, many);
 }
 

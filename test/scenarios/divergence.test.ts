@@ -6,6 +6,7 @@ import { DEFAULT_TIMING } from '../../src/core/base/config.js';
 import type { Producer } from '../../src/core/base/ports.js';
 import type { ChildState, ChildWatcher } from '../../src/core/base/snapshots.js';
 import type { StateMachine } from '../../src/core/base/state-machine.js';
+import { VirtualFleet } from '../support/virtual-fleet.js';
 import { seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
 /** A wrong step of the application: it may change the balances after any block. */
@@ -19,6 +20,8 @@ class Ledger {
   bug: Bug = () => {};
   private readonly balances = new Map<string, number>();
   private watcher: ChildWatcher | undefined;
+
+  constructor(private readonly firstDigest = 1) {}
 
   producer(): Producer {
     const replica: ChildState = {
@@ -37,7 +40,7 @@ class Ledger {
         this.digests[height] = createHash('sha256')
           .update(JSON.stringify([...this.balances]))
           .digest('hex');
-        this.watcher!.applied(height, this.digests[height]);
+        this.watcher!.applied(height, height < this.firstDigest ? undefined : this.digests[height]);
       },
     };
   }
@@ -149,6 +152,56 @@ test('the last block of a resting lane differs → it is found without another b
   void all[0]!.sequencer.submit([{ data: Buffer.from('item') }]);
   await cluster.until(() => ledger('b').distrusted !== '', 2000, 'b is outvoted');
   expect(all[0]!.store.head().height).toBe(at);
+});
+
+/** Three processes with these lanes. The children give digests from the block `firstDigest` on. */
+async function fleetOfReplicas(lanes: string[], firstDigest: number) {
+  const fleet = new VirtualFleet(lanes);
+  const ledgers = new Map<string, Ledger>();
+  for (const id of 'abc')
+    fleet.start(id, {
+      producer: (lane) => ledgers.set(`${id} ${lane}`, new Ledger(firstDigest)).get(`${id} ${lane}`)!.producer(),
+    });
+  await fleet.clock.advance(20_000);
+  /** Submits an item at which the child of `wrong` goes wrong. Returns the time until that child is outvoted. */
+  const outvotedMs = async (lane: string, wrong: string, meanwhile = () => {}): Promise<number> => {
+    const ledger = ledgers.get(`${wrong} ${lane}`)!;
+    const leader = fleet.processes.find(({ id }) => id === fleet.leaderOf(lane))!.lanes.get(lane)!;
+    const [at, since] = [leader.status().height + 1, fleet.clock.now()];
+    ledger.bug = flipAt(at);
+    void leader.submit([{ data: Buffer.from('item') }]);
+    const isNamed = (): boolean => ledger.distrusted.includes(`block ${at}, and it is outvoted`);
+    for (; !isNamed() && fleet.clock.now() - since < 10_000; meanwhile()) await fleet.clock.advance(10);
+    return fleet.clock.now() - since;
+  };
+  return { fleet, outvotedMs };
+}
+
+test('a quiet lane of a fleet differs → it is named within two polls, wherever its beat lies; then all is quiet', async () => {
+  const lanes = Array.from({ length: 12 }, (_, at) => `t-${at}`);
+  const { fleet, outvotedMs } = await fleetOfReplicas([...lanes, 'right'], 1);
+  const took: number[] = [];
+  for (const [at, lane] of lanes.entries()) {
+    await fleet.clock.advance(170);
+    took.push(await outvotedMs(lane, 'abc'[at % 3]!));
+  }
+  expect(Math.max(...took), took.join()).toBeLessThanOrEqual(2 * DEFAULT_TIMING.pollMs);
+  await fleet.clock.advance(10_000);
+  const since = fleet.clock.now();
+  await fleet.clock.advance(12_000);
+  expect(fleet.calls.filter(({ script, at }) => script === 'announce' && at > since)).toEqual([]);
+});
+
+test("a lane of a fleet differs in its first digest, and the others' records come late → it is named soon after", async () => {
+  const { fleet, outvotedMs } = await fleetOfReplicas(['t-1'], 2);
+  const wrong = fleet.processes.find(({ id }) => id !== fleet.leaderOf('t-1'))!;
+  const until = fleet.clock.now() + 1200;
+  const delay = (): void => {
+    for (const one of fleet.processes) one.lostScript = one !== wrong && fleet.clock.now() < until ? 'announce' : '';
+  };
+  delay();
+  // Without a record of the others, the comparison must not pass for finished: the next reading would be a minute later.
+  expect(await outvotedMs('t-1', wrong.id, delay)).toBeLessThan(5000);
 });
 
 test('right children under cuts and failovers → no alarm', async () => {

@@ -29,6 +29,8 @@ export interface VirtualProcess {
   dead: boolean;
   /** Its calls to these nodes, or in these lanes, are lost. */
   unreached?: string[];
+  /** Its calls of this script in real lanes are lost. */
+  lostScript?: string;
   duplicate: boolean;
   /** Its event loop has no time to spare. */
   busy?: boolean;
@@ -37,7 +39,7 @@ export interface VirtualProcess {
 interface ProcessOptions {
   capacity?: number;
   pattern?: string;
-  producer?: Partial<Producer>;
+  producer?: Partial<Producer> | ((lane: string) => Producer);
   eager?: boolean;
 }
 
@@ -122,7 +124,7 @@ export class VirtualFleet {
       ports: lanePorts({
         clock,
         random: this.random,
-        makeProducer: () => Object.assign(batchProducer(DEFAULT_LIMITS), producer),
+        makeProducer: () => typeof producer === 'function' ? producer(lane) : Object.assign(batchProducer(DEFAULT_LIMITS), producer),
       }),
       seat: {
         identity: { ...IDENTITY, lane },
@@ -154,7 +156,8 @@ export class VirtualFleet {
       const send = port.call.bind(port);
       port.call = (call, limitMs) => {
         if (one.dead) return new Promise(() => undefined);
-        if (one.unreached?.some((name) => name === port.id || name === lane))
+        const isLost = call.script === one.lostScript && lane !== PROCESS_LANE;
+        if (isLost || one.unreached?.some((name) => name === port.id || name === lane))
           return pause(this.clockOf(one), limitMs).then(() => ({
             outcome: 'unknown',
             step: 'call',

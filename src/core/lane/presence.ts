@@ -39,6 +39,7 @@ export interface OwnFailure {
 
 export class Presences {
   private cancel: () => void = () => {};
+  private cancelAwaited: (() => void) | null = null;
   private stopped = false;
   private written = { news: [] as readonly unknown[], at: -Infinity };
   /** Announcements in a row that some node did not take. */
@@ -64,6 +65,16 @@ export class Presences {
     if (this.idle) this.checkAfter(this.options.timing.pollMs);
   }
 
+  /**
+   * There is news that other sequencers wait for. It is written within a poll, and does not wait for the lane's beat,
+   * which in a fleet comes up to a block time later.
+   */
+  announceWithinPoll(): void {
+    const { schedule, timing } = this.options;
+    if (this.stopped || this.written.at === -Infinity) return;
+    this.cancelAwaited ??= schedule.tick(() => this.announceInTurn(), timing.pollMs);
+  }
+
   /** Announces a moment later, after the work that is under way. */
   announceSoon(): void {
     const { clock, schedule } = this.options;
@@ -80,6 +91,8 @@ export class Presences {
     schedule.announce(async () => {
       this.queued = false;
       if (this.stopped) return;
+      this.cancelAwaited?.();
+      this.cancelAwaited = null;
       this.written = { news: news(), at: clock.now() };
       this.checkAfter(timing.pollMs);
       await new Promise<void>((resolve) => void this.announce(schedule.times.recordKeptMs, {}, resolve).then(resolve));
@@ -108,6 +121,7 @@ export class Presences {
   async stop(failure: OwnFailure | null): Promise<void> {
     this.stopped = true;
     this.cancel();
+    this.cancelAwaited?.();
     if (failure === null) return this.announce(this.options.schedule.times.recordTtlMs);
     const { nodes, presence, clock, timing } = this.options;
     const { code: kind, reason, epoch } = failure;

@@ -23,7 +23,7 @@ const KEPT_PER_TRACED = 4;
 
 export interface StateWatchParts {
   membership: Members['membership'];
-  presences: { announceSoon(): void; checkSoon(): void };
+  presences: { announceSoon(): void; announceWithinPoll(): void };
   role: { readonly current: string; readonly stopping: AbortSignal };
 }
 
@@ -92,7 +92,7 @@ export class StateWatch {
     this.ledLast ||= this.parts.role.current === 'leader';
     this.comparison.trail.add(height, digest, clock.now());
     if (digest === undefined) return;
-    this.parts.presences.checkSoon();
+    this.parts.presences.announceWithinPoll();
     this.calmReadings = Math.min(this.calmReadings, this.readingsUntil(timing.pollMs));
     this.readWithin(timing.pollMs);
   }
