@@ -9,7 +9,8 @@ const COLUMNS: Column[] = [
   { key: 'sequencer' },
   { key: 'lane' },
   ...['height', 'files', 'bytes'].map((key): Column => ({ key, align: 'right' })),
-  { key: 'digest', spare: 1 },
+  // It covers the name of the sequencer, so it differs between equal states. It must not read as a digest of the state.
+  { key: 'digest', label: 'MANIFEST', wide: true },
   { key: 'url', wide: true },
 ];
 
