@@ -39,18 +39,16 @@ export default class Status extends SeqCommand {
     if (fuel !== null) return this.performFuel(fuel);
     const scope = await this.scope(flags.lanes);
     const { cluster, listed } = scope;
-    if (listed !== null) return this.performLanes(listed);
     this.step('asking every node');
-    const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
     const showsLocks = cluster.identity.lane === '' && flags['from-bundle'] === undefined;
     // A node that has cost its timeout once is not waited for again.
     const answering = cluster.nodes.filter(({ id }) => cluster.views.get(id)?.outcome === 'accepted');
-    const [{ view }, locks] = await Promise.all([
-      readLane(scope.options(reading)),
-      showsLocks ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock }) : null,
-    ]);
+    const locks = showsLocks ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock }) : null;
+    if (listed !== null) return withLocks(await this.performLanes(listed), await locks);
+    const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
+    const { view } = await readLane(scope.options(reading));
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
-    const result = withLocks(statusResult(view, shown), locks);
+    const result = withLocks(statusResult(view, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     const others = view.verdict === 'OK' ? await scope.judgeOthers() : null;

@@ -78,8 +78,15 @@ describe('the command', () => {
     await fenceOf(other);
     const status = await seq(nodes, 'status', '-o', 'json');
     expect(JSON.parse(status.stdout)).toMatchObject({
-      data: { locks: [{ name: 'job', holder, fence: String(fence) }] },
+      data: { verdict: 'OK', locks: [{ name: 'job', holder, fence: String(fence) }] },
     });
+    expect((await seq(nodes, 'check', 'all')).code).toBe(0);
+    await seq(nodes, 'lane', 'add', 't-1');
+    // The lane has no leader, and that is not hidden behind the locks.
+    for (const lanes of [[], ['--lanes', '*']])
+      expect(JSON.parse((await seq(nodes, 'status', ...lanes, '-o', 'json')).stdout)).toMatchObject({
+        data: { verdict: 'CRIT', reasonCode: 'NO_LEADER', locks: [{ name: 'job' }] },
+      });
     await waiter.says(/waiting: lock job is held by/, 'stderr');
     expect(waiter.stdout).toBe('');
     first.child.stdin.end();

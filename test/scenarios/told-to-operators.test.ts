@@ -97,6 +97,8 @@ test('status: a leader that stands still → WARN, then CRIT, and no node may be
   }
 });
 
+const RESTART = ['seq run --id seq-a --store DIR', expect.stringContaining('all flags that it had') as string];
+
 test('status: a sequencer runs and reaches no node → nobody says that it does not run', async () => {
   const { cluster, leader, status } = await running();
   cut(leader);
@@ -104,7 +106,7 @@ test('status: a sequencer runs and reaches no node → nobody says that it does 
   const { reason, next } = await status();
   expect({ reason, next: stepTexts(next) }).toEqual({
     reason: expect.stringMatching(/^nobody leads: no sequencer announces itself \(seq-a was last seen 5\.\d s ago\)$/),
-    next: ['seq run --id seq-a', expect.stringContaining('cut off or locked out')],
+    next: [...RESTART, expect.stringContaining('cut off or locked out'), 'seq explain NO_LEADER'],
   });
 });
 
@@ -125,7 +127,7 @@ test.each([
     expect([view.reasonCode, view.sequencers.map(({ id }) => id)]).toEqual([code, others]);
     const said = [view.reason, ...statusResult(view).warnings!];
     expect(said.filter((text) => /seq-a ended 10\.\d s ago with STORE_FAILED: .*disk full/.test(text))).toHaveLength(1);
-    if (code !== 'OK') expect(stepTexts(view.next)).toEqual(['seq explain STORE_FAILED', 'seq run --id seq-a']);
+    if (code !== 'OK') expect(stepTexts(view.next)).toEqual(['seq explain STORE_FAILED', ...RESTART]);
     cluster.start('seq-a');
     await cluster.clock.advance(2000);
     expect(await status()).toMatchObject({ verdict: 'OK', absent: [] });

@@ -1015,6 +1015,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (record?.level !== undefined) view.level = record.level;
   if (newer !== '') Object.assign(view, { admission: 'foreign', admissionWhy: newer, config: '', newer: true });
   if (stray !== '') view.strayConfig = record!.config;
+  if (record?.head === 0 && s.locks?.fence) view.knowsLocks = true;
   return withEndedAsAbsent(view);
 }
 

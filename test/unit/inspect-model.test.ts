@@ -27,6 +27,8 @@ const announced = (id: string, role: Presence['role'], more: Partial<Presence> =
   extra: { ready: 'yes', ttlMs: '3000', blockTimeMs: '1000', recordTtlMs: '3000', ...more.extra },
 });
 
+const AS_BEFORE = expect.stringContaining('with the store and all flags that it had') as string;
+
 function node(word: string, index: number): NodeProbe {
   const id = `r${index + 1}`;
   const base = { id, url: `redis://127.0.0.1:${7000 + index}`, rttMs: 1, askedAt: 0 };
@@ -220,20 +222,20 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   test.each([
     ['x9@3 x9@3 -x9@3', said([leads, waits], { locks: [HOUR, HOUR] }), 'nobody can lead: the lock of seq-a expires in 60 min, and no lease lasts longer than 3.0 s (on r1 and r2), so nobody renews it and nobody may take it', 'seq stepdown --revoke'],
     ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3: the lock of seq-b never expires: no sequencer writes such a lock', 'seq stepdown --revoke'],
-    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'nobody would take over if seq-a fails: seq-b was last seen 42.0 s ago', 'seq run --id seq-b'],
+    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'nobody would take over if seq-a fails: seq-b was last seen 42.0 s ago', 'seq run --id seq-b --store DIR'],
     ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'seq-a holds the lease and announces nothing for 4.0 s, and has not renewed the lease for 2.5 s: nothing is committed until the lease ends (0.5 s are left)', 'seq status --watch'],
     ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s, and a renewal is due every 1.0 s: 0.5 s are left', 'seq status --watch'],
-    ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'nobody leads: seq-b holds fewer than 2 locks (a lease running out)', 'seq run --id seq-b'],
+    ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'nobody leads: seq-b holds fewer than 2 locks (a lease running out)', 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([waits]), 'nobody leads: every lock is free, seq-b is running', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'nobody leads: no sequencer announces itself (seq-b is stopping)', 'seq run --id seq-b'],
-    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer announces itself (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c'],
-    ['-x9@3 -x9@3 -x9@3', said([]), 'nobody leads: no sequencer announces itself', 'seq run --id seq-a'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'nobody leads: no sequencer announces itself (seq-b is stopping)', 'seq run --id seq-b --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer announces itself (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([]), 'nobody leads: no sequencer announces itself', 'seq run --id ID --store DIR'],
     // Each says why it cannot, and watching would not help.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'nobody leads: no sequencer can: seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses: SIGHUP reads their files again'],
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer can: seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer can: seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c --store DIR'],
     // A stepdown needs a successor.
-    ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c'],
+    ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c --store DIR'],
     // A lane is not the cluster: other lanes may stand on the same servers.
     ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised', 'seq cluster init'],
     ['. . .', said([], { lane: 'tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: it was never added, or its name is wrong', 'seq lane ls'],
@@ -242,7 +244,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 hung', said([leads, waits]), 'r3: no answer at call within 100 ms: no answer', 'seq node list --on r3 --node-timeout 5s'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; when it leads, it writes back what its store has`, 'seq wait --for height=12 --timeout 1m'],
-    ['-x9@3 -x9@3 -x9@3', said([], SET_BACK), `${SET_BACK_TEXT}; start seq-b again with its store: when it leads, it writes back what its store has`, 'seq run --id seq-b'],
+    ['-x9@3 -x9@3 -x9@3', said([], SET_BACK), `${SET_BACK_TEXT}; start seq-b again with its store: when it leads, it writes back what its store has`, 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its disk is slow' } })], SET_BACK), `${SET_BACK_TEXT}; seq-b has to lead, and cannot: its disk is slow`, 'seq wait --for height=12 --timeout 1m'],
   ])('inspect: %s and %o → what is said, and the command', (words, told, reason, next) => {
     const view = shown(words, told);
@@ -262,7 +264,32 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
       stepTexts(shown(words, said([], { lane })).next, { cluster: { c: 'x' }, lane });
     expect(next('')).toEqual(['seq run --id seq-a -c x', 'seq lane ls -c x']);
     expect(next('t1')).toEqual(['seq run --id seq-a -c x --lane t1']);
-    expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual(['seq run --id seq-a -c x']);
+    expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual(['seq run --id ID --store DIR -c x', AS_BEFORE, 'seq explain NO_LEADER']);
+  });
+
+  test('inspect: the flags of a dead sequencer are not known → its start is advice, and no command', () => {
+    const { next } = shown('-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }));
+    expect(stepFields(next)).toEqual({
+      next: ['seq explain NO_LEADER'],
+      advice: ['seq run --id seq-c --store DIR', AS_BEFORE, expect.stringContaining('cut off or locked out')],
+    });
+  });
+
+  // prettier-ignore
+  test.each([
+    ['-x0@0 -x0@0 -x0@0', {}, 'OK OK restart=true'],
+    ['-x0@0 -x0@0 ?', {}, 'WARN NODE_DOWN restart=false'],
+    ['-x0@0 -x0@0 .', {}, 'WARN NODE_NOT_ADMITTED restart=false'],
+    ['-x0@0 ? ?', {}, 'CRIT NO_QUORUM restart=false'],
+    ['-x0@0 -x0@0 -x0@0', { absent: [{ id: 'seq-a', seenAtMs: 0 }] }, 'CRIT NO_LEADER restart=false'],
+    ['-x0@0 -x0@0 -x0@0', { knowsLocks: undefined }, 'CRIT NO_LEADER restart=false'],
+    ['-x9@3 -x9@3 -x9@3', {}, 'CRIT NO_LEADER restart=false'],
+  ])('inspect: locks were granted, no sequencer runs, %s and %o → %s', (words, more, expected) => {
+    const probes = words.split(' ').map(node);
+    for (const { reply } of probes)
+      if (reply.outcome === 'accepted') Object.assign(reply.value, { sequencers: [], knowsLocks: true }, more);
+    const view = summarize(probes);
+    expect(`${view.verdict} ${view.reasonCode} restart=${restartSafety(view).safe}`).toBe(expected);
   });
 
   test('inspect: whoever holds stuck locks on a quorum does not lead', () => {
@@ -444,7 +471,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     for (const { reply } of probes) if (reply.outcome === 'accepted') reply.value.sequencers = [];
     expect(stepFields(summarize(probes).next)).toEqual({
       next: ['seq explain NO_LEADER'],
-      advice: ['seq run --id seq-a --producer exec -- CMD'],
+      advice: ['seq run --id ID --store DIR --producer exec -- CMD', AS_BEFORE],
     });
   });
 
@@ -460,7 +487,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
       expect.stringMatching(/if it had a chain.*seq cluster recover/),
     ]);
     const unattended = said([]);
-    expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)).toEqual(['seq run --id seq-a -c lab']);
+    expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)[0]).toBe('seq run --id ID --store DIR -c lab');
     const lab = { ...unattended, startSequencers: () => [seq('lab start', 'seq-a')] };
     expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', lab).next, aim)).toEqual(['seq lab start seq-a']);
     expect(stepTexts(show('x9@3 x9@3 ?', { startCommand: (id: string) => seq('lab start', id) }).view.next)).toEqual([

@@ -505,6 +505,8 @@ export interface NodeView extends HeadFacts {
    * Absent where nobody read it.
    */
   absent?: readonly { id: string; seenAtMs: number; lastWord?: string }[];
+  /** A lock of `seq lock` was granted at some time. Only a default lane without blocks says so. */
+  knowsLocks?: true;
   /** The server's clock, ms. */
   timeMs: number;
   /**

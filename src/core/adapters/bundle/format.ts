@@ -178,6 +178,7 @@ const view = z.object({
     .array(z.object({ id: short, seenAtMs: whole, lastWord: short.optional() }))
     .max(1024)
     .default([]),
+  knowsLocks: z.literal(true).exactOptional(),
   timeMs: whole,
   info: words,
 });

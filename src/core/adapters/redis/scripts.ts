@@ -189,6 +189,7 @@ function parseView(values: unknown[]): NodeView {
     ...(stray === '' ? {} : { strayConfig: of('config') }),
     ...(admitted('moved_to') === undefined ? {} : { movedTo: of('moved_to') }),
     ...challenged(of('challenge')),
+    ...(Number(view('locks')) === 1 && { knowsLocks: true }),
   });
 }
 

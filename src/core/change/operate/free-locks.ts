@@ -1,7 +1,7 @@
 // Frees locks that no lease explains (docs/PROTOCOL.md section 4, "A stuck lock"). This is safe because it only makes a
 // lock expire early: locks decide who tries when, epochs decide who counts (I9). Each holder is watched first. A lock
 // that is renewed meanwhile, and a node that is written to, are left alone.
-import { seq, type NextStep } from '../../base/steps.js';
+import { blank, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { auditChange } from '../../nodes/audit-record.js';
@@ -188,5 +188,5 @@ function failUnlessAll(changes: readonly NodeChange[]): void {
 function nextOf(options: FreeLocksOptions, plan: FreeLocksPlan): NextStep[] {
   const starts = options.startSequencers?.() ?? [];
   if (plan.candidates.length > 0) return [seq('wait', { for: 'leader' }), ...starts];
-  return starts.length > 0 ? starts : [seq('run', { id: plan.locks[0]?.holder ?? 'seq-a' })];
+  return starts.length > 0 ? starts : [seq('run', { id: plan.locks[0]?.holder ?? blank('ID'), store: blank('DIR') }), seq('status')];
 }

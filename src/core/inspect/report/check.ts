@@ -19,6 +19,7 @@ import {
   type Answer,
 } from '../view/check-answer.js';
 import { epochsOf } from '../view/epochs.js';
+import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { saidByAll } from '../view/standstill.js';
 import type { Stray } from '../../read/strays.js';
 import { MatrixSummary, type MatrixRow } from '../../read/matrix.js';
@@ -111,7 +112,7 @@ function leader({ view }: Seen): Answer {
     ({ code }) => code === 'SAME_SERVER' || (code !== 'OK' && SPEAKS[code] === 'leader'),
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
-  const judged = noQuorum(view) ?? (found ? judgementOf(found) : ok(`${id} leads under epoch ${at}`));
+  const judged = noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads under epoch ${at}`));
   return { ...judged, metrics: leaderMetrics(view.leader) };
 }
 

@@ -1,6 +1,6 @@
 // The lanes of the registry that fit a pattern, as a set for the survey. Each lane is counted by its own configuration
 // and judged as `seq status --lane` judges it.
-import { inLane, isSeq, type NextStep } from '../../base/steps.js';
+import { blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
 import { bounded } from '../../nodes/ask-all.js';
@@ -122,10 +122,12 @@ export class LaneReader {
 
   /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
   stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
-    const { pattern: lanes } = this.options;
-    return inLane(lane, steps).map((step) =>
-      isSeq(step, 'run') ? { ...step, flags: { ...step.flags, lanes } } : step,
-    );
+    return inLane(lane, steps).map((step) => {
+      if (!isSeq(step, 'run')) return step;
+      // A process that has run before had a pattern of its own.
+      const lanes = isBlank(step.flags['store']) ? blank('PATTERN') : this.options.pattern;
+      return { ...step, flags: { ...step.flags, lanes } };
+    });
   }
 
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */

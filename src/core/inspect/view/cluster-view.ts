@@ -176,6 +176,8 @@ export interface ClusterView extends Judgement<ReasonCode> {
   leader: LeaderRow | null;
   /** False when too few nodes answered to say whether there is a leader. */
   leaderKnown: boolean;
+  /** The cluster has granted locks, and its default lane shows no trace of a sequencer. It needs no leader. */
+  locksOnly: boolean;
   committed: Committed | null;
   pending: Pending | null;
   conflicts: Conflict[];

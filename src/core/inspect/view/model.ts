@@ -77,6 +77,10 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
   const views = admitted.map((a) => a.view);
+  const absent = absentSequencers(own.map((a) => a.view));
+  const producer = configuration?.settings.producer ?? '';
+  // Every sequencer's term begins with a block, so one that has ever led is never forgotten.
+  const hadSequencer = producer !== '' || sequencers.length + absent.length > 0 || own.some((a) => a.view.head > 0);
   const facts = {
     cluster: mostNamed(own.map((a) => a.view.cluster)),
     configured,
@@ -85,6 +89,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     margin: healthy - quorum,
     leader,
     leaderKnown,
+    locksOnly: !hadSequencer && views.some((view) => view.knowsLocks),
     committed: proof.committed,
     pending,
     conflicts: proof.conflicts,
@@ -107,11 +112,11 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       ),
     ],
     sequencers,
-    absent: absentSequencers(own.map((a) => a.view)),
+    absent,
   };
   const besides = {
     lane: options.lane ?? '',
-    producer: configuration?.settings.producer ?? '',
+    producer,
     newer: answers.filter(({ view }) => view.newer).map(({ id }) => id),
     retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),
     copied: copiedNodes(probes, facts.cluster),

@@ -19,7 +19,8 @@ const RISKS: ReadonlySet<string> = new Set([
 ]);
 
 export function restartSafety(view: ClusterView): RestartSafety {
-  if (view.leader === null)
+  // Where only locks are used, `seq lock` and `seq repair` admit a restarted node.
+  if (view.leader === null && !view.locksOnly)
     return { safe: false, why: `not now: ${view.leaderKnown ? 'nobody leads' : 'who leads is not known'}` };
   const lease = view.findings.find((finding) => RISKS.has(finding.code));
   if (lease !== undefined) return { safe: false, why: `not now: ${lease.reason}` };

@@ -4,7 +4,7 @@
 import { distinct, isSeq, orExplain } from '../../base/steps.js';
 import { judgeFindings } from '../../base/verdicts.js';
 import type { ClusterView, Finding, SummarizeOptions } from './cluster-view.js';
-import { type Facts } from './findings/facts.js';
+import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
 import { nodeFindings } from './findings/nodes.js';
 import { rosterFindings, withRecovery } from './findings/roster.js';
@@ -34,10 +34,9 @@ export function judge(
       ];
   for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
   const { leader, committed, margin } = facts;
+  const leads = `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, height ${committed?.height ?? 0} is committed`;
   const reason = [
-    `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, height ` +
-      `${committed?.height ?? 0} is committed, ` +
-      `${facts.configured} of ${facts.configured} nodes agree`,
+    `${facts.locksOnly ? LOCKS_ONLY : leads}, ${facts.configured} of ${facts.configured} nodes agree`,
     ...(margin < 1 ? ['no node may be lost'] : []),
     ...(facts.sequencers.length === 1 ? ['no other sequencer is known'] : []),
   ];

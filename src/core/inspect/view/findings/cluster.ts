@@ -8,7 +8,7 @@ import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { canVote, letWrite } from '../write-refusal.js';
-import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
 
 /** What is wrong with the cluster as a whole. A cluster that cannot be judged further has one finding that says so. */
@@ -47,7 +47,7 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   if (height <= head) return [];
   const own = facts.sequencers.find((one) => one.id === id);
   const able = own?.alive === true && own.ready;
-  const start = known(options.startSequencers?.(id), runStep(facts, id));
+  const start = known(options.startSequencers?.(id), ...restartSteps(facts, id));
   return [
     crit(
       'NODES_SET_BACK',

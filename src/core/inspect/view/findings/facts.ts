@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { blank, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
 import { isHanging, reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -22,6 +22,8 @@ export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'nex
   /** Members whose memory was retired because the lane was removed. */
   retired: string[];
 };
+
+export const LOCKS_ONLY = 'the default lane is used only for locks and needs no leader';
 
 export function crit(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Finding {
   return { verdict: 'CRIT', code, reason, nodes, next };
@@ -54,10 +56,22 @@ export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
   );
 }
 
-/** How a sequencer of the lane is started. Only the operator knows the command of an exec producer. */
-export function runStep({ producer }: Facts, id: string): NextStep {
-  if (!producer.startsWith('exec:')) return seq('run', { id });
-  return { ...seq('run', { id, producer: 'exec' }), child: [blank('CMD')] };
+/** How the first sequencer of a lane is started. Only the operator knows the command of an exec producer. */
+export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags): NextStep {
+  if (!producer.startsWith('exec:')) return seq('run', flags);
+  return { ...seq('run', { ...flags, producer: 'exec' }), child: [blank('CMD')] };
+}
+
+/**
+ * How sequencers that have run before are started again. The nodes do not know their stores and flags. With the
+ * defaults, one would begin on an empty store, without its lanes, its address and its child. So this is only advice.
+ */
+export function restartSteps(facts: Pick<Facts, 'producer'>, ...ids: Word[]): NextStep[] {
+  if (ids.length === 0) return [];
+  return [
+    ...ids.map((id) => runStep(facts, { id, store: blank('DIR') })),
+    advice('start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply'),
+  ];
 }
 
 export function known(commands: readonly NextStep[] | undefined, ...otherwise: NextStep[]): NextStep[] {

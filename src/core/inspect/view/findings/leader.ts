@@ -1,13 +1,15 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
-import { seq, type NextStep } from '../../../base/steps.js';
+import { blank, seq, type NextStep } from '../../../base/steps.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import { beforeStart, canLead, helpUnready, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
-import { crit, idsOf, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+import { crit, idsOf, isSilent, known, letIn, list, members, restartSteps, runStep, type Facts } from './facts.js';
 
 export function leaderFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   const { leader } = facts;
+  // The short term of a repair is no leadership either.
+  if (facts.locksOnly) return [stuckLocks(facts) ?? []].flat();
   if (leader !== null) return [...stalledLeader(facts, leader, options), ...leaseFindings(facts, leader, options)];
   if (!facts.leaderKnown) return [leaderUnknown(facts, options)];
   return [stuckLocks(facts) ?? nobodyLeads(facts, options)];
@@ -67,7 +69,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
         `locks (${holders.some((id) => isAlive(facts, id)) ? 'a promotion under way, or ' : ''}a lease running out)`,
       othersAlive(facts, '')
         ? [seq('status', { watch: true })]
-        : known(options.startSequencers?.(), runStep(facts, holders[0] ?? 'seq-a')),
+        : known(options.startSequencers?.(), ...restartSteps(facts, holders[0]!)),
     );
   const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
   const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
@@ -82,12 +84,17 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
       ...steps,
       seq('wait', { for: 'leader', timeout: '1m' }),
     ]);
-  // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
-  const lanes = facts.committed?.height === 0 && facts.lane === '' ? [seq('lane ls')] : [];
   return noLeader(
     `no sequencer announces itself${told}`,
-    steps.length > 0 ? steps : known(options.startSequencers?.(), runStep(facts, options.newId ?? 'seq-a'), ...lanes),
+    steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options)),
   );
+}
+
+/** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
+function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): NextStep[] {
+  if (facts.committed?.height !== 0) return restartSteps(facts, blank('ID'));
+  // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
+  return [runStep(facts, { id }), ...(facts.lane === '' ? [seq('lane ls')] : [])];
 }
 
 /** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
@@ -101,7 +108,7 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
   return [
     ...beforeStart(absent),
-    ...known(own, ...gone.map(({ id }) => runStep(facts, id)), ...(unexplained ? [IF_IT_RUNS] : [])),
+    ...known(own, ...restartSteps(facts, ...gone.map(({ id }) => id)), ...(unexplained ? [IF_IT_RUNS] : [])),
     ...(unready.length > 0 ? [helpUnready(unready)] : []),
   ];
 }
@@ -116,7 +123,7 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
   const next = canFollow
     ? [seq('status', { watch: true })]
-    : known(options.startSequencers?.(), runStep(facts, leader.id));
+    : known(options.startSequencers?.(), ...restartSteps(facts, leader.id));
   if (own?.alive !== true) {
     const gone = absent.find((one) => one.id === leader.id);
     const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;

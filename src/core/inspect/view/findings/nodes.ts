@@ -28,7 +28,7 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
       case 'STRANGER':
         return warn('NOT_MEMBER', `${n.id}: ${n.note}`, seq('config show'));
       case 'EMPTY':
-        return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, seq('node admit', { on: n.id }));
+        return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, admit(facts, n));
       case 'OUT':
         if (n.note.includes(NO_TERM_MADE_IT))
           return warn(
@@ -39,7 +39,7 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
         return warn(
           'NODE_NOT_ADMITTED',
           `${n.id} is not admitted: ${n.note}`,
-          n.admission === 'admitting' ? seq('status', { watch: true }) : seq('node admit', { on: n.id }),
+          n.admission === 'admitting' && !facts.locksOnly ? seq('status', { watch: true }) : admit(facts, n),
         );
       case 'WARN':
         if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
@@ -61,6 +61,11 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
         return warn('NODE_UNLEASED', `${n.id}: ${n.note}`, seq('status', { watch: true }));
     }
   });
+}
+
+/** Only a leader answers `node admit`. A repair takes a term of its own. */
+function admit({ locksOnly }: Facts, { id }: NodeRow): NextStep {
+  return locksOnly ? seq('repair') : seq('node admit', { on: id });
 }
 
 /** A copy of another node is emptied by hand. Any other data is not ours to touch: the address may be wrong. */
