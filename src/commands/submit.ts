@@ -5,7 +5,7 @@ import { shellWord } from '../core/base/step-lines.js';
 import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { Result } from '../cli/present/result.js';
-import { submitResult } from '../cli/present/submit.js';
+import { sequencedNow, submitResult } from '../cli/present/submit.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
@@ -113,6 +113,7 @@ export default class Submit extends SeqCommand {
         },
         wantsResults: flags.results,
         onSettled: (items, settled) => outcomes.add(items, settled),
+        onTakenLate: (name) => outcomes.takenLate(name),
         between: () => outcomes.flushed(),
         onSending: () => this.changing(),
         ...access,
@@ -123,7 +124,7 @@ export default class Submit extends SeqCommand {
       const told = submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http }));
       const result = { ...told, ...sequencers.meta() };
       if (flags.results) result.data = { ...(told.data as object), results: outcomes.gathered };
-      const refusal = outcomes.refusal(summary.items - summary.refused);
+      const refusal = outcomes.refusal(sequencedNow(summary));
       if (refusal === null && !outcomes.streams) return result;
       for (const text of warnings) this.warning(text);
       if (refusal === null) return null;

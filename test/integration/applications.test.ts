@@ -156,6 +156,17 @@ test('refused items: the others of a gathered batch, a call and a file are seque
       ['{"count":7,"item":"g"}', 'refused: bad6 is bad', '{"count":8,"item":9223372036854775807}', ''],
     ]);
     expect(ran.stderr).toContain('line 2: bad6 is bad');
+
+    const withPrefix = (input: string) => seq(lab, ['submit', '--key-prefix', 'p', '-o', 'json'], input);
+    for (const changed of ['some', 'nothing'])
+      expect(JSON.parse((await withPrefix('h\nbad7\ni\n')).stderr)).toMatchObject({
+        error: { code: 'ITEM_REFUSED', changed },
+      });
+    const corrected = await withPrefix('h\ngood\ni\nj\n');
+    expect(JSON.parse(corrected.stdout)).toMatchObject({
+      data: { sequenced: 2 },
+      warnings: [expect.stringContaining('line 3 stands before its predecessor')],
+    });
   });
 });
 

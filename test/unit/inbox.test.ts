@@ -459,4 +459,21 @@ describe('inbox: items that the producer refuses', () => {
     await clock.advance(2000);
     expect([told.told, inbox.status().items]).toEqual([expected, 0]);
   });
+
+  test.each([
+    ['at once → the same refusal', keyed('a', 'b', 'c'), 0, '1.0= by-producer 1.1=', 0],
+    ['after a minute → judged anew', keyed('b'), 60_000, '-', 1],
+    ['with other bytes → judged anew', [{ key: 'b', data: Buffer.from('other') }], 0, '-', 1],
+  ])('inbox: a refused item is sent again %s', async (_, again, laterMs, expected, queued) => {
+    offer(...keyed('a', 'b', 'c'));
+    inbox.peek(1000, 10);
+    const own = block(keyed('a', 'c'), 1);
+    inbox.propose(own, 3, new Map([[1, 'no funds']]));
+    await store.append(own);
+    inbox.settle(own);
+    await clock.advance(laterMs);
+    const told = offer(...again);
+    await turn();
+    expect([told.told, inbox.queued]).toEqual([expected, queued]);
+  });
 });

@@ -12,7 +12,7 @@ export function submitResult(
   read: (from: number, to: number) => NextStep,
 ): Result {
   const { items, resumed, duplicates, resent, refused, bytes, first, last, retries, elapsedMs } = summary;
-  const fresh = items - resumed - duplicates - refused;
+  const fresh = sequencedNow(summary);
   const perSecond = Math.round((items - resumed) / Math.max(0.001, elapsedMs / 1000));
   const at = (receipt: typeof first) =>
     receipt ? `(${receipt.height}, ${receipt.index}) in epoch ${receipt.epoch}` : null;
@@ -67,4 +67,9 @@ export function submitResult(
           : [],
     warnings,
   };
+}
+
+/** The items that this run has put into the chain. */
+export function sequencedNow({ items, resumed, duplicates, refused }: SubmitSummary): number {
+  return items - resumed - duplicates - refused;
 }

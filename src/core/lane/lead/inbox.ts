@@ -5,6 +5,7 @@ import { encodedItemSize, itemDigest, keyProblem } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { BatchOrder, ChainStore, Clock, CommittedBlock, Item, Receipt, SubmitOutcome } from '../../base/ports.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
+import { Refusals } from './refusals.js';
 
 export interface InboxOptions {
   store: Pick<ChainStore, 'head' | 'header' | 'receipt'>;
@@ -69,6 +70,8 @@ export class Inbox {
   private foreignHeight: Height = 0;
   /** The names of batches whose items this term has all taken, and that no other batch has followed yet. */
   private readonly batches = new Set<string>();
+  /** Made at the first refusal: most lanes never have one. */
+  private refusals: Refusals | undefined;
   private submissions = 0;
   private count = 0;
   private bytes = 0;
@@ -232,13 +235,13 @@ export class Inbox {
       };
       proposal.entries.forEach((entry, index) => this.finish(entry, fate(entry, index)));
       for (const { entry, why } of proposal.refused) {
-        const outcome: SubmitOutcome =
-          there?.hash === proposal.hash
-            ? { outcome: 'refused', reason: 'by-producer', why }
-            : notLeader(`another block was committed at height ${proposal.height}`);
+        const holds = there?.hash === proposal.hash;
+        if (holds) (this.refusals ??= new Refusals(this.options.clock)).keep(entry.item, why);
+        const outcome = holds ? byProducer(why) : notLeader(`another block was committed at height ${proposal.height}`);
         this.finish(entry, this.elsewhere(entry) ?? outcome);
       }
     }
+    this.refusals?.trim();
     for (const [height, waiting] of this.unsynced) {
       if (height > block.height) continue;
       this.unsynced.delete(height);
@@ -328,6 +331,8 @@ export class Inbox {
       }
     }
     if (this.closed !== null) return { outcome: 'refused', ...this.closed };
+    const reason = this.refusals?.reasonFor(item);
+    if (reason !== undefined) return byProducer(reason);
     const aside = this.options.refusal?.(item) ?? null;
     if (aside !== null) return { outcome: 'refused', reason: 'set-aside', why: aside };
     const size = encodedItemSize(item);
@@ -436,6 +441,10 @@ function waitingFor({ entries, refused }: Proposal): Entry[] {
 
 function notLeader(why: string): SubmitOutcome {
   return { outcome: 'refused', reason: 'not-leader', why };
+}
+
+function byProducer(why: string): SubmitOutcome {
+  return { outcome: 'refused', reason: 'by-producer', why };
 }
 
 function conflict(key: string, where: string): SubmitOutcome {
