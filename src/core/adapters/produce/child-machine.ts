@@ -1,12 +1,12 @@
-// The state of one lane in a child process (docs/EXEC.md). It gives the child every committed block, in order, once,
-// so that the state is warm on every sequencer, and it takes the child's results and answers. It decides when the child
+// The state of one lane in a child process (docs/EXEC.md). The child gets every committed block (child-feed.ts), so
+// that the state is warm on every sequencer. This file takes the child's results and answers, and decides when the child
 // has failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never
 // the chain. The lane is opened again with back-off (child-host.ts says in which child).
 import { backoffMs } from '../../base/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
-import { decodeBlockData } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
+import { ChildFeed, type FeedChain } from './child-feed.js';
 import type { ChildHost, Session } from './child-host.js';
 import type { Feature, LaneMessage, SeqMessage } from './child-messages.js';
 import { ChildReplica } from './child-replica.js';
@@ -17,13 +17,7 @@ export interface MachineOptions {
   host: ChildHost;
   identity: ClusterIdentity;
   clock: Clock;
-  /** The local store. A child that starts gets its missing blocks from here. */
-  chain: {
-    head(): { height: Height };
-    get(height: Height): CommittedBlock | undefined;
-    /** For a block below the store: resolves when `get` may have it. */
-    fetch?(height: Height): Promise<void> | undefined;
-  };
+  chain: FeedChain;
   /** Time until the child has said which block of this lane its state holds. */
   helloMs?: number;
   /** Time to acknowledge the oldest block that the child was told. */
@@ -55,13 +49,8 @@ const HELLO_MS = 10_000;
 const MAX_FAILURES = 5;
 const COOL_DOWN_MS = 30_000;
 const LONGEST_RESTART_MS = 5000;
-/** How many blocks and bytes may be sent before they are acknowledged. */
-const TOLD_AHEAD_BLOCKS = 64;
-const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
 /** With `--apply`, receipts may be this many blocks ahead of the child. */
 const APPLY_LAG_BLOCKS = 8;
-/** Empty blocks that are passed over in one turn of the event loop. */
-const SKIPPED_AT_ONCE = 1000;
 /** A child gets a millisecond more to open a lane for this much of its snapshot. */
 const LOADED_BYTES_PER_MS = 1000;
 const FLUSH = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
@@ -86,16 +75,11 @@ interface Waiter {
 export class ChildMachine implements StateMachine {
   readonly session: Session;
   readonly replica: ChildReplica;
-  /** Highest committed block that the engine has passed on. */
-  private target: Height;
+  private readonly feed: ChildFeed;
   private state: Phase = { phase: 'starting' };
-  /** The blocks that the present child began with, was sent, and has applied. Skipped blocks count as both. */
+  /** The blocks that the present child began with, and has applied. Skipped blocks count as applied. */
   private openedAt: Height = 0;
-  private told: Height = 0;
   private acked: Height = 0;
-  private unacked: { height: Height; bytes: number; items: number }[] = [];
-  private unackedBytes = 0;
-  private pipeFull = false;
   private readonly waiters = new Set<Waiter>();
   private readonly kept: Results;
   private readonly queries: Queries;
@@ -109,7 +93,6 @@ export class ChildMachine implements StateMachine {
   private startedAt = 0;
   private cancelSilence = (): void => {};
   private cancelRestart = (): void => {};
-  private cancelSkipping = (): void => {};
   private readonly failureListeners: ((why: string) => void)[] = [];
 
   /** `maker` null: the child only applies items. Call `start` next. */
@@ -118,7 +101,15 @@ export class ChildMachine implements StateMachine {
     private readonly maker: BlockMaker | null,
   ) {
     const { host, clock, answerMs = 5000 } = options;
-    this.target = options.chain.head().height;
+    this.feed = new ChildFeed({
+      ...{ chain: options.chain, clock, produces: maker !== null },
+      isOpen: () => this.isOpen,
+      wantsEmptyBlocks: () => this.has('empty-blocks'),
+      send: (message) => this.send(message),
+      fail: (why) => this.fail(why),
+      beginsToOwe: () => this.watchSilence(),
+      fed: () => this.advance(),
+    });
     this.kept = new Results(host.resultMemory);
     this.queries = new Queries({
       clock,
@@ -126,7 +117,7 @@ export class ChildMachine implements StateMachine {
       pipe: host.queryPipe,
       // A `produce` that waits behind queries uses up the lease.
       ...(maker && { mostSent: 1 }),
-      told: () => this.told,
+      told: () => this.feed.told,
       applied: () => this.acked,
       send: (id, json) => this.send({ type: 'query', id, json }),
       isBehindOthers: (id) => host.isBehindOthers(this.session, id),
@@ -136,7 +127,7 @@ export class ChildMachine implements StateMachine {
     });
     this.replica = new ChildReplica({
       ...{ host, clock, snapshotMs: options.snapshotMs },
-      told: () => (this.isOpen ? this.told : null),
+      told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
       distrust: (why) => this.distrust(why),
@@ -147,8 +138,8 @@ export class ChildMachine implements StateMachine {
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
       drained: () => {
-        this.pipeFull = false;
-        this.tell();
+        this.feed.pipeFull = false;
+        this.feed.tell();
       },
       ended: () => {
         if (this.state.phase === 'down') this.restartLater();
@@ -184,7 +175,7 @@ export class ChildMachine implements StateMachine {
         return { ready: false, why: `the producer has not said hello yet${this.flushHint}` };
       case 'catching-up':
         if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
-        return { ready: false, why: `the producer has applied block ${this.acked} of ${this.target}` };
+        return { ready: false, why: `the producer has applied block ${this.acked} of ${this.feed.target}` };
       case 'down':
         return { ready: false, why: this.state.why };
       case 'closed':
@@ -198,8 +189,8 @@ export class ChildMachine implements StateMachine {
    * resolves too.
    */
   committed(block: CommittedBlock): Promise<void> {
-    this.target = Math.max(this.target, block.height);
-    this.tell();
+    this.feed.target = Math.max(this.feed.target, block.height);
+    this.feed.tell();
     const height = block.height - (this.maker ? 0 : APPLY_LAG_BLOCKS);
     if (this.state.phase !== 'up' || this.acked >= height) return Promise.resolve();
     return new Promise((resolve) => this.waiters.add({ height, outlasts: false, resolve }));
@@ -254,9 +245,9 @@ export class ChildMachine implements StateMachine {
     const { clock, host, helloMs = HELLO_MS } = this.options;
     this.state = { phase: 'starting' };
     this.startedAt = clock.now();
-    this.told = this.acked = this.unackedBytes = 0;
-    this.unacked = [];
-    this.pipeFull = this.isAbsent = false;
+    this.feed.reset();
+    this.acked = 0;
+    this.isAbsent = false;
     this.cancelSilence = clock.after(helloMs, () =>
       this.failUnheard(`it did not say hello within ${helloMs} ms, or did not answer open`),
     );
@@ -264,7 +255,7 @@ export class ChildMachine implements StateMachine {
   }
 
   send(message: SeqMessage): void {
-    if (!this.options.host.send(this.session, message)) this.pipeFull = true;
+    if (!this.options.host.send(this.session, message)) this.feed.pipeFull = true;
   }
 
   /** The child has done what it is there for: its next failure is the first in a row. */
@@ -347,28 +338,27 @@ export class ChildMachine implements StateMachine {
 
   private opened(height: Height): void {
     if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
-    if (height > this.target)
+    if (height > this.feed.target)
       return this.fail(
-        `it says that it has applied block ${height}, but the chain here ends at ${this.target}: its ` +
+        `it says that it has applied block ${height}, but the chain here ends at ${this.feed.target}: its ` +
           'state is of another chain, or this store was lost',
       );
     this.cancelSilence();
     this.flushHint = '';
-    this.openedAt = this.told = height;
+    this.openedAt = this.feed.told = height;
     this.state = { phase: 'catching-up' };
     this.replica.opened(height);
-    this.tell();
+    this.feed.tell();
   }
 
   private ack({ results, state }: Extract<LaneMessage, { type: 'ack' }>): void {
-    const block = this.unacked.shift();
+    const block = this.feed.acknowledged();
     if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { height, items } = block;
-    this.unackedBytes -= block.bytes;
     if (results !== undefined && this.distrusted === '') this.keepResults(height, items, results);
     this.watchSilence();
     this.advance(state === undefined ? undefined : { height, state });
-    this.tell();
+    this.feed.tell();
     this.maker?.applied();
   }
 
@@ -400,61 +390,11 @@ export class ChildMachine implements StateMachine {
     return eligibility.ready ? `the child has not applied block ${height} in time` : eligibility.why;
   }
 
-  /** Sends committed blocks that were not sent yet, as far ahead of the acknowledgements as is allowed. */
-  private tell(): void {
-    const { chain, clock } = this.options;
-    for (
-      let skipped = 0;
-      this.isOpen &&
-      this.told < this.target &&
-      !this.pipeFull &&
-      this.unacked.length < TOLD_AHEAD_BLOCKS &&
-      this.unackedBytes < TOLD_AHEAD_BYTES;
-    ) {
-      const block = chain.get(this.told + 1);
-      if (block === undefined && this.fetches(this.told + 1)) break;
-      if (block === undefined)
-        return this.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
-      this.told++;
-      if (this.maker || block.data.length > 0 || this.has('empty-blocks')) this.tellBlock(block);
-      else if (++skipped === SKIPPED_AT_ONCE) {
-        this.cancelSkipping();
-        this.cancelSkipping = clock.after(0, () => this.tell());
-        break;
-      }
-    }
-    this.advance();
-  }
-
-  /** True when the block is below the store, and is being fetched from the backup. */
-  private fetches(height: Height): boolean {
-    const fetching = this.options.chain.fetch?.(height);
-    const failed = (error: Error): void => {
-      if (this.isOpen && this.told + 1 === height) this.fail(`it needs block ${height}: ${error.message}`);
-    };
-    void fetching?.then(() => this.tell(), failed);
-    return fetching !== undefined;
-  }
-
-  private tellBlock(block: CommittedBlock): void {
-    const { height } = block;
-    const content = decodeBlockData(block.data);
-    const items = content.format === 'items' ? content.items : content.format === 'exec' ? content.taken : [];
-    const data = content.format === 'exec' ? content.data : block.data;
-    this.unacked.push({ height, bytes: data.length, items: items.length });
-    this.unackedBytes += data.length;
-    if (this.maker) this.send({ type: 'committed', block, data });
-    else if (content.format === 'items') this.send({ type: 'committed', block, items: content.items });
-    else return this.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
-    if (this.unacked.length === 1) this.watchSilence();
-  }
-
-  /** The state includes everything below the oldest block that is not acknowledged. */
   private advance(digest?: { height: Height; state: string }): void {
     if (!this.isOpen) return;
     const before = this.acked;
-    this.acked = (this.unacked[0]?.height ?? this.told + 1) - 1;
-    if (this.state.phase === 'catching-up' && this.acked >= this.target && !this.isAbsent) {
+    this.acked = this.feed.applied;
+    if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isAbsent) {
       // From now on the child stays ready while it keeps acknowledging. Importing blocks never changes eligibility.
       this.state = { phase: 'up' };
       if (this.restarts > 0) this.options.onRestarted?.();
@@ -483,7 +423,7 @@ export class ChildMachine implements StateMachine {
   /** The child must acknowledge the oldest sent block in time. Queries ahead of it do not count against it. */
   private watchSilence(): void {
     const { clock, host, ackMs = 10_000 } = this.options;
-    const [oldest] = this.unacked;
+    const oldest = this.feed.owed;
     this.cancelSilence();
     if (oldest === undefined) return;
     const hint = this.acked === this.openedAt ? `; ${FLUSH}` : '';
@@ -497,7 +437,7 @@ export class ChildMachine implements StateMachine {
 
   private endSession(why: string): void {
     this.cancelSilence();
-    this.cancelSkipping();
+    this.feed.stop();
     this.release(({ outlasts }) => !outlasts);
     this.replica.ended(why);
   }

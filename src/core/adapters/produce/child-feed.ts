@@ -1,0 +1,134 @@
+// Sends a child the committed blocks of its lane: in order, each once, and only so far ahead of its acknowledgements.
+// It knows which blocks the child was sent and has applied. Whether the child is well is decided in child-machine.ts.
+import type { Clock, CommittedBlock } from '../../base/ports.js';
+import { decodeBlockData } from '../../format/items.js';
+import type { Height } from '../../protocol/types.js';
+import type { SeqMessage } from './child-messages.js';
+
+/** The local store. A child that starts gets its missing blocks from here. */
+export interface FeedChain {
+  head(): { height: Height };
+  get(height: Height): CommittedBlock | undefined;
+  /** For a block below the store: resolves when `get` may have it. */
+  fetch?(height: Height): Promise<void> | undefined;
+}
+
+export interface FeedOptions {
+  chain: FeedChain;
+  clock: Clock;
+  /** A producing child gets a block's data. A child of `--apply` gets its items. */
+  produces: boolean;
+  isOpen(): boolean;
+  wantsEmptyBlocks(): boolean;
+  send(message: SeqMessage): void;
+  fail(why: string): void;
+  /** The child owed no acknowledgement, and owes one now. */
+  beginsToOwe(): void;
+  /** Blocks may have been passed over, which count as applied. */
+  fed(): void;
+}
+
+interface SentBlock {
+  height: Height;
+  bytes: number;
+  items: number;
+}
+
+/** How many blocks and bytes may be sent before they are acknowledged. */
+const TOLD_AHEAD_BLOCKS = 64;
+const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
+/** Empty blocks that are passed over in one turn of the event loop. */
+const SKIPPED_AT_ONCE = 1000;
+
+export class ChildFeed {
+  /** Highest committed block that the engine has passed on. */
+  target: Height;
+  /** The last block that the present child was sent, or that was skipped. */
+  told: Height = 0;
+  /** Nothing is sent until the child has read what it was sent. */
+  pipeFull = false;
+  private unacked: SentBlock[] = [];
+  private unackedBytes = 0;
+  private cancelSkipping = (): void => {};
+
+  constructor(private readonly options: FeedOptions) {
+    this.target = options.chain.head().height;
+  }
+
+  /** The oldest block that is not acknowledged. */
+  get owed(): SentBlock | undefined {
+    return this.unacked[0];
+  }
+
+  /** The child's state includes everything below the oldest block that is not acknowledged. */
+  get applied(): Height {
+    return (this.owed?.height ?? this.told + 1) - 1;
+  }
+
+  /** For a new child. */
+  reset(): void {
+    this.told = this.unackedBytes = 0;
+    this.unacked = [];
+    this.pipeFull = false;
+  }
+
+  stop(): void {
+    this.cancelSkipping();
+  }
+
+  /** The block that an acknowledgement is for. Undefined when the child owes none. */
+  acknowledged(): SentBlock | undefined {
+    const block = this.unacked.shift();
+    this.unackedBytes -= block?.bytes ?? 0;
+    return block;
+  }
+
+  /** Sends committed blocks that were not sent yet, as far ahead of the acknowledgements as is allowed. */
+  tell(): void {
+    const { options } = this;
+    let skipped = 0;
+    while (options.isOpen() && this.told < this.target && this.hasRoom) {
+      const block = options.chain.get(this.told + 1);
+      if (block === undefined && this.fetches(this.told + 1)) break;
+      if (block === undefined)
+        return options.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
+      this.told++;
+      if (options.produces || block.data.length > 0 || options.wantsEmptyBlocks()) this.tellBlock(block);
+      else if (++skipped === SKIPPED_AT_ONCE) {
+        this.cancelSkipping();
+        this.cancelSkipping = options.clock.after(0, () => this.tell());
+        break;
+      }
+    }
+    options.fed();
+  }
+
+  private get hasRoom(): boolean {
+    return !this.pipeFull && this.unacked.length < TOLD_AHEAD_BLOCKS && this.unackedBytes < TOLD_AHEAD_BYTES;
+  }
+
+  /** True when the block is below the store, and is being fetched from the backup. */
+  private fetches(height: Height): boolean {
+    const { options } = this;
+    const fetching = options.chain.fetch?.(height);
+    const failed = (error: Error): void => {
+      if (options.isOpen() && this.told + 1 === height) options.fail(`it needs block ${height}: ${error.message}`);
+    };
+    void fetching?.then(() => this.tell(), failed);
+    return fetching !== undefined;
+  }
+
+  private tellBlock(block: CommittedBlock): void {
+    const { options } = this;
+    const { height } = block;
+    const content = decodeBlockData(block.data);
+    const items = content.format === 'items' ? content.items : content.format === 'exec' ? content.taken : [];
+    const data = content.format === 'exec' ? content.data : block.data;
+    this.unacked.push({ height, bytes: data.length, items: items.length });
+    this.unackedBytes += data.length;
+    if (options.produces) options.send({ type: 'committed', block, data });
+    else if (content.format === 'items') options.send({ type: 'committed', block, items: content.items });
+    else return options.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
+    if (this.unacked.length === 1) options.beginsToOwe();
+  }
+}
