@@ -35,7 +35,7 @@ export async function laneEvents(
     if (told < 0) options.check(view);
     const found =
       told < 0
-        ? [verdictChange(view), leaderChange(state, view.leaderKnown)]
+        ? [verdictChange(view), view.locksOnly ? NEEDS_NO_LEADER : leaderChange(state, view.leaderKnown)]
         : events.filter(({ seq }) => seq > told).reverse();
     told = events[0]?.seq ?? 0;
     const undated = found.map(({ kind, level, subject, text }) => ({ kind, level, subject, text, ...state }));
@@ -96,6 +96,8 @@ function nodeChanges(before: readonly NodeShare[], after: readonly NodeShare[]):
 function verdictChange({ verdict, reason }: { verdict: Verdict; reason: string }): Change {
   return { kind: 'verdict', level: levelOf(verdict), subject: '', text: `verdict ${verdict}: ${reason}` };
 }
+
+const NEEDS_NO_LEADER: Change = { kind: 'leader', level: 'info', subject: '', text: 'nobody leads, and locks need nobody' };
 
 function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {
   if (leader !== null)

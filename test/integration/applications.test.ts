@@ -159,7 +159,7 @@ test('refused items: the others of a gathered batch, a call and a file are seque
 
     const withPrefix = (input: string) => seq(lab, ['submit', '--key-prefix', 'p', '-o', 'json'], input);
     for (const changed of ['some', 'nothing'])
-      expect(JSON.parse((await withPrefix('h\nbad7\ni\n')).stderr)).toMatchObject({
+      expect(JSON.parse((await withPrefix('h\nbad7\ni\n')).stdout)).toMatchObject({
         error: { code: 'ITEM_REFUSED', changed },
       });
     const corrected = await withPrefix('h\ngood\ni\nj\n');

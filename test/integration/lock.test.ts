@@ -204,6 +204,8 @@ describe('the nodes', () => {
     expect([await refused.closed, refused.stdout]).toEqual([75, '']);
     first.child.stdin.end();
     expect([await first.closed, await fenceOf(lock(nodes, FENCE))]).toEqual([0, ahead + 3n]);
+    // The terms of these re-admissions were no sequencer's.
+    expect(JSON.parse((await seq(nodes, 'status', '-o', 'json')).stdout)).toMatchObject({ data: { verdict: 'OK' } });
   });
 
   test('lock: every first node is replaced or removed while it is held → the holder stays alone', async () => {

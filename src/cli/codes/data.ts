@@ -156,7 +156,7 @@ export const DATA = {
   ITEM_REFUSED: {
     meaning: 'The child that makes the blocks has refused this item, so it is in no block. The error has its reason.',
     causes: ['an item that the application does not accept, or not in its present state'],
-    todo: ['change the item; its key may be used again'],
+    todo: ['change the item; its key may be used again', 'to have the same item judged anew: another key, or a minute later'],
   },
   NO_STATE_MACHINE: {
     meaning: 'This sequencer has no child that answers queries.',
@@ -251,9 +251,9 @@ export const DATA = {
     todo: ['use the flags of the first run', 'submit only the new lines, under a --key-prefix of their own'],
   },
   OUT_OF_ORDER: {
-    meaning: 'An item was sequenced before an earlier item of the same input. This must never happen.',
-    causes: ['a bug'],
-    todo: ['report it with --trace'],
+    meaning: 'An item was sequenced before an earlier item of the same input.',
+    causes: ['its key was used by another submission before', 'a bug'],
+    todo: ['give this input a --key-prefix of its own', 'if it has one, report it with --trace'],
   },
   OUTCOME_UNKNOWN: {
     meaning: 'The request was sent, and it is not known whether it took effect.',

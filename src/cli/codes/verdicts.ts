@@ -75,7 +75,7 @@ export const VERDICTS = {
       'a lease is running out',
       'no sequencer is ready',
     ],
-    todo: ['seq status', 'seq run', 'seq resume'],
+    todo: ['seq status', 'start the sequencers again, each with the store and the flags that it had', 'seq resume'],
   },
   LEADER_UNKNOWN: {
     meaning: 'Too few nodes answered to say whether somebody leads.',

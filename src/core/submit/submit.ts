@@ -131,7 +131,7 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
       }),
     onReceipts(items, { receipts: sequenced, duplicates, resent }) {
       const receipts = options.wantsResults ? sequenced.map(withoutResult) : sequenced;
-      done.advance(items, receipts, mayRefuse && duplicates > 0 ? options.onTakenLate : undefined);
+      done.advance(items, receipts, mayRefuse ? options.onTakenLate : undefined);
       // A block that existed when this run began holds nothing of this run, however often a batch was sent.
       const older = receipts.filter(({ height }) => height <= status.height).length;
       known.duplicates += older;

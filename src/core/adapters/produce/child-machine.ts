@@ -369,7 +369,7 @@ export class ChildMachine implements StateMachine {
       return;
     }
     const gave = typeof results === 'string' ? results : `${results.count} results`;
-    const unknown = `the child gave ${gave} for the ${items} items of block ${height}`;
+    const unknown = `the child gave ${gave} for the ${items === 1 ? 'one item' : `${items} items`} of block ${height}`;
     this.kept.keep(height, { unknown });
     this.options.warn?.(`${unknown}; their submitters get no result`);
   }
