@@ -48,7 +48,10 @@ export default class Query extends SeqCommand {
     this.onClose(() => sequencers.close());
     this.step('asking a sequencer');
     const querier = new Querier(sequencers, flags['give-up'] ?? 10_000);
-    const { height, answer, body } = await querier.query({ json: args.query, after: flags.after, signal: this.signal });
+    const { height, answer, body } = await querier
+      .query({ json: args.query, after: flags.after, signal: this.signal })
+      // To the querier, --timeout looks like Ctrl-C.
+      .finally(() => this.signal.throwIfAborted());
     const text = `${fieldOf(body, 'answer')}\n`;
     return {
       data: { height, answer: new Verbatim(answer) },

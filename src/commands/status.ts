@@ -43,7 +43,9 @@ export default class Status extends SeqCommand {
     const showsLocks = cluster.identity.lane === '' && flags['from-bundle'] === undefined;
     // A node that has cost its timeout once is not waited for again.
     const answering = cluster.nodes.filter(({ id }) => cluster.views.get(id)?.outcome === 'accepted');
-    const locks = showsLocks ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock }) : null;
+    const locks = showsLocks
+      ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock })
+      : null;
     if (listed !== null) return withLocks(await this.performLanes(listed), await locks);
     const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
     const { view } = await readLane(scope.options(reading));

@@ -97,7 +97,12 @@ function verdictChange({ verdict, reason }: { verdict: Verdict; reason: string }
   return { kind: 'verdict', level: levelOf(verdict), subject: '', text: `verdict ${verdict}: ${reason}` };
 }
 
-const NEEDS_NO_LEADER: Change = { kind: 'leader', level: 'info', subject: '', text: 'nobody leads, and locks need nobody' };
+const NEEDS_NO_LEADER: Change = {
+  kind: 'leader',
+  level: 'info',
+  subject: '',
+  text: 'nobody leads, and locks need nobody',
+};
 
 function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {
   if (leader !== null)

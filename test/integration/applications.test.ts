@@ -182,6 +182,8 @@ test('the shell, and bad input over HTTP → clear errors, and nothing is lost',
     const queried = await seq(lab, ['query', '"count"', '-o', 'json']);
     expect(schemaProblems(JSON.parse(queried.stdout))).toEqual([]);
     expect(JSON.parse(queried.stdout)).toMatchObject({ data: { answer } });
+    const late = await seq(lab, ['query', '{}', '--after', '99999999', '--timeout', '1s']);
+    expect([late.code, late.stderr]).toEqual([75, expect.stringContaining('DEADLINE')]);
     expect((await seq(lab, ['query', '{}', '--after', '1'])).stdout).toBe(`${JSON.stringify(answer)}\n`);
 
     const { value: first } = await client.followItems().next();

@@ -124,7 +124,8 @@ export class VirtualFleet {
       ports: lanePorts({
         clock,
         random: this.random,
-        makeProducer: () => typeof producer === 'function' ? producer(lane) : Object.assign(batchProducer(DEFAULT_LIMITS), producer),
+        makeProducer: () =>
+          typeof producer === 'function' ? producer(lane) : Object.assign(batchProducer(DEFAULT_LIMITS), producer),
       }),
       seat: {
         identity: { ...IDENTITY, lane },

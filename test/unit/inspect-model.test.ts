@@ -264,7 +264,11 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
       stepTexts(shown(words, said([], { lane })).next, { cluster: { c: 'x' }, lane });
     expect(next('')).toEqual(['seq run --id seq-a -c x', 'seq lane ls -c x']);
     expect(next('t1')).toEqual(['seq run --id seq-a -c x --lane t1']);
-    expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual(['seq run --id ID --store DIR -c x', AS_BEFORE, 'seq explain NO_LEADER']);
+    expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual([
+      'seq run --id ID --store DIR -c x',
+      AS_BEFORE,
+      'seq explain NO_LEADER',
+    ]);
   });
 
   test('inspect: the flags of a dead sequencer are not known → its start is advice, and no command', () => {

@@ -156,7 +156,10 @@ export const DATA = {
   ITEM_REFUSED: {
     meaning: 'The child that makes the blocks has refused this item, so it is in no block. The error has its reason.',
     causes: ['an item that the application does not accept, or not in its present state'],
-    todo: ['change the item; its key may be used again', 'to have the same item judged anew: another key, or a minute later'],
+    todo: [
+      'change the item; its key may be used again',
+      'to have the same item judged anew: another key, or a minute later',
+    ],
   },
   NO_STATE_MACHINE: {
     meaning: 'This sequencer has no child that answers queries.',

@@ -28,7 +28,10 @@ export function leaseRows(state: WatchState, theme: Theme, width: number, height
     rows.push(
       [
         { text: 'holder ' },
-        { text: view.leaderKnown ? 'nobody' : `?${was}`, tone: view.locksOnly ? 'dim' : view.leaderKnown ? 'crit' : 'unknown' },
+        {
+          text: view.leaderKnown ? 'nobody' : `?${was}`,
+          tone: view.locksOnly ? 'dim' : view.leaderKnown ? 'crit' : 'unknown',
+        },
       ],
       [{ text: `owns   ${view.leaderKnown ? 0 : '?'}/${view.configured}` }],
       [{ text: `ttl    ${view.leaderKnown ? '-' : '?'}` }],

@@ -188,5 +188,7 @@ function failUnlessAll(changes: readonly NodeChange[]): void {
 function nextOf(options: FreeLocksOptions, plan: FreeLocksPlan): NextStep[] {
   const starts = options.startSequencers?.() ?? [];
   if (plan.candidates.length > 0) return [seq('wait', { for: 'leader' }), ...starts];
-  return starts.length > 0 ? starts : [seq('run', { id: plan.locks[0]?.holder ?? blank('ID'), store: blank('DIR') }), seq('status')];
+  return starts.length > 0
+    ? starts
+    : [seq('run', { id: plan.locks[0]?.holder ?? blank('ID'), store: blank('DIR') }), seq('status')];
 }

@@ -112,7 +112,8 @@ function leader({ view }: Seen): Answer {
     ({ code }) => code === 'SAME_SERVER' || (code !== 'OK' && SPEAKS[code] === 'leader'),
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
-  const judged = noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads under epoch ${at}`));
+  const judged =
+    noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads under epoch ${at}`));
   return { ...judged, metrics: leaderMetrics(view.leader) };
 }
 
