@@ -1,7 +1,7 @@
 // The state of one lane in a child process (docs/EXEC.md). The child gets every committed block (child-feed.ts), so
-// that the state is warm on every sequencer. This file takes the child's results and answers, and decides when the child
-// has failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never
-// the chain. The lane is opened again with back-off (child-host.ts says in which child).
+// that the state is warm on every sequencer. This file takes the child's results and answers, and decides when it has
+// failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never the
+// chain. The lane is opened again with back-off (child-host.ts says in which child).
 import { backoffMs } from '../../base/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';

@@ -34,7 +34,9 @@ export function judge(
       ];
   for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
   const { leader, committed, margin } = facts;
-  const leads = `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, height ${committed?.height ?? 0} is committed`;
+  const leads =
+    `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, ` +
+    `height ${committed?.height ?? 0} is committed`;
   const reason = [
     `${facts.locksOnly ? LOCKS_ONLY : leads}, ${facts.configured} of ${facts.configured} nodes agree`,
     ...(margin < 1 ? ['no node may be lost'] : []),
