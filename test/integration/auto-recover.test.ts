@@ -1,5 +1,6 @@
 // Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
 import { cpSync, renameSync, rmSync } from 'node:fs';
+import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/live-sequencers.js';
@@ -134,6 +135,42 @@ test(
       expect(await lab.leader()).toBeNull();
       expect((await seq(lab, 'store', 'forget', 'seq-x', '--yes')).error.code).toBe('STORE_NOT_FOUND');
       expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
+      await lab.waitForLeader();
+    }),
+  LONG_MS,
+);
+
+test(
+  'turned off and on while a member is away and nobody knows of it → it returns as a newcomer, and the roster stays on',
+  () =>
+    withLab(AUTO, async (lab) => {
+      await allOnRoster(lab);
+      await lab.waitForLeader();
+      const set = async (to: string) => (await seq(lab, 'cluster', 'set', '--auto-recover', to, '--yes')).error;
+      expect(await set('off')).toBeNull();
+      await lab.kill('seq-b');
+      await lab.wipe('seq-a');
+      // As a rolling restart of the nodes does, while no store posts.
+      for (const name of ['r1', 'r2', 'r3']) {
+        const redis = new Redis(lab.port(name), '127.0.0.1');
+        expect(await redis.del('seq:roster')).toBe(1);
+        redis.disconnect();
+      }
+      await lab.waitForLeader();
+      expect(await set('on')).toBeNull();
+      await lab.kill('seq-a');
+      await lab.startProcess('seq-b');
+      await statusWith(lab, /not on the roster yet/);
+      expect(await lab.leader()).toBeNull();
+
+      const from = lab.logEnd('seq-b');
+      await lab.startProcess('seq-a');
+      await lab.waitForLog('seq-b', /is on the roster/, { timeoutMs: 120_000, from });
+      // Only seq-b knew the first store of seq-a.
+      await statusWith(lab, /STORE_ABSENT/);
+      expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
+      await cutPower(lab);
+      await powerOn(lab);
       await lab.waitForLeader();
     }),
   LONG_MS,

@@ -57,6 +57,15 @@ const MUTANTS: Record<string, Partial<Rules>> = {
   'what a store has given up does not survive its crash': { syncsAnswer: false },
   'a copy of a store speaks for the original': { copyIsNew: false },
   'a store that has left comes back as a member': { returnIsJoining: false },
+  'a store that the operator did not know comes back as a member': { isMember: ({ joined }) => joined },
+  'a member from before the confirmation lets a newcomer join': {
+    hasJoined: (own, posts, founding) =>
+      RULES.hasJoined(
+        own,
+        posts.map((post) => ({ ...post, roster: { ...post.roster, confirmed: own.roster.confirmed } })),
+        founding,
+      ),
+  },
   'the blocks of a store that has left are not asked for': { keepsLeast: false },
   'a generation is begun twice, on other servers': { recoversOnce: false },
 };

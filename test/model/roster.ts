@@ -1,5 +1,5 @@
 // Is recovery without a person safe (docs/PROTOCOL.md section 8, I16)? Random histories of stores that join, lead, leave,
-// are copied, crash and recover, on two sets of servers that answer for the same addresses and lose their memory at any
+// are copied, crash, return and recover, on two sets of servers that answer for the same addresses and lose their memory at any
 // time. The stores decide by the shipped rules (protocol/roster.ts). A generation on one set of servers is taken to be
 // safe in itself: the other models check that. Posts are read late, and any old post may be read again.
 // Checked: no height of a lane is acknowledged twice, and every recovery begins with all that was acknowledged.
@@ -9,7 +9,7 @@ import { Prng } from '../sim/random.js';
 
 export type Rules = Pick<
   typeof shipped,
-  'merged' | 'hasJoined' | 'mayLead' | 'answering' | 'answersTo' | 'recovererOf'
+  'merged' | 'isMember' | 'hasJoined' | 'mayLead' | 'answering' | 'answersTo' | 'recovererOf'
 > & {
   /** What the host does around the rules (host/recovery). A mutant leaves one out. */
   syncsAnswer: boolean;
@@ -26,6 +26,7 @@ export const RULES: Rules = {
 
 const LANES = ['a', 'b'];
 const STEPS = 250;
+const CALM_STEPS = 40;
 
 /** A chain is the list of its blocks' names. */
 type Chain = readonly string[];
@@ -42,6 +43,8 @@ interface Store {
   own: Membership;
   chains: Map<string, Chain>;
   at: Servers;
+  /** It was away when an operator confirmed the roster. */
+  isAway?: boolean;
   /** Lost in a crash. */
   share?: { call: Call; answer: shipped.Answer; begun: Set<string> } | undefined;
 }
@@ -63,6 +66,7 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
   const calls: Call[] = [];
   const run = { violation: '', recoveries: 0 };
   let count = 0;
+  let confirmation: Post | undefined;
 
   const newcomer = ({ round, roster }: Pick<Membership, 'round' | 'roster'>): Membership => {
     const id = `${prng.hex(1)}${count++}`;
@@ -88,8 +92,10 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
 
   function exchange(store: Store): Post[] {
     store.at.posts.push({ ...store.own, lost: [], doubts: new Map(), answer: store.share?.answer });
-    const posts = read(store.at);
-    let next = { ...store.own, roster: posts.reduce((all, post) => rules.merged(all, post.roster), store.own.roster) };
+    const posts = [...read(store.at), ...(store.isAway ? [confirmation!] : [])];
+    store.isAway = false;
+    const roster = posts.reduce((all, post) => rules.merged(all, post.roster), store.own.roster);
+    let next = { ...store.own, roster, joined: rules.isMember(store.own, roster) };
     if (!next.roster.gone.has(next.id)) next.joined ||= rules.hasJoined(next, posts, store.at.founding);
     else next = rules.returnIsJoining ? newcomer(next) : { ...newcomer(next), joined: true };
     keep(store, next);
@@ -148,7 +154,7 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     begun.add(lane);
     store.at.lanes.set(lane, { generation: called.round, chain });
     // A generation that a later round has given up meanwhile is never led.
-    const isLed = stores.some(({ own }) => shipped.mayLead(own, lane, called.round));
+    const isLed = stores.some(({ own, isAway }) => !isAway && shipped.mayLead(own, lane, called.round));
     if (isLed && !begins(chain, acknowledged.get(lane)!))
       run.violation = `generation ${called.round} of lane ${lane} lacks a block`;
     run.recoveries += 1;
@@ -165,14 +171,49 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     store.at.posts.push({ ...store.own, lost: [], doubts: new Map() });
   }
 
+  /**
+   * `cluster set --auto-recover off` and `on`. The posts may have been lost meanwhile, and a new store may have started.
+   * The operator's word is true: a store that is away comes back to servers that show the confirmation.
+   */
+  function confirm(at: Servers): void {
+    const isHealthy = LANES.every((lane) => {
+      const there = at.lanes.get(lane);
+      if (there === undefined || !begins(there.chain, acknowledged.get(lane)!)) return false;
+      return stores.every(({ own }) => own.round <= there.generation && !shipped.isGivenUp(own.roster, lane, there.generation));
+    });
+    if (!isHealthy) return;
+    if (prng.chance(0.7)) at.posts = [];
+    for (const store of stores) Object.assign(store, { share: undefined, isAway: store.isAway || prng.chance(0.9) });
+    stores.push(fresh());
+    const running = stores.filter(({ isAway }) => !isAway);
+    const known = [...at.posts, ...running.map(({ own }) => own)].reduce(
+      (all, one) => rules.merged(all, one.roster),
+      shipped.EMPTY_ROSTER,
+    );
+    const roster = rules.merged(known, {
+      confirmed: { generation: 1, epoch: count++, turn: 0, members: [] },
+      gone: new Set([...known.stores.keys()].filter((id) => !running.some(({ own }) => own.id === id))),
+      least: new Map([...at.lanes].map(([lane, { chain }]) => [lane, { generation: 1, height: chain.length }])),
+    });
+    confirmation = { id: 'operator', joined: false, round: 0, roster, lost: [], doubts: new Map() };
+    at.founding = true;
+    for (let turn = 0; turn < 3; turn++)
+      for (const store of running) exchange(Object.assign(store, { at, isAway: true }));
+  }
+
   function copy(store: Store): void {
     const own = rules.copyIsNew ? newcomer(store.disk) : store.disk;
     stores.push({ own, disk: own, chains: new Map(store.chains), at: prng.pick(sets) });
   }
 
   for (let step = 0; step < STEPS && run.violation === ''; step++) {
-    const [store, lane, dice] = [prng.pick(stores), prng.pick(LANES), prng.int(0, 99)];
-    if (dice < 24) exchange(store);
+    // A third of the histories begin calmly, and have a confirmation before the faults.
+    const confirms = seed % 3 === 2;
+    const isCalm = confirms && step < CALM_STEPS;
+    const [store, lane, dice] = [prng.pick(stores), prng.pick(LANES), prng.int(0, isCalm ? 43 : 99)];
+    if (confirms && step % 100 === CALM_STEPS / 2) confirm(isCalm ? sets[0]! : prng.pick(sets));
+    else if (store.isAway) void (!isCalm && dice < 10 && exchange(store));
+    else if (dice < 24) exchange(store);
     else if (dice < 44) lead(store, lane);
     else if (dice < 48) call(store);
     else if (dice < 66) answer(store);

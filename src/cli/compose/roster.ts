@@ -18,7 +18,7 @@ import { levelOf, requireLevel } from '../../core/format/level.js';
 import { pause } from '../../core/nodes/pause.js';
 import { absentStores, seatText, type Posts } from '../../core/nodes/roster-posts.js';
 import { quorumOf } from '../../core/protocol/quorum.js';
-import { isOn } from '../../core/protocol/roster.js';
+import { isMember, isOn } from '../../core/protocol/roster.js';
 import type { Result } from '../present/result.js';
 import type { Change } from '../support/confirm.js';
 import { laneAccess } from './lanes.js';
@@ -33,7 +33,7 @@ export async function rosterAt(cluster: Cluster): Promise<RosterAt & LaneAccess>
   return { ...access, cluster: cluster.identity.cluster, nodes: await openFound(access, home) };
 }
 
-const membersIn = ({ posts }: Posts) => posts.filter(({ isLive, joined }) => isLive && joined);
+const membersIn = ({ posts, roster }: Posts) => posts.filter((post) => post.isLive && isMember(post, roster));
 
 /** After a change: waits until the stores have it, with the hold of the command's lane. Returns warnings. */
 export async function syncStores(cluster: Cluster): Promise<string[]> {
@@ -77,7 +77,7 @@ export async function switchAutoRecover(
         ...absent.map(
           (one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`,
         ),
-        '  any other store leads only after one of the roster has noted it',
+        '  any other store is taken for gone, and joins anew when it returns',
       ]
     : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
   const shown = (result: Result): Result => ({ ...result, text: effect.map((line) => line.trim()).join('\n') });
@@ -89,10 +89,11 @@ export async function switchAutoRecover(
     await forgetStores(
       at,
       absent.map(({ id }) => id),
+      { members: [] },
     );
   const result = await inLanes();
   if (!on) return result;
-  await untilAllJoined(at, request);
+  await untilAllJoined(at, request, !isKept);
   const least = await headsOnNodes(at);
   await changeRoster(at, (roster) => ({ ...switching(true)(roster), least }));
   return shown(result);
@@ -105,14 +106,24 @@ async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
   return [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' ? [] : id)))].sort();
 }
 
-/** A leader goes on leading when its lane takes the setting. So it must be on the roster before the switch is on. */
-async function untilAllJoined(at: RosterAt & LaneAccess, { timeoutMs, signal, step }: Switching): Promise<void> {
+/**
+ * A leader goes on leading when its lane takes the setting. So it must be on the roster before the switch is on.
+ * `isFirst`: of a first roster, which has only the stores that run.
+ */
+async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isFirst: boolean): Promise<void> {
+  const { timeoutMs, signal, step } = request;
   for (const until = at.clock.now() + timeoutMs; ; await pause(at.clock, POLL_MS, signal)) {
     signal.throwIfAborted();
     const seen = await readRoster(at);
     const joined = membersIn(seen).map(({ id }) => seen.roster.stores.get(id)?.name);
-    const awaited = (await runningSequencers(at)).filter((name) => !joined.includes(name));
-    if (awaited.length === 0 && joined.length > 0) return;
+    const running = await runningSequencers(at);
+    const awaited = running.filter((name) => !joined.includes(name));
+    // A store that had automatic recovery before knows stores of that time. One that has not posted yet may be among them.
+    const posting = seen.posts.flatMap(({ id, isLive }) => (isLive && seen.roster.stores.get(id)?.name) || []);
+    const isGone = (name: string): boolean => isFirst && (!running.includes(name) || posting.includes(name));
+    const former = absentStores(seen).flatMap(({ id, name }) => (isGone(name) ? id : []));
+    if (former.length > 0 && seen.trouble === '') await forgetStores(at, former);
+    else if (awaited.length === 0 && joined.length > 0) return;
     step(`waiting for ${awaited.join(', ') || 'a sequencer'} to join the roster`);
     if (at.clock.now() < until) continue;
     throw new SeqError({

@@ -8,7 +8,7 @@ import { operatorPost, parsePost } from '../format/roster.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { isOn, merged, type Roster, type Seat } from '../protocol/roster.js';
+import { isMember, isOn, merged, type Roster, type Seat } from '../protocol/roster.js';
 import { MAX_NUMBER } from '../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './members/find-lane.js';
 import { inTurns } from './members/lane-nodes.js';
@@ -136,14 +136,21 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
   });
 }
 
-/** The operator's word that these stores never lead again. Without them, the stores that run may form a roster. */
+/**
+ * The operator's word that these stores never lead again. Without them, the stores that run may form a roster.
+ * `members`: the nodes may have forgotten stores, so every store but these must join anew.
+ */
 export async function forgetStores(
   at: RosterAt & LaneAccess,
   ids: readonly string[],
-  known: Partial<Roster> = {},
+  { known = {}, members }: { known?: Partial<Roster>; members?: readonly string[] } = {},
 ): Promise<Posts> {
-  const least = await headsOnNodes(at);
-  return changeRoster(at, (roster) => merged(merged(roster, known), { gone: new Set(ids), least }), { founds: true });
+  const change: Partial<Roster> = { gone: new Set(ids), least: await headsOnNodes(at) };
+  if (members !== undefined) {
+    const { cluster, configuration } = await findLane(at, '');
+    change.confirmed = { generation: generationOf(cluster), epoch: 0, turn: 0, ...configuration?.version, members };
+  }
+  return changeRoster(at, (roster) => merged(merged(roster, known), change), { founds: true });
 }
 
 /** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */
@@ -157,7 +164,7 @@ export async function rosterForRecovery(
   const given = records.flatMap((one) => (one.cluster === id ? one.post : []));
   const seen = await new RosterPosts(id, at).exchange(at.nodes);
   const roster = given.reduce((all, post) => merged(all, post.roster), seen.roster);
-  if (roster.switched === 0) return undefined;
+  if (roster.switched === 0 && roster.confirmed.generation === 0) return undefined;
   const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
   const others = [...(isOn(roster) ? roster.stores : [])]
     .filter(([store]) => !given.some((post) => post.id === store))
@@ -166,7 +173,8 @@ export async function rosterForRecovery(
       text: seatText({ id: store, ...seat }),
       runsAs: absent.has(store) ? null : seat.name,
     }));
-  return { ...roster, others };
+  const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
+  return { ...roster, others, members: [...new Set(members)] };
 }
 
 /**
@@ -176,13 +184,13 @@ export async function rosterForRecovery(
 export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
   const home = await findLane(access, '');
   if (!home.configuration?.settings.autoRecover) return [];
-  const { others = [], ...roster } = known ?? { switched: 1 };
+  const { others = [], members = [], ...roster } = known ?? { switched: 1 };
   const absent = others.filter(({ runsAs }) => runsAs === null);
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
   await forgetStores(
     at,
     absent.map(({ id }) => id),
-    roster,
+    { known: roster, members },
   ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
   return absent.map(({ text }) => `${text} is off the roster: if it comes back, it joins anew`);
 }

@@ -45,6 +45,8 @@ function rosterOf(value: unknown): Roster {
     least: (all) => mapOf(all, (one) => shaped(one, { generation: whole, height: whole })),
     holds: (all) => mapOf(all, (one) => shaped(one, { turn: whole, by: word, reason: word, untilMs: whole })),
     home: (one) => shaped(one, { generation: whole, epoch: whole, turn: whole, config: word }),
+    confirmed: (one = EMPTY_ROSTER.confirmed) =>
+      shaped(one, { generation: whole, epoch: whole, turn: whole, members: words }),
     switched: whole,
     asked: whole,
   });

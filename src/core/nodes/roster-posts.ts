@@ -10,7 +10,7 @@ import { EMPTY_ROSTER, merged, type Membership, type Post, type Roster, type Sea
 import { askAll } from './ask-all.js';
 
 /** A store runs when it has renewed its post within this time. */
-const LIVE_MS = 3000;
+export const LIVE_MS = 3000;
 
 export interface SeenPost extends Post {
   isLive: boolean;

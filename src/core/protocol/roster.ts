@@ -21,6 +21,13 @@ export interface KeptHold {
   untilMs: number;
 }
 
+/** When a configuration of the default lane was made. It grows also where the nodes have forgotten every post. */
+export interface HomeVersion {
+  generation: number;
+  epoch: number;
+  turn: number;
+}
+
 export interface Roster {
   /** By the store's identity. Without those that are gone. */
   stores: ReadonlyMap<string, Seat>;
@@ -32,8 +39,13 @@ export interface Roster {
   least: ReadonlyMap<string, { generation: number; height: Height }>;
   holds: ReadonlyMap<string, KeptHold>;
   /** The configuration of the default lane, for its members. */
-  home: { generation: number; epoch: number; turn: number; config: string };
-  /** How often an operator has turned automatic recovery on or off. Odd: it is on. */
+  home: HomeVersion & { config: string };
+  /**
+   * The last time at which an operator began the roster anew, perhaps without knowing all its stores. Only `members`
+   * stayed members then.
+   */
+  confirmed: HomeVersion & { members: readonly string[] };
+  /** Raised when an operator turns automatic recovery on or off. Odd: it is on. That of a later `confirmed` wins. */
   switched: number;
   /** Raised by a command that waits until the stores have synced what it changed. */
   asked: number;
@@ -93,6 +105,7 @@ export const EMPTY_ROSTER: Roster = {
   least: new Map(),
   holds: new Map(),
   home: { generation: 0, epoch: 0, turn: 0, config: '' },
+  confirmed: { generation: 0, epoch: 0, turn: 0, members: [] },
   switched: 0,
   asked: 0,
 };
@@ -103,27 +116,41 @@ export function isOn({ switched }: Roster): boolean {
 
 /** Returns `own` itself when the other roster adds nothing. */
 export function merged(own: Roster, change: Partial<Roster>): Roster {
-  const other = { ...EMPTY_ROSTER, ...change };
+  const other = { ...EMPTY_ROSTER, confirmed: own.confirmed, switched: own.switched, ...change };
   const gone = [...other.gone].every((id) => own.gone.has(id)) ? own.gone : new Set([...own.gone, ...other.gone]);
   const living = (stores: Roster['stores']): Roster['stores'] =>
     [...stores.keys()].some((id) => gone.has(id)) ? new Map([...stores].filter(([id]) => !gone.has(id))) : stores;
-  const [a, b] = [other.home, own.home];
+  const order = compared(other.confirmed, own.confirmed);
+  const later = order > 0 ? other : own;
   const next: Roster = {
     gone,
     stores: union(living(own.stores), living(other.stores), () => 0),
     givenUp: union(own.givenUp, other.givenUp, (x, y) => x - y),
     least: union(own.least, other.least, (x, y) => x.generation - y.generation || x.height - y.height),
     holds: union(own.holds, other.holds, (x, y) => x.turn - y.turn || x.untilMs - y.untilMs),
-    home: (a.generation - b.generation || a.epoch - b.epoch || a.turn - b.turn) > 0 ? a : b,
-    switched: Math.max(own.switched, other.switched),
+    home: compared(other.home, own.home) > 0 ? other.home : own.home,
+    confirmed: later.confirmed,
+    switched: order === 0 ? Math.max(own.switched, other.switched) : later.switched,
     asked: Math.max(own.asked, other.asked),
   };
   return (Object.keys(next) as (keyof Roster)[]).every((key) => next[key] === own[key]) ? own : next;
 }
 
+function compared(a: HomeVersion, b: HomeVersion): number {
+  return a.generation - b.generation || a.epoch - b.epoch || a.turn - b.turn;
+}
+
 function union<V>(own: ReadonlyMap<string, V>, other: ReadonlyMap<string, V>, compare: (x: V, y: V) => number) {
   const newer = [...other].filter(([key, value]) => !own.has(key) || compare(value, own.get(key)!) > 0);
   return newer.length === 0 ? own : new Map([...own, ...newer]);
+}
+
+/**
+ * Whether a store is a member of `roster`, which knows at least what the store knows. One that joined before the last
+ * confirmation, and is not named in it, may be unknown to all others.
+ */
+export function isMember({ id, joined, roster: its }: Membership, { gone, confirmed }: Roster): boolean {
+  return joined && !gone.has(id) && (compared(its.confirmed, confirmed) >= 0 || confirmed.members.includes(id));
 }
 
 /**
@@ -133,7 +160,7 @@ function union<V>(own: ReadonlyMap<string, V>, other: ReadonlyMap<string, V>, co
  */
 export function hasJoined({ id, roster }: Membership, posts: readonly Membership[], founding: boolean): boolean {
   const knowing = posts.filter((post) => post.id !== id && roster.stores.has(post.id) && post.roster.stores.has(id));
-  if (knowing.some(({ joined }) => joined)) return true;
+  if (knowing.some((post) => isMember(post, roster))) return true;
   return (
     founding && [...roster.stores.keys()].every((other) => other === id || knowing.some((one) => one.id === other))
   );

@@ -16,7 +16,8 @@ export interface RosterEvidence {
   others: readonly { id: string; text: string; runsAs: string | null }[];
 }
 
-export type KnownRoster = Roster & Partial<Pick<RosterEvidence, 'others'>>;
+/** `members`: the stores whose own record or post says that they are members. */
+export type KnownRoster = Roster & Partial<Pick<RosterEvidence, 'others'>> & { members?: readonly string[] };
 
 export function evidenceOf(
   { givenUp, least, home }: Roster,

@@ -4,7 +4,7 @@ import { formatNewer } from '../../format/newer.js';
 import { parsePost, postText } from '../../format/roster.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { Random } from '../../base/ports.js';
-import { EMPTY_ROSTER, hasJoined, merged, type Membership, type Roster } from '../../protocol/roster.js';
+import { EMPTY_ROSTER, hasJoined, isMember, merged, type Membership, type Roster } from '../../protocol/roster.js';
 import type { RosterStore } from '../ports.js';
 
 const ID_BYTES = 6;
@@ -43,7 +43,7 @@ export class OwnMembership {
   async learn(seen: Posts, more: Partial<Roster>, round: number): Promise<boolean> {
     const before = this.synced;
     const roster = merged(merged(before.roster, seen.roster), more);
-    let next: Membership = { ...before, roster, round: Math.max(before.round, round) };
+    let next: Membership = { ...before, roster, joined: isMember(before, roster), round: Math.max(before.round, round) };
     if (roster.gone.has(next.id)) next = this.newcomer(next);
     else if (!next.joined && seen.trouble === '') next.joined = hasJoined(next, seen.posts, seen.founding);
     if (roster === before.roster && (['id', 'joined', 'round'] as const).every((key) => next[key] === before[key]))
@@ -67,7 +67,7 @@ export class OwnMembership {
         `${waits}: start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
         `only if that is gone for good: seq store forget ${absent.map((one) => one.id).join(' ')}`
       );
-    if (seen.founding || seen.posts.some((post) => post.joined && roster.stores.has(post.id))) return waits;
+    if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;
     return `${waits}, and the nodes know no member: start one; only if none is left: seq cluster set --auto-recover on`;
   }
 

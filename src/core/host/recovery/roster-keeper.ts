@@ -6,7 +6,7 @@ import { HOST_TIMES } from '../../base/times.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { pause } from '../../nodes/pause.js';
-import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import { LIVE_MS, RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import { isGivenUp, isOn, leaving, mayLead } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
@@ -24,7 +24,10 @@ export class RosterKeeper {
   private turning: Promise<void> | null = null;
   private seen: Posts | null = null;
   private postedAt = 0;
-  /** Why it has not read the roster in this life. An operator may have forgotten this store while it was away. */
+  /** When the last exchange that a quorum took was sent, and when it last found that it had stood still. */
+  private readAt = 0;
+  private awayAt = 0;
+  /** Why it has not read the roster since it was last away. An operator may have forgotten this store meanwhile. */
   private unread = 'it has not asked the nodes yet';
   /** The highest generation that the store has a chain of. */
   private generation = 0;
@@ -68,6 +71,7 @@ export class RosterKeeper {
   whyBarred(lane: string, generation: number, { autoRecover }: AgreedSettings): string {
     if (!autoRecover) return '';
     this.activate();
+    this.noteAbsence();
     if (this.unread !== '') return `it has not read the roster of stores: ${this.unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
@@ -109,17 +113,20 @@ export class RosterKeeper {
     const { own, home, rounds } = this;
     const [before, posted] = [own.now, rounds.post];
     const drop = this.seen?.posts.flatMap(({ id }) => (before.roster.gone.has(id) ? id : []));
-    this.postedAt = this.host.ports.clock.now();
+    const sentAt = this.posting();
     const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, { ...before, ...posted }, { drop }));
     const seen = await this.renewing(exchange);
+    if (seen.trouble === '') this.readAt = sentAt;
+    else if (this.unread !== '' || this.host.ports.clock.now() - this.readAt > LIVE_MS) this.unread = seen.trouble;
     const kept = await this.renewing(home.follow(before.roster));
     // A command waits for this. The settings that the lanes have put are synced with the roster.
     if (seen.roster.asked > before.roster.asked) await this.renewing(home.keepRegistry());
     const isNews = await own.learn(seen, kept, this.generation);
     this.seen = seen;
-    if (this.unread !== '') this.unread = seen.trouble;
-    // It was forgotten, and must join again before it leads.
-    const running = own.now.id === before.id ? [] : this.host.lanes.running().map(({ name }) => name);
+    if (seen.trouble === '' && sentAt >= this.awayAt) this.unread = '';
+    // It must join again before it leads. While the roster is off, `cluster set` waits for that.
+    const isOut = own.now.id !== before.id || (before.joined && !own.now.joined && isOn(own.now.roster));
+    const running = isOut ? this.host.lanes.running().map(({ name }) => name) : [];
     this.host.lanes.restart(running, 'its store was taken off the roster');
     if (own.now.roster.givenUp !== before.roster.givenUp) await this.host.stopGivenUp();
     if (own.now.joined && !before.joined)
@@ -131,6 +138,18 @@ export class RosterKeeper {
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
   }
 
+  /** Returns the time. */
+  private posting(): number {
+    this.noteAbsence();
+    return (this.postedAt = this.host.ports.clock.now());
+  }
+
+  /** A process that was paused returns like one that starts. */
+  private noteAbsence(): void {
+    const now = this.host.ports.clock.now();
+    if (this.seen !== null && now - this.postedAt > LIVE_MS) [this.awayAt, this.unread] = [now, 'it has been away'];
+  }
+
   /**
    * A silent node costs a turn its timeout several times, and more with many lanes. The others must not take this store
    * for absent meanwhile: no round would ever be completed, and no command would wait for it.
@@ -139,7 +158,7 @@ export class RosterKeeper {
     const { clock } = this.host.ports;
     const renewLater = (): (() => void) =>
       clock.after(Math.max(0, this.postedAt + HOST_TIMES.recovery.renewMs - clock.now()), () => {
-        this.postedAt = clock.now();
+        this.posting();
         // The turn itself reports a node that cannot be opened.
         if (!this.over.signal.aborted) this.home.withNodes((nodes) => this.posts.renew(nodes)).catch(() => undefined);
         cancel = renewLater();
