@@ -247,6 +247,20 @@ test('recover: too few nodes show what they hold → it says why', () => {
   });
 });
 
+test.each([
+  { name: 'no store was restored', restoredAt: undefined, first: 'w', cluster: 'c.2' },
+  { name: 'a backup was restored', restoredAt: '2020-01-02T00:00:00Z', first: 'w', cluster: 'c.86400' },
+  { name: 'it was restored again', restoredAt: '2020-01-02T00:01:00Z', first: 'w', cluster: 'c.86460' },
+  { name: 'a node knows the generation', restoredAt: '2020-01-02T00:00:00Z', first: 'r 5', cluster: 'c.2' },
+  { name: 'the clock was far behind', restoredAt: '1999-01-01T00:00:00Z', first: 'w', cluster: 'c.2' },
+  { name: 'the clock was far ahead', restoredAt: '2100-01-01T00:00:00Z', first: 'w', cluster: 'c.2' },
+])('recover: $name → $cluster', ({ restoredAt, first, cluster }) => {
+  const nodes = [node('r1', first), node('r2', 'w'), node('r3', 'w')];
+  const evidence = { nodes, stores: [store('5', 0)], oldGone: ['r1', 'r2', 'r3'] };
+  const restoredAtMs = restoredAt === undefined ? 0 : Date.parse(restoredAt);
+  expect(decideRecovery({ ...evidence, restoredAtMs }, '')).toMatchObject({ plan: { cluster } });
+});
+
 describe('the generation after a recovery, where automatic recovery is agreed', () => {
   const config = (more = ''): string =>
     `5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on ${more}| r1=n0@redis://r1`;

@@ -52,7 +52,8 @@ export function atHand(
     const chain = folder.chainOf(name);
     return chain && { ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
-  return { lanes: folder.lanes, registry: folder.registry, roster: folder.roster, chainOf };
+  const { lanes, registry, roster, restoredAtMs } = folder;
+  return { lanes, registry, roster, restoredAtMs, chainOf };
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan without doubts. */

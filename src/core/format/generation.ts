@@ -22,13 +22,26 @@ export function clusterIdOf(cluster: string): string {
   return familyOf(cluster).replace(ANEW, '');
 }
 
-/** Each recovery adds one. No recovery can have written a larger number. */
+/** A recovery adds one, or leaps after a restore. No recovery can have written a larger number. */
 const MAX_GENERATION = 2 ** 31;
 
 /** 0 when the name has no generation that a recovery can have written: somebody wrote it by hand. */
 export function generationOf(cluster: string): number {
   const [, digits] = /\.([1-9]\d{0,9})$/.exec(cluster) ?? [];
   return Number(digits ?? 0) <= MAX_GENERATION ? Number(digits ?? 0) : 0;
+}
+
+const START_OF_2020_MS = 1_577_836_800_000;
+/** Generations that are left for later recoveries. */
+const SPARE_GENERATIONS = 2 ** 24;
+
+/**
+ * The generation for a backup that was restored at this time: the seconds since 2020. No cluster recovers once a second,
+ * so it is above all that an earlier restore has led to. 0 for a time before that, or after 2087.
+ */
+export function generationAt(restoredAtMs: number): number {
+  const seconds = Math.floor((restoredAtMs - START_OF_2020_MS) / 1000);
+  return seconds > 0 && seconds <= MAX_GENERATION - SPARE_GENERATIONS ? seconds : 0;
 }
 
 /** The oldest generation from which only lossless recoveries lead to this one. `lossless`: the agreed setting. */

@@ -72,6 +72,8 @@ export const META = {
   registry: Buffer.from('registry'),
   /** In the default lane: the store's identity and its roster (roster-record.ts). */
   roster: Buffer.from('roster'),
+  /** In the default lane: when the store was restored from a backup (ms since 1970, decimal). */
+  restored: Buffer.from('restored'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };

@@ -119,6 +119,10 @@ export class LaneStores {
     return written(this.dir, laneFile(this.environment, '').meta.put(META.registry, Buffer.from(JSON.stringify(copy))));
   }
 
+  noteRestored(atMs: number): Promise<void> {
+    return written(this.dir, laneFile(this.environment, '').meta.put(META.restored, Buffer.from(String(atMs))));
+  }
+
   /** The bytes of the pages in use. The file is larger by the pages that wait to be used again. */
   usedBytes(): number {
     return usedBytes(this.environment);

@@ -54,6 +54,8 @@ export interface StoreFolder {
   readonly registry: RegistryCopy | undefined;
   /** Its record of the roster, in a cluster with automatic recovery. */
   readonly roster: string | undefined;
+  /** When it was restored from a backup, if it was. */
+  readonly restoredAtMs?: number | undefined;
   chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
   close(): Promise<void>;
 }
@@ -69,6 +71,7 @@ export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
   let roster: string | undefined;
+  let restoredAtMs: number | undefined;
   const closers: (() => Promise<void>)[] = [];
   const close = async (): Promise<void> => void (await Promise.all(closers.map((closer) => closer())));
   try {
@@ -83,6 +86,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       closers.push(() => environment.root.close());
       registry = readRegistryCopy(laneFile(environment, ''));
       roster = readRosterRecord(laneFile(environment, ''), dir)?.text;
+      restoredAtMs = Number(laneFile(environment, '').meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
         const [file, other] = [laneFile(environment, lane), chains.get(lane)];
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
@@ -100,7 +104,7 @@ export function openStoreFolder(dir: string): StoreFolder {
     const afterRead = (bytes: number): void => void (resident.isDueAfter(bytes) && chain!.environment.mapAgain());
     return chain && reader(chain.file, dir, chain.about, afterRead);
   };
-  return { lanes: [...chains.keys()], registry, roster, chainOf, close };
+  return { lanes: [...chains.keys()], registry, roster, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */

@@ -46,6 +46,7 @@ export async function restoreStore(dir: string, chains: RestoredChain[], registr
       const resident = new ResidentPages();
       for (const chain of chains) await fill(stores, chain, resident);
       if (registry) await stores.keepRegistry(registry);
+      await stores.noteRestored(Date.now());
     } finally {
       await stores.close();
     }

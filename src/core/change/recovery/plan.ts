@@ -3,7 +3,7 @@
 // the doubts. Pure: evidence in, plan out. Invariant: every dropped block that a node or store showed is named. Without
 // doubts, the plan explains everything that was shown.
 import { levelOf } from '../../format/level.js';
-import { familyOf, generationOf } from '../../format/generation.js';
+import { familyOf, generationAt, generationOf } from '../../format/generation.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../protocol/quorum.js';
 import {
@@ -93,6 +93,8 @@ export interface Evidence {
   roster?: RosterEvidence | undefined;
   /** The operator says that fences up to this one may have been given out. */
   fenceAbove?: bigint | undefined;
+  /** When the newest of the given stores that come from a backup was restored. */
+  restoredAtMs?: number;
   /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
   emptyChain?: { cluster: string; genesis: Hash; settings: AgreedSettings | undefined } | undefined;
 }
@@ -156,7 +158,7 @@ type Chosen = Pick<RecoveryPlan, 'chain' | 'source' | 'emptyChain'>;
 type Shown = NodeEvidence & { view: NodeView };
 
 /** What the evidence says about one cluster. */
-interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove' | 'roster'> {
+interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove' | 'roster' | 'restoredAtMs'> {
   /** Its name as it is known so far: of any generation, '' when nobody knows it. */
   cluster: string;
   quorum: number;
@@ -445,7 +447,10 @@ function lastGeneration({ cluster, newest, stores }: Scene): number {
 }
 
 function nextGeneration(scene: Scene): string {
-  const { cluster, roster, ours } = scene;
+  const { cluster, roster, ours, newest, restoredAtMs = 0 } = scene;
+  // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
+  const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
+  if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
   const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
   const skipped = isRestored ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
   return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;

@@ -92,7 +92,9 @@ export async function withProbe<T>(
       reported,
       retention: options.vouched?.retention,
     });
-    const decision = decideRecovery({ ...evidence, oldGone, fenceAbove, emptyChain, announcedOn, roster }, now);
+    const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
+    const known = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs };
+    const decision = decideRecovery({ ...evidence, ...known }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

@@ -25,6 +25,7 @@ export interface FolderAtHand {
   registry: RegistryCopy | undefined;
   /** Its record of the roster (format/roster.ts). */
   roster?: string | undefined;
+  restoredAtMs?: number | undefined;
 }
 
 export interface WitnessOptions {
