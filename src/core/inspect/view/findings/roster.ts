@@ -65,7 +65,9 @@ export function rosterFindings(facts: Facts, { roster: seen }: SummarizeOptions)
 }
 
 function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {
-  const start = advice(`start ${seat.name} on ${seat.host} with its store ${seat.dir}`);
+  const start = advice(
+    `start ${seat.name} on ${seat.host} with its store ${seat.dir}; if that was emptied or restored, it is lost`,
+  );
   if (isReplaced(seat, seen))
     return [advice(`${seat.name} runs with another store: an emptied, copied or restored one`)];
   return known(options.startSequencers?.(seat.name), start);
