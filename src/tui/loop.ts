@@ -7,7 +7,7 @@ import { Poller, type PollOptions } from './poll.js';
 import type { WatchState } from './model-state.js';
 import type { Size } from './size.js';
 
-export interface WatchedLane extends Pick<PollOptions, 'rediscover' | 'identified' | 'fixed' | 'still'> {
+export interface WatchedLane extends Pick<PollOptions, 'rediscover' | 'identified' | 'still'> {
   title: string;
   nodes: readonly NodePort[];
   limitMs: number;

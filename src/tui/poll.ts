@@ -21,8 +21,6 @@ export interface PollOptions {
   rediscover?: () => Promise<readonly NodePort[] | null>;
   /** The nodes' cluster is known already. */
   identified?: boolean;
-  /** The operator named the cluster: a later generation is not followed. */
-  fixed?: boolean;
   limitMs: number;
   /** The nodes are files: no load to limit, and time does not advance. */
   still?: boolean;
@@ -266,7 +264,7 @@ export class Poller {
   /** `seq cluster recover` gave the cluster a later generation: for the old name, all its nodes are foreign. */
   private laterGeneration(): string {
     const { view } = this.options.state().data;
-    if (view === null || this.options.fixed === true) return '';
+    if (view === null) return '';
     if (view.cluster !== '') this.cluster = view.cluster;
     const shown = view.nodes.filter(
       ({ state, cluster }) =>

@@ -19,7 +19,6 @@ interface SessionLane {
   nodes: readonly NodePort[];
   rediscover?: PollOptions['rediscover'];
   identified?: boolean;
-  fixed?: boolean;
   summarize: Judging;
 }
 
@@ -132,13 +131,12 @@ class Session {
     const budget = new Budget();
     const besideMs = BESIDE_MS * (lanes.length - 1);
     return lanes.map(
-      ({ nodes, rediscover, identified, fixed }, lane) =>
+      ({ nodes, rediscover, identified }, lane) =>
         new Poller({
           nodes,
           still,
           rediscover,
           identified,
-          fixed,
           limitMs,
           clock,
           budget,

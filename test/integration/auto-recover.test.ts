@@ -1,16 +1,18 @@
 // Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
+import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/live-sequencers.js';
 import { allOnRoster, cutPower, LaneLoad, powerCuts, powerOn } from '../support/power-cuts.js';
 import { schemaProblems } from '../support/schemas.js';
-import { newHome, runSeq } from '../support/spawn-seq.js';
+import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const AUTO = { autoRecover: true, eager: true, ttlMs: 1500, blockTimeMs: 300 };
 const LONG_MS = 300_000;
 const home = newHome();
+const followers: ChildProcess[] = [];
 
 async function seq(lab: Lab, ...args: string[]) {
   const nodes = args.includes('-c') ? [] : lab.nodeFlags.flatMap((node) => ['--node', node]);
@@ -25,6 +27,21 @@ const statusWith = (lab: Lab, reason: RegExp) =>
     return reason.test(JSON.stringify(data?.findings)) ? data : undefined;
   });
 
+/** A command that runs until the test has ended. */
+function following(...args: string[]): { output: string } {
+  const shown = { output: '' };
+  const all = [bin, ...args, '--follow', '--node-timeout', '2s', '-o', 'ndjson'];
+  const child = spawn(process.execPath, all, { env: environment(home), stdio: ['ignore', 'pipe', 'pipe'] });
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (shown.output += text));
+  followers.push(child);
+  return shown;
+}
+
+const shows = (shown: { output: string }, text: RegExp) =>
+  until(`an output with ${text}`, async () => text.test(shown.output) || undefined);
+
+afterEach(() => followers.splice(0).forEach((child) => child.kill('SIGKILL')));
+
 test.each([
   { persist: 'none', lanes: 3 },
   { persist: 'always', lanes: undefined },
@@ -38,7 +55,7 @@ test.each([
 );
 
 test(
-  'turned on later; a node is late; a hold and a context → the hold stands, the context crosses, the node is taken back',
+  'turned on later; a node is late; a hold and a context → the hold stands, context and tail cross, the node is taken back',
   () =>
     withLab({ ...AUTO, autoRecover: false, persist: 'everysec' }, async (lab) => {
       await lab.waitForLeader();
@@ -46,6 +63,9 @@ test(
       const { cluster } = (await seq(lab, 'status')).data;
       const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
       await runSeq(home, ['context', 'set', 'pinned', ...nodes, '--cluster', cluster]);
+      const tail = following('stream', 'tail', '-c', 'pinned', '--from', '1');
+      const events = following('events', '-c', 'pinned');
+      await Promise.all([shows(tail, /"height"/), shows(events, /\n/)]);
       await seq(lab, 'hold', '--for', '1h', '--reason', 'maintenance');
       await cutPower(lab);
       for (const name of ['r1', 'r2']) lab.removeData(name);
@@ -57,6 +77,11 @@ test(
       // The late node has kept the hold in its file, and could not be told of the first resume.
       await seq(lab, 'resume');
       expect((await seq(lab, 'wait', '--for', 'healthy', '--timeout', '1m', '-c', 'pinned')).error).toBeNull();
+      const heights = () => [...tail.output.matchAll(/"height":"(\d+)"/g)].map(([, height]) => Number(height));
+      const head = Number((await seq(lab, 'status')).data.committed.height);
+      await until('the tail to go on', async () => heights().length > head || undefined);
+      expect(heights()).toEqual(heights().map((_, at) => at + 1));
+      await shows(events, /the cluster was recovered: following/);
 
       expect((await seq(lab, 'cluster', 'set', '--auto-recover', 'off', '--yes')).error).toBeNull();
       await cutPower(lab);
@@ -73,6 +98,8 @@ test(
       const load = new LaneLoad(lab);
       await Promise.all([load.goesOn(), allOnRoster(lab)]);
       const store = lab.dataDirectory('seq-b');
+      const tail = following('stream', 'tail', ...lab.nodeFlags.flatMap((node) => ['--node', node]));
+      await shows(tail, /"height"/);
       await cutPower(lab);
       await powerOn(lab, ['seq-b']);
       const waiting = await statusWith(lab, /the recovery waits for store \w+ of seq-b/);
@@ -109,6 +136,7 @@ test(
       await lab.waitForLeader();
       await expect(load.goesOn()).rejects.toMatchObject({ code: 'WRONG_CLUSTER' });
       load.stop();
+      await shows(tail, /waiting: .*another cluster/);
     }),
   LONG_MS,
 );

@@ -179,7 +179,9 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     const isHealthy = LANES.every((lane) => {
       const there = at.lanes.get(lane);
       if (there === undefined || !begins(there.chain, acknowledged.get(lane)!)) return false;
-      return stores.every(({ own }) => own.round <= there.generation && !shipped.isGivenUp(own.roster, lane, there.generation));
+      return stores.every(
+        ({ own }) => own.round <= there.generation && !shipped.isGivenUp(own.roster, lane, there.generation),
+      );
     });
     if (!isHealthy) return;
     if (prng.chance(0.7)) at.posts = [];

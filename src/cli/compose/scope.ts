@@ -4,12 +4,10 @@ import { seq } from '../../core/base/steps.js';
 import type { Judgement } from '../../core/base/verdicts.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
-import { continues } from '../../core/format/generation.js';
-import { commonCluster } from '../../core/inspect/view/cluster-name.js';
-import { newest } from '../../core/protocol/configuration.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import type { Cluster } from './open-cluster.js';
 import type { Fleet, Listing } from './listed-lanes.js';
+import { showsLosslessRecovery } from './recovered.js';
 import { askOptions } from './target.js';
 
 export interface OtherLanes extends Outside {
@@ -54,12 +52,10 @@ export class Scope {
 
   /** The nodes have gone on to a later generation, and the cluster has to be opened again under that name. */
   async wasRecoveredWithoutLoss(): Promise<boolean> {
-    const { identity, nodes, nodeTimeoutMs, configuration } = this.cluster;
-    if (configuration !== null && !configuration.settings.autoRecover) return false;
-    const replies = await tellAll(nodes, (node) => node.call({ script: 'inspect', brief: true }, nodeTimeoutMs));
-    const cluster = commonCluster(replies);
-    const shown = newest(...replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : '')));
-    return cluster !== identity.cluster && continues({ cluster, lossless: shown?.settings.lossless }, identity.cluster);
+    const { configuration } = this.cluster;
+    return (
+      (configuration === null || configuration.settings.autoRecover === true) && showsLosslessRecovery(this.cluster)
+    );
   }
 
   /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */

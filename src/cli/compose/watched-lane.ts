@@ -2,6 +2,8 @@
 // generation have changed.
 import type { NodePort } from '../../core/base/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
+import { generationOf } from '../../core/format/generation.js';
+import { commonCluster } from '../../core/inspect/view/cluster-name.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { aimAt } from './aim.js';
@@ -15,7 +17,6 @@ export interface WatchedLane {
   /** Opens the nodes anew. Null while it is not known whose they are, or less is known than before. */
   rediscover: (() => Promise<NodePort[] | null>) | undefined;
   identified: boolean;
-  fixed: boolean;
   summarize: SummarizeOptions & { aim: Aim };
 }
 
@@ -35,8 +36,6 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
     nodes: everyNamed(cluster),
     rediscover: reopening && rediscovery(cluster, reopening),
     identified: identity.cluster !== '',
-    // A name that the settings fix is the operator's own: the watch does not go on to another generation by itself.
-    fixed: settings.cluster !== '',
     summarize: {
       expectedCluster: settings.cluster,
       lane: settings.lane,
@@ -52,7 +51,9 @@ function rediscovery(first: Cluster, { surroundings, onClose, signal }: Reopenin
   return async () => {
     const cluster = await openCluster(await surroundings(first.settings.lane), { signal });
     const { identity, configuration } = cluster;
-    if (identity.cluster === '' || (configuration === null && present.configuration !== null)) {
+    // A name that the settings fix follows only a lossless recovery. After another one it is not that of the nodes.
+    const isLeft = generationOf(commonCluster([...cluster.views.values()])) > generationOf(identity.cluster);
+    if (identity.cluster === '' || isLeft || (configuration === null && present.configuration !== null)) {
       await cluster.close();
       return null;
     }

@@ -6,6 +6,7 @@
 import { idBelow } from '../format/block.js';
 import { pause } from '../nodes/pause.js';
 import { compareVersions, type Configuration } from '../protocol/configuration.js';
+import { quorumOf } from '../protocol/quorum.js';
 import { enoughCopies, shownBy, type Enough, type Shown } from '../protocol/copies.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
 import type { Entry, Epoch, Hash, Height } from '../protocol/types.js';
@@ -22,6 +23,8 @@ interface NodeTail {
   /** Newest copy by height. Heights below `next` are dropped. */
   copies: Map<Height, Entry>;
   admitted: boolean;
+  /** It is of another cluster or generation. */
+  foreign: boolean;
   /** The memory and the connection that were seen at the last `inspect`. */
   incarnation: string;
   generation: number;
@@ -42,7 +45,7 @@ export interface Followed {
 
 /**
  * Yields blocks from `next` on. It returns its position in four cases: the nodes are further than the tails can prove,
- * other nodes are members now, `to` was reached, or it was aborted.
+ * other nodes are members now or a quorum is foreign, `to` was reached, or it was aborted.
  */
 export async function* followHead(
   context: TailContext,
@@ -72,7 +75,7 @@ export async function* followHead(
 /** The tails of all nodes, and how far the reader is. */
 class Tails {
   next: Height;
-  /** Other nodes are members now. */
+  /** Other nodes are members now, or the nodes have gone on to another generation. */
   moved = false;
   private parent: Hash | null;
   private configuration: Configuration | null;
@@ -91,6 +94,7 @@ class Tails {
       port,
       copies: new Map(),
       admitted: false,
+      foreign: false,
       incarnation: '',
       generation: -1,
       shown: null,
@@ -184,6 +188,11 @@ class Tails {
     const reply = await bounded(tail.port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock);
     const view = reply.outcome === 'accepted' && reply.value.admission === 'admitted' ? reply.value : null;
     tail.admitted = view !== null;
+    tail.foreign = reply.outcome === 'accepted' && reply.value.admission === 'foreign';
+    if (this.tails.filter(({ foreign }) => foreign).length >= quorumOf(this.context.configured)) {
+      this.moved = true;
+      this.wake();
+    }
     if (view === null || view.incarnation !== tail.incarnation) {
       tail.copies.clear();
       tail.afterId = idBelow(this.next);

@@ -25,6 +25,8 @@ export interface TailOptions extends Omit<TailContext, 'configured' | 'configura
   follow?: boolean;
   /** Opens a node that became a member while the stream is read. Absent: it is not read. */
   open?: TailNodes['open'];
+  /** Asked while following waits. After a lossless recovery it returns the nodes, opened for their new generation. */
+  recovered?: () => Promise<Reopened | null>;
   /** Called once for each reason while following waits for a quorum. */
   onWait?: (reason: string) => void;
   /** Called only when the range starts below what the nodes retain. */
@@ -105,16 +107,29 @@ export async function* tailBlocks(options: TailOptions): AsyncGenerator<Committe
       ({ next, parent } = reached);
       if (next > end || signal?.aborted) return;
       await members.take(reached.configuration);
-      probe = await probePatiently(options, members);
+      const waited = await probePatiently(options, members);
+      if (!('view' in waited)) return yield* goOn({ ...options, ...waited }, next, parent);
+      probe = waited;
     } else {
       // The range was trimmed under the reader, or nodes went away. Probe again. Without progress, end with a reason.
       fruitless = next === before ? fruitless + 1 : 0;
       if (fruitless > (options.follow ? FRUITLESS_PROBES : 2)) throw unreadable(next, probe.view);
-      probe = options.follow ? await probePatiently(options, members) : await probeOrThrow(options, members);
+      const waited = await (options.follow ? probePatiently : probeOrThrow)(options, members);
+      if (!('view' in waited)) return yield* goOn({ ...options, ...waited }, next, parent);
+      probe = waited;
       if (next === before) await pause(options.clock, RETRY_MS, signal);
     }
   }
 }
+
+/** In a new generation. The nodes may have shown a block that no store had, so the last one is checked like a cursor. */
+async function* goOn(options: TailOptions, next: Height, parent: Hash | null): AsyncGenerator<CommittedBlock> {
+  if (parent === null) return yield* tailBlocks({ ...options, from: next });
+  for await (const block of tailFromCursor({ height: next - 1, index: 0, hash: parent }, options))
+    if (block.height >= next) yield block;
+}
+
+type Reopened = Pick<TailOptions, 'nodes' | 'open'>;
 
 interface ProbeResult {
   view: ClusterView;
@@ -144,14 +159,17 @@ async function probeOrThrow(options: TailOptions, members: TailNodes): Promise<P
 }
 
 /** While following, a lost quorum means waiting: without a quorum, nothing new can be committed. */
-async function probePatiently(options: TailOptions, members: TailNodes): Promise<ProbeResult> {
+async function probePatiently(options: TailOptions, first: TailNodes): Promise<ProbeResult | Reopened> {
   let said = '';
-  for (;;) {
+  for (let members = first; ;) {
     try {
-      return await probeOrThrow(options, members);
+      const probe = await probeOrThrow(options, members);
+      return members === first ? probe : { nodes: members.nodes, open: members.open };
     } catch (error) {
       if (!(error instanceof SeqError) || !error.retryable || options.signal?.aborted) throw error;
-      if (error.message !== said) options.onWait?.(error.message);
+      const reopened = await options.recovered?.();
+      if (reopened) members = new TailNodes(reopened.nodes, reopened.open);
+      else if (error.message !== said) options.onWait?.(error.message);
       said = error.message;
       await pause(options.clock, RETRY_MS, options.signal);
     }

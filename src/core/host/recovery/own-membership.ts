@@ -43,7 +43,12 @@ export class OwnMembership {
   async learn(seen: Posts, more: Partial<Roster>, round: number): Promise<boolean> {
     const before = this.synced;
     const roster = merged(merged(before.roster, seen.roster), more);
-    let next: Membership = { ...before, roster, joined: isMember(before, roster), round: Math.max(before.round, round) };
+    let next: Membership = {
+      ...before,
+      roster,
+      joined: isMember(before, roster),
+      round: Math.max(before.round, round),
+    };
     if (roster.gone.has(next.id)) next = this.newcomer(next);
     else if (!next.joined && seen.trouble === '') next.joined = hasJoined(next, seen.posts, seen.founding);
     if (roster === before.roster && (['id', 'joined', 'round'] as const).every((key) => next[key] === before[key]))
