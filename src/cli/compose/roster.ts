@@ -118,7 +118,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
     const joined = membersIn(seen).map(({ id }) => seen.roster.stores.get(id)?.name);
     const running = await runningSequencers(at);
     const awaited = running.filter((name) => !joined.includes(name));
-    // A store that had automatic recovery before knows stores of that time. One that has not posted yet may be among them.
+    // A store that was on a roster before brings the stores of that time. Some of them run, and will post soon.
     const posting = seen.posts.flatMap(({ id, isLive }) => (isLive && seen.roster.stores.get(id)?.name) || []);
     const isGone = (name: string): boolean => isFirst && (!running.includes(name) || posting.includes(name));
     const former = absentStores(seen).flatMap(({ id, name }) => (isGone(name) ? id : []));

@@ -36,7 +36,7 @@ const START_OF_2020_MS = 1_577_836_800_000;
 const SPARE_GENERATIONS = 2 ** 24;
 
 /**
- * The generation for a backup that was restored at this time: the seconds since 2020. No cluster recovers once a second,
+ * The generation for a backup that was restored at this time: the seconds since 2020. Recoveries are far rarer,
  * so it is above all that an earlier restore has led to. 0 for a time before that, or after 2087.
  */
 export function generationAt(restoredAtMs: number): number {

@@ -122,7 +122,7 @@ export async function* tailBlocks(options: TailOptions): AsyncGenerator<Committe
   }
 }
 
-/** In a new generation. The nodes may have shown a block that no store had, so the last one is checked like a cursor. */
+/** In a new generation. No store may have had the last block that was shown, so it is checked like a cursor. */
 async function* goOn(options: TailOptions, next: Height, parent: Hash | null): AsyncGenerator<CommittedBlock> {
   if (parent === null) return yield* tailBlocks({ ...options, from: next });
   for await (const block of tailFromCursor({ height: next - 1, index: 0, hash: parent }, options))
