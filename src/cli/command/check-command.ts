@@ -16,6 +16,10 @@ import { checkResult, nagiosFailure } from '../present/cluster/check.js';
 import type { Result } from '../present/result.js';
 import { onlyDefaultLane, type Scope } from '../compose/scope.js';
 
+export const CHECK_DESCRIPTION =
+  "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
+  'prometheus text for a collector.';
+
 export const CHECK_FLAGS = {
   ...READ_FLAGS,
   ...FUEL_FLAGS,

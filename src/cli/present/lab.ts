@@ -48,15 +48,9 @@ export function nextForLab(rows: readonly ProcessRow[]): NextStep[] {
     : nextForProcesses(rows);
 }
 
-export function actResult(
-  did: string,
-  already: string,
-  act: ActResult,
-  next: readonly NextStep[],
-  more: Record<string, unknown> = {},
-): Result {
+export function actResult(did: string, already: string, act: ActResult, next: readonly NextStep[]): Result {
   return {
-    data: { ...act, ...more },
+    data: act,
     text: act.changed ? `${did} ${act.name} (pid ${act.pid})` : `${act.name} is ${already} (pid ${act.pid})`,
     next,
   };

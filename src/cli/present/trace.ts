@@ -1,9 +1,10 @@
 // What `seq trace` shows: where the item is, and what happened to it, in the order of time.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
-import type { ItemTrace, TraceStep, WantedItem, Witness } from '../../core/inspect/report/trace.js';
+import type { ItemTrace, TraceStep, Witness } from '../../core/inspect/report/trace.js';
 import type { Result } from './result.js';
 import { isoTime } from './text.js';
+import type { WantedItem } from '../../core/format/trace.js';
 
 /** A difference of clocks that is worth a warning: the order of the steps may be wrong by that much. */
 const CLOCK_WARNING_MS = 50;

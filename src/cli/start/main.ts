@@ -19,6 +19,7 @@ import { envelope } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';
 import { terminalWrap } from '../support/terminal-wrap.js';
 import { suggest } from '../support/suggest.js';
+import { takesColour } from '../command/terminal.js';
 
 export interface Launch {
   argv: string[];
@@ -157,11 +158,7 @@ async function report(thrown: unknown, argv: string[]): Promise<void> {
   process.exitCode = error.exit;
   const format = askedFormat(argv, process.env);
   if (format === null) {
-    const colour =
-      Boolean(process.stderr.isTTY) &&
-      !process.env['NO_COLOR'] &&
-      process.env['TERM'] !== 'dumb' &&
-      !argv.includes('--no-color');
+    const colour = takesColour(process.env, process.stderr) && !argv.includes('--no-color');
     writeErr(renderError(error, colour, await terminalWrap(process.stderr)));
   } else {
     const document = envelope(

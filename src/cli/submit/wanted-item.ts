@@ -2,8 +2,7 @@
 import { blank, seq } from '../../core/base/steps.js';
 import { keyProblem } from '../../core/format/items.js';
 import { usageError } from '../support/failure.js';
-
-type WantedItem = { key: string } | { height: number; index: number };
+import type { WantedItem } from '../../core/format/trace.js';
 
 /** Throws a usage error unless the item is named in exactly one way. */
 export function wantedItem(key: string | undefined, height: number | undefined, index = 0): WantedItem {

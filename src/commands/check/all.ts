@@ -1,6 +1,7 @@
 import {
-  CheckCommand,
+  CHECK_DESCRIPTION,
   CHECK_FLAGS,
+  CheckCommand,
   DEPTH_FLAGS,
   LAG_FLAGS,
   MARGIN_FLAGS,
@@ -9,9 +10,7 @@ import {
 
 export default class CheckAll extends CheckCommand {
   static override summary = 'Run all checks; the worst result decides';
-  static override description =
-    "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
-    'prometheus text for a collector.';
+  static override description = CHECK_DESCRIPTION;
   static override examples = [
     '<%= config.bin %> check all -o nagios',
     '<%= config.bin %> check all -o json --timeout 3s',

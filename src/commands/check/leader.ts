@@ -1,10 +1,8 @@
-import { CheckCommand, CHECK_FLAGS } from '../../cli/command/check-command.js';
+import { CHECK_DESCRIPTION, CHECK_FLAGS, CheckCommand } from '../../cli/command/check-command.js';
 
 export default class CheckLeader extends CheckCommand {
   static override summary = 'Check that one sequencer leads and can produce blocks';
-  static override description =
-    "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
-    'prometheus text for a collector.';
+  static override description = CHECK_DESCRIPTION;
   static override examples = [
     '<%= config.bin %> check leader -o nagios',
     '<%= config.bin %> check leader -o json --timeout 3s',

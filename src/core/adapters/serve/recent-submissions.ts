@@ -2,6 +2,7 @@
 // oldest records are dropped, so that memory stays bounded.
 import type { Item, SubmitOutcome } from '../../base/ports.js';
 import { failureFrom, failureOf } from './envelope.js';
+import type { SubmittedItem } from '../../format/trace.js';
 
 /** A record holds the keys of its items, and a key has at most 256 bytes. */
 const MOST_ITEMS = 16_384;
@@ -23,16 +24,6 @@ interface Submission {
   outcomes: readonly SubmitOutcome[] | null;
   /** The code of the error that answered the whole request. '' for none. */
   error: string;
-}
-
-/** One item of a submission. */
-export interface SubmittedItem {
-  receivedMs: number;
-  from: 'client' | 'sequencer';
-  forwardedTo: string | null;
-  answeredMs: number | null;
-  /** `committed`, `duplicate`, `forwarded` (the leader's answer), or the code of the error. null: it waits. */
-  answer: string | null;
 }
 
 export class RecentSubmissions {

@@ -3,37 +3,17 @@
 // knows is an answer, not an error. All times are ms since 1970 by this process' clock, which `nowMs` shows.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { decodeBlockData, keyProblem } from '../../format/items.js';
-import type { BlockTimes, SequencerApi } from '../../base/ports.js';
+import type { SequencerApi } from '../../base/ports.js';
 import { malformed } from './envelope.js';
 import { heightOf } from './read-routes.js';
-import type { RecentSubmissions, SubmittedItem } from './recent-submissions.js';
+import type { RecentSubmissions } from './recent-submissions.js';
+import type { TraceAnswer, WantedItem } from '../../format/trace.js';
 
 interface TraceRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
   prefix: string;
   recent: RecentSubmissions;
 }
-
-interface TraceAnswer {
-  id: string;
-  lane: string;
-  /** Only a leader is sure to have every block that is committed. */
-  role: string;
-  nowMs: number;
-  /** Submissions to this port before this time are forgotten. null: none came. */
-  rememberedSinceMs: number | null;
-  key: string | null;
-  /** Where it is in the chain, as far as this store knows. */
-  item: { height: number; index: number } | null;
-  /** What this store remembers of the key is damaged, and is being repaired. */
-  damaged: boolean;
-  /** `items`: how many the block holds. null: its data has no format that this version knows. */
-  block: { height: number; hash: string; epoch: number; timestamp: number; items: number | null } | null;
-  times: Pick<BlockTimes, 'proposedMs' | 'committedMs' | 'syncedMs'> | null;
-  submissions: SubmittedItem[];
-}
-
-type Wanted = { key: string } | { height: number; index: number };
 
 export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent }: TraceRouteOptions): void {
   app.get<{ Querystring: Record<string, string> }>(`${prefix}/trace`, async (request): Promise<TraceAnswer> => {
@@ -50,7 +30,7 @@ export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent }: Trac
   });
 }
 
-function wantedOf({ key, height, index = '0' }: Record<string, string>): Wanted {
+function wantedOf({ key, height, index = '0' }: Record<string, string>): WantedItem {
   if ((key === undefined) === (height === undefined))
     throw malformed('exactly one of key and height is needed', 'an item is known by its key or by its position');
   if (height !== undefined) {
@@ -64,7 +44,7 @@ function wantedOf({ key, height, index = '0' }: Record<string, string>): Wanted 
 
 function trace(
   api: SequencerApi,
-  wanted: Wanted,
+  wanted: WantedItem,
   recent: RecentSubmissions,
 ): Omit<TraceAnswer, 'id' | 'lane' | 'role' | 'nowMs' | 'rememberedSinceMs'> {
   const receipt = 'key' in wanted ? api.receipt(wanted.key) : undefined;

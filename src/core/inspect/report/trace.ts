@@ -4,8 +4,7 @@
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
-
-export type WantedItem = { key: string } | { height: number; index: number };
+import type { TraceAnswer, WantedItem } from '../../format/trace.js';
 
 export interface TraceOptions {
   /** Addresses of sequencers. One sequencer may have several. */
@@ -51,27 +50,6 @@ export interface ItemTrace {
   silent: { url: string; why: string }[];
 }
 
-/** The answer of a sequencer, as far as this version needs it. */
-interface Told {
-  id: string;
-  lane: string;
-  role: string;
-  nowMs: number;
-  rememberedSinceMs: number | null;
-  key: string | null;
-  item: { height: number; index: number } | null;
-  damaged: boolean;
-  block: { height: number; hash: string; epoch: number; timestamp: number; items: number | null } | null;
-  times: { proposedMs: number | null; committedMs: number | null; syncedMs: number | null } | null;
-  submissions: {
-    receivedMs: number;
-    from: 'client' | 'sequencer';
-    forwardedTo: string | null;
-    answeredMs: number | null;
-    answer: string | null;
-  }[];
-}
-
 const MAX_ANSWER_BYTES = 64 * 1024;
 /** Steps with the same timestamp are sorted in this causal order. */
 const ORDER: TraceStep['what'][] = ['received', 'forwarded', 'proposed', 'committed', 'synced', 'answered'];
@@ -104,7 +82,7 @@ export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
 
 interface Heard {
   url: string;
-  told: Told;
+  told: TraceAnswer;
   aheadMs: number;
   errorMs: number;
 }
@@ -138,8 +116,8 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   return { url, told: said, aheadMs, errorMs };
 }
 
-function isTold(said: unknown): said is Told {
-  const { id, lane, nowMs, submissions } = (said ?? {}) as Partial<Told>;
+function isTold(said: unknown): said is TraceAnswer {
+  const { id, lane, nowMs, submissions } = (said ?? {}) as Partial<TraceAnswer>;
   return typeof id === 'string' && typeof lane === 'string' && typeof nowMs === 'number' && Array.isArray(submissions);
 }
 
