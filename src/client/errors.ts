@@ -2,7 +2,7 @@
 // flags; here the same codes get advice that a program can follow.
 import { advice } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
@@ -57,7 +57,6 @@ export function forPrograms(why: string): string {
 export function usage(message: string, next: string): SeqError {
   return new SeqError({
     code: 'USAGE',
-    exit: EXIT.usage,
     message,
     why: 'the client was called with a value that it cannot use',
     changed: 'nothing',

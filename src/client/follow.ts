@@ -154,7 +154,6 @@ function sourceOf(
 function aboveHead({ seen, after }: Range, head: Height): SeqError {
   return new SeqError({
     code: 'NO_BLOCK',
-    exit: EXIT.notFound,
     message: `${seen > 0 ? `after names block ${seen}` : `from is ${after.height + 1}`}, and the head is at ${head}`,
     why: 'the position may be one of another cluster or lane, or one that a recovery has left out',
     changed: 'nothing',

@@ -1,5 +1,5 @@
 // The confirmed head: asks the leader, and waits for one. Calls that wait share one request.
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../core/base/http-answer.js';
 import { httpCall } from '../core/base/http-call.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
@@ -151,7 +151,6 @@ async function askHead(
 function notConfirmed(giveUpMs: number, why: string): SeqError {
   return new SeqError({
     code: 'NOT_CONFIRMED',
-    exit: EXIT.tryAgain,
     message: `the committed head could not be confirmed for ${giveUpMs} ms`,
     why,
     changed: 'nothing',
@@ -163,7 +162,6 @@ function notConfirmed(giveUpMs: number, why: string): SeqError {
 function interrupted(reason: unknown): SeqError {
   return new SeqError({
     code: 'INTERRUPTED',
-    exit: EXIT.sigint,
     message: 'the call was ended before the head was confirmed',
     why: reason instanceof Error ? reason.message : 'the caller asked for it',
     cause: reason,

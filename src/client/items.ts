@@ -2,7 +2,7 @@
 import { advice } from '../core/base/steps.js';
 import { cursorText } from '../core/format/cursor.js';
 import { decodeBlockData, itemDigest } from '../core/format/items.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import { blockOf } from './arguments.js';
 import type { ChainItem } from './types.js';
@@ -14,7 +14,6 @@ export function itemsOf(block: CommittedBlock): ChainItem[] {
   if (content.format === 'malformed')
     throw new SeqError({
       code: 'BLOCK_UNREADABLE',
-      exit: EXIT.data,
       message: `the data of block ${height} cannot be cut into items`,
       why: content.why,
       changed: 'nothing',

@@ -1,6 +1,6 @@
 // Retries a call after a jittered pause that doubles, until the limit on time without progress is reached.
 import { backoffMs, jittered } from '../core/base/backoff.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { pause } from '../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
 
@@ -39,7 +39,6 @@ export class Patience {
 export function noSequencer(giveUpMs: number, why: string): SeqError {
   return new SeqError({
     code: 'NO_SEQUENCER',
-    exit: EXIT.noQuorum,
     message: `no sequencer could be used for ${giveUpMs} ms`,
     why,
     changed: 'nothing',

@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
 import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { masked } from '../core/adapters/log/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Result } from '../cli/present/result.js';
@@ -28,7 +28,6 @@ export default class Explain extends SeqCommand {
     if (found.length === 0) {
       throw new SeqError({
         code: 'UNKNOWN_CODE',
-        exit: EXIT.notFound,
         message: `nothing is known of '${masked(text)}'${near[0] ? `; did you mean ${near[0]}?` : ''}`,
         why: 'it is neither a code nor like the text of a message',
         changed: 'nothing',

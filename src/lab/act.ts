@@ -3,7 +3,7 @@
 // error 76, because it did not have the intended effect.
 import { rmSync } from 'node:fs';
 import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';
@@ -54,7 +54,6 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
     if (before === 'paused') {
       throw new SeqError({
         code: 'PROCESS_PAUSED',
-        exit: EXIT.precondition,
         message: `${name} is paused, not dead`,
         why: 'it was stopped with SIGSTOP',
         changed: 'nothing',
@@ -64,7 +63,6 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
     if (record.port === 0) {
       throw new SeqError({
         code: 'LAB_UNFINISHED',
-        exit: EXIT.precondition,
         message: `${name} never started`,
         why: 'an earlier `seq lab up` was broken off before it',
         changed: 'nothing',
@@ -140,7 +138,6 @@ function seen(record: ProcessRecord): ActResult {
 function alreadyDead(record: ProcessRecord): SeqError {
   return new SeqError({
     code: 'PROCESS_DEAD',
-    exit: EXIT.precondition,
     message: `${record.name} is not running`,
     why: record.identity === null ? 'it never started' : `process ${record.identity.pid} is gone`,
     changed: 'nothing',
@@ -151,7 +148,6 @@ function alreadyDead(record: ProcessRecord): SeqError {
 function notFound(message: string, names: string[]): SeqError {
   return new SeqError({
     code: 'NO_SUCH_PROCESS',
-    exit: EXIT.notFound,
     message,
     why: `there are: ${names.join(', ')}`,
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // picked before it is bound, so another lab's server may answer there. The server that answers states its pid, and only
 // the pid of our process counts.
 import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { getJson } from './http-get.js';
 import { pathsOf, type Place } from './plan.js';
 import { lastLines, waitUntil } from './processes.js';
@@ -29,7 +29,6 @@ export async function waitUntilAnswering(
     const { why, steps } = endOfLog(lastLines(pathsOf(directory, place.name).log, 10));
     throw new SeqError({
       code: 'PROCESS_ENDED',
-      exit: EXIT.noQuorum,
       message: `${place.name} ended while it was starting`,
       why,
       changed: 'nothing',

@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { blank, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { linesOf } from './compare.js';
 
 export interface DemoFile {
@@ -45,7 +45,6 @@ export function chooseDemoFile(named: string | undefined): DemoFile {
   if (first !== undefined) return first;
   throw new SeqError({
     code: 'NO_DEMO_FILE',
-    exit: EXIT.notFound,
     message: 'there is no text file to sequence',
     why: `none of these can be read: ${DEFAULTS.join(', ')}`,
     changed: 'nothing',
@@ -80,7 +79,6 @@ function tryRead(path: string): DemoFile | null {
 function unfit(path: string, why: string): SeqError {
   return new SeqError({
     code: 'UNFIT_DEMO_FILE',
-    exit: EXIT.data,
     message: `${path} cannot be used for the demo`,
     why,
     changed: 'nothing',

@@ -10,7 +10,7 @@ import { submitItems, type SubmitSummary } from '../core/submit/submit.js';
 import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
 import { tailBlocks } from '../core/read/tail.js';
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import type { NodePort } from '../core/base/ports.js';
 import { find, labKill, labStart } from './act.js';
 import { compareItems, type Comparison } from './compare.js';
@@ -249,7 +249,6 @@ export async function haveSuccessor(options: Pick<DemoOptions, 'directory' | 're
   if (state.phase !== 'committed') {
     throw new SeqError({
       code: 'LAB_UNFINISHED',
-      exit: EXIT.precondition,
       message: 'the lab is not up',
       why: 'an earlier `seq lab up` was broken off before the first commit',
       changed: 'nothing',
@@ -371,7 +370,6 @@ function refuseBroken(feed: Feed): void {
   if (feed.broken === null) return;
   throw new SeqError({
     code: 'FEED_BROKEN',
-    exit: EXIT.tryAgain,
     message: `the feed of committed blocks broke off: ${feed.broken}`,
     why: 'the sequencer that was watched ended or refused it',
     changed: 'some',
@@ -399,7 +397,6 @@ export function gate(): { opened: Promise<void>; open: () => void } {
 function noSuccessor(why: string, next: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
-    exit: EXIT.precondition,
     message: 'the demo kills the leader, and nobody could follow it',
     why,
     changed: 'nothing',
@@ -414,7 +411,6 @@ function noSuccessor(why: string, next: readonly NextStep[]): SeqError {
 function leadMoved(from: string, to: string): SeqError {
   return new SeqError({
     code: 'LEAD_MOVED',
-    exit: EXIT.tryAgain,
     message: `the lead went from ${from} to ${to} before anything was killed`,
     why: 'the machine is too busy for the lease, or somebody else acts on this lab',
     changed: 'some',

@@ -3,7 +3,7 @@
 // would connect to itself and read back its own bytes. And an outgoing connection could take the port meanwhile.
 import { createServer } from 'node:net';
 import { advice } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 
 const LOWEST = 17_000;
 const HIGHEST = 31_999;
@@ -20,7 +20,6 @@ export async function freePort(taken: ReadonlySet<number> = new Set()): Promise<
   }
   throw new SeqError({
     code: 'NO_FREE_PORT',
-    exit: EXIT.config,
     message: `no free loopback port between ${LOWEST} and ${HIGHEST} in ${ATTEMPTS} tries`,
     why: 'every port tried is in use',
     changed: 'nothing',

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { checkTiming, DEFAULT_TIMING } from '../core/base/config.js';
 import type { ProcessSpec } from './processes.js';
 import type { Persistence } from './redis-server.js';
@@ -168,7 +168,6 @@ function checkCount(what: 'nodes' | 'sequencers' | 'lanes', count: number, most:
   if (Number.isSafeInteger(count) && count >= 1 && count <= most) return;
   throw new SeqError({
     code: 'BAD_LAB_SIZE',
-    exit: EXIT.config,
     message: `--${what} ${count} is not possible: 1 to ${most}`,
     why: 'a lab is a handful of processes on one machine',
     changed: 'nothing',

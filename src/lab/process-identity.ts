@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { advice } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { bootId, statOf } from '../core/base/processes.js';
 
 /**
@@ -83,7 +83,6 @@ export function readWithPs(pid: number): Seen | null {
     if (typeof failure.status === 'number') return null;
     throw new SeqError({
       code: 'PS_MISSING',
-      exit: EXIT.config,
       message: 'cannot tell processes apart: there is no /proc, and `ps` did not run',
       why: failure.message,
       changed: 'nothing',

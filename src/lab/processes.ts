@@ -6,7 +6,7 @@ import { closeSync, fstatSync, mkdirSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { blank, program, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { signalIfOurs, startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
 
 export interface ProcessSpec {
@@ -73,7 +73,6 @@ export async function waitUntil<T>(
     if (performance.now() - startedAt >= options.timeoutMs) {
       throw new SeqError({
         code: 'WAIT_TIMED_OUT',
-        exit: EXIT.tryAgain,
         message: `waited ${options.timeoutMs} ms for ${options.what}`,
         why: 'it did not happen within the limit',
         changed: 'unknown',
@@ -107,7 +106,6 @@ export async function stopProcess(identity: ProcessIdentity, graceMs: number): P
   if (await waitUntilDead(identity, 5000)) return 'kill';
   throw new SeqError({
     code: 'STILL_RUNNING',
-    exit: EXIT.partial,
     message: `process ${identity.pid} is still there 5 s after SIGKILL`,
     why: 'it hangs inside the kernel (state D), most often on a disk',
     changed: 'some',
@@ -189,7 +187,6 @@ export async function waitForLog(
 function cannotStart(spec: ProcessSpec, why: string, cause?: unknown): SeqError {
   return new SeqError({
     code: 'CANNOT_START',
-    exit: EXIT.config,
     message: `could not start ${spec.name}: ${spec.command}`,
     why,
     changed: 'nothing',

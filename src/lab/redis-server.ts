@@ -5,7 +5,7 @@ import { accessSync, constants, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { advice } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 
 /** Which part of a node's data outlives the process. */
 export type Persistence = 'none' | 'everysec' | 'always';
@@ -92,7 +92,6 @@ function quote(path: string): string {
 function missing(why: string): SeqError {
   return new SeqError({
     code: 'REDIS_SERVER_MISSING',
-    exit: EXIT.config,
     message: 'there is no Redis server program on this machine',
     why,
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // stdout and stderr are kept whole up to 64 MiB. At the limit the child is ended with SIGKILL, with an error.
 import { spawn } from 'node:child_process';
 import { advice, program, shellLine } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { SELF } from './plan.js';
 
 export interface Ended {
@@ -70,7 +70,6 @@ export async function askSelf(args: readonly string[], options: SelfOptions): Pr
   } catch {
     throw new SeqError({
       code: 'COMMAND_FAILED',
-      exit: EXIT.bug,
       message: `seq ${args.join(' ')}: ended with ${code ?? signal} and no JSON`,
       why: stderr.trim().split('\n').slice(-3).join(' | ') || 'nothing on stderr',
       changed: 'unknown',
@@ -86,4 +85,4 @@ export async function askSelf(args: readonly string[], options: SelfOptions): Pr
 }
 
 /** An error as JSON has it: its steps are lines already. */
-type WrittenError = Omit<ConstructorParameters<typeof SeqError>[0], 'next'> & { next: string[]; advice?: string[] };
+type WrittenError = Pick<SeqError, 'code' | 'exit' | 'message' | 'why' | 'changed' | 'next'> & { advice?: string[] };

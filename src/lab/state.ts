@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { advice, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { USE_NEWER_RELEASE } from '../core/format/newer.js';
 import { makeFolder, stateHome } from '../core/base/home.js';
 import type { LabSettings, Place } from './plan.js';
@@ -71,7 +71,6 @@ export function readState(directory: string): LabState | null {
   if (typeof version === 'number' && version > 1)
     throw new SeqError({
       code: 'LAB_STATE_MALFORMED',
-      exit: EXIT.data,
       message: `${stateFile(directory)} has version ${version}, and this release reads version 1`,
       why: 'a newer seq has made this lab',
       changed: 'nothing',
@@ -79,7 +78,6 @@ export function readState(directory: string): LabState | null {
     });
   throw new SeqError({
     code: 'LAB_STATE_MALFORMED',
-    exit: EXIT.data,
     message: `${stateFile(directory)} is not the state of a lab of this version`,
     why: 'it was edited, or written by another version',
     changed: 'nothing',
@@ -93,7 +91,6 @@ export function openState(directory: string): LabState {
   if (state !== null) return state;
   throw new SeqError({
     code: 'NO_LAB',
-    exit: EXIT.notFound,
     message: 'there is no lab',
     why: `nothing in ${directory}`,
     changed: 'nothing',
@@ -199,7 +196,6 @@ function isIdentity(one: Partial<Record<keyof ProcessIdentity, unknown>> | null 
 function busy(holder: ProcessIdentity | null): SeqError {
   return new SeqError({
     code: 'LAB_BUSY',
-    exit: EXIT.tryAgain,
     message: 'another command is changing this lab',
     why: holder === null ? 'several at once want its lock' : `process ${holder.pid} holds its lock`,
     changed: 'nothing',

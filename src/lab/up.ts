@@ -4,7 +4,7 @@
 // somebody; it stays dead until `lab start`. A kept lab, and one of which nothing lives any more, is like one after a
 // power cut: all of it is started, and a recovery gives it a new generation before anything is written.
 import { advice, seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { makeFolder } from '../core/base/home.js';
 import { isPortTaken } from './answering.js';
 import { fleetLimitMs, waitForLeaders } from './fleet/leaders.js';
@@ -177,7 +177,6 @@ function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
     );
     throw new SeqError({
       code: 'LAB_DIFFERS',
-      exit: EXIT.precondition,
       message: `the lab that is ${there.kept ? 'kept' : 'up'} has other settings: ` + differences.join('; '),
       why: 'a lab keeps its settings until it is taken down; only sequencers can be added, and lanes to a lab of lanes',
       changed: 'nothing',
@@ -276,7 +275,6 @@ async function commitAbove(head: number, directory: string, state: LabState, sig
       const first = dead[0]!;
       throw new SeqError({
         code: 'LAB_NO_SEQUENCER',
-        exit: EXIT.noQuorum,
         message: `no sequencer is left that could commit a ${head === 0 ? 'first' : 'next'} block`,
         why: `${first.name} ended: ${lastLines(pathsOf(directory, first.name).log, 3).join(' | ')}`,
         changed: 'some',

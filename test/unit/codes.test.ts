@@ -85,6 +85,11 @@ test('errors: an address with a password stands in the wrong place and is quoted
   ]);
 });
 
+test('errors: no exit code is named → that of the table; one is named → that one', () => {
+  const parts = { code: 'NO_QUORUM', message: '', why: '', changed: 'nothing', next: [] } as const;
+  expect([new SeqError(parts).exit, new SeqError({ ...parts, exit: EXIT.unknown }).exit]).toEqual([69, 3]);
+});
+
 describe('words: explain knows those of its own tables', () => {
   const source = readFileSync(join(import.meta.dirname, '../../src/core/inspect/view/cluster-view.ts'), 'utf8');
   const states = [...(/export type NodeState =([\s\S]*?);/.exec(source)?.[1] ?? '').matchAll(/'([A-Z]+)'/g)].map(

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import type { SecretRefs } from '../config/config-types.js';
 import type { NodeSettings } from './settings.js';
@@ -33,7 +33,6 @@ async function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string
   const failed = (how: string, why: string): SeqError =>
     new SeqError({
       code: 'SECRET_UNREADABLE',
-      exit: EXIT.config,
       message: `${what}: the password could not be read ${how}`,
       why,
       changed: 'nothing',
@@ -74,7 +73,6 @@ async function tlsOf(node: NodeSettings, id: string): Promise<NodeAddress['tls']
       : readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
           throw new SeqError({
             code: 'CERTIFICATE_UNREADABLE',
-            exit: EXIT.config,
             message: `node ${id}: ${path} could not be read`,
             why: error.code ?? 'unreadable',
             changed: 'nothing',

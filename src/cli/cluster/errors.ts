@@ -1,7 +1,7 @@
 // Errors in how a cluster was named: no nodes, one server twice, an unknown node, another program's keys. Each error
 // ends a command before anything is changed.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { withoutSecrets } from '../support/node-url.js';
 
 /** `contexts`: the names that the config file knows. */
@@ -9,7 +9,6 @@ export function noCluster(contexts: string[]): SeqError {
   const known = contexts.slice(0, 3);
   return new SeqError({
     code: 'NO_CLUSTER',
-    exit: EXIT.config,
     message: 'no cluster is named',
     why: 'there is neither --node, nor SEQ_NODE, nor a context in use',
     changed: 'nothing',
@@ -25,7 +24,6 @@ export function noCluster(contexts: string[]): SeqError {
 export function nodeNotFound(unknown: string[], known: string[]): SeqError {
   return new SeqError({
     code: 'NODE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `--on: there is no node ${unknown.join(', ')}`,
     why: `the cluster's nodes are ${known.join(', ')}`,
     changed: 'nothing',
@@ -42,7 +40,6 @@ export function refuseDuplicates(nodes: { id: string | null; url: string }[]): v
       if (first !== undefined) {
         throw new SeqError({
           code: 'DUPLICATE_NODE',
-          exit: EXIT.config,
           message: `nodes ${first + 1} and ${at + 1} are both ${withoutSecrets(key)}`,
           why: 'one server counted twice would make a quorum out of a minority',
           changed: 'nothing',
@@ -58,7 +55,6 @@ export function refuseDuplicates(nodes: { id: string | null; url: string }[]): v
 export function readOnlyDialect(command: string): SeqError {
   return new SeqError({
     code: 'READ_ONLY_DIALECT',
-    exit: EXIT.safety,
     message: `${command} does not run against the streams of another program`,
     why:
       'with --dialect fuel nothing is ever written: those keys belong to another program, which has ' +

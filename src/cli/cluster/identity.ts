@@ -2,7 +2,7 @@
 // where nobody configured them (docs/PROTOCOL.md section 2).
 import { advice, seq } from '../../core/base/steps.js';
 import { quorumOf } from '../../core/base/config.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import { refuseSameServer } from '../../core/base/unfit-server.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
@@ -102,7 +102,6 @@ function refuseUnnamed(
   });
   throw new SeqError({
     code: 'NO_ANSWER',
-    exit: EXIT.noQuorum,
     message: `none of ${replies.length} nodes answered: ${silent.join('; ')}`,
     why: 'without an answer it is not known which cluster this is',
     changed: 'nothing',

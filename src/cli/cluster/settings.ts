@@ -2,7 +2,7 @@
 // Secrets stay references (address.ts reads them).
 import { advice } from '../../core/base/steps.js';
 import { DEFAULT_TIMING } from '../../core/base/config.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';
@@ -223,7 +223,6 @@ function nodeTimeout(sources: Sources): number {
   if (value >= 1) return value;
   throw new SeqError({
     code: 'BAD_CONFIG',
-    exit: EXIT.config,
     message: `${from}: a node timeout of 0 leaves no time to answer`,
     why: 'every call would be unknown',
     changed: 'nothing',

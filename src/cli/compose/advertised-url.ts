@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { targetOf } from '../../core/base/http-call.js';
 import type { Listen } from '../../core/adapters/serve/listen.js';
 import { isLoopback } from '../../core/base/loopback.js';
@@ -22,7 +22,6 @@ export function checkAdvertised(given: string): string {
   if (typeof target !== 'string') return given;
   throw new SeqError({
     code: 'HTTP_ADDRESS',
-    exit: EXIT.config,
     message: `--advertise: ${target}`,
     why: 'it is the address under which the other sequencers reach this one',
     changed: 'nothing',

@@ -4,7 +4,7 @@
 import { seq } from '../../core/base/steps.js';
 import { DEFAULT_LIMITS, MAX_BLOCK_BYTES } from '../../core/base/config.js';
 import { AGREED_PRODUCERS, producerText } from '../../core/protocol/producers.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { FORMAT_LEVEL } from '../../core/format/level.js';
 import { DEFAULT_AGREED, newest, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom, workingSettings, type ChosenSettings } from '../../core/protocol/open-settings.js';
@@ -44,7 +44,6 @@ export function agreedGiven(get: Get, producer: '' | 'batch' | 'exec' = ''): Agr
   if (value < 1024 || value > MAX_BLOCK_BYTES)
     throw new SeqError({
       code: 'BAD_BLOCK_SIZE',
-      exit: EXIT.config,
       message: `--max-block-bytes is ${value}; it must be between 1KiB and 16MiB`,
       why: 'a block has to fit into one write within the node timeout',
       changed: 'nothing',

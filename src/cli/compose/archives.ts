@@ -3,7 +3,7 @@
 import { backupForeign } from '../../core/adapters/backup/errors.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
 import type { Cursor } from '../../core/format/cursor.js';
 import type { Height } from '../../core/protocol/types.js';
@@ -92,7 +92,6 @@ export async function* readOffline(
 function notInArchive({ name }: Archive, { height }: Cursor): SeqError {
   return new SeqError({
     code: 'HEIGHT_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `${name} does not have the block that the cursor names at height ${height}`,
     why: 'it ends below that height or has another block there, and no node was asked which chain counts',
     changed: 'nothing',

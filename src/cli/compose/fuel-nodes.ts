@@ -2,7 +2,7 @@
 // command that cannot read that dialect says so.
 import { advice } from '../../core/base/steps.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { FuelOptions } from '../../core/fuel/probe.js';
 import { fuelQuorumOf } from '../../core/fuel/types.js';
 import { openFuelNodes } from './open-cluster.js';
@@ -75,7 +75,6 @@ export function refuseDialect(id: string, flags: object): SeqError {
   if ('dry-run' in flags || WRITERS.test(id)) return readOnlyDialect(command);
   return new SeqError({
     code: 'DIALECT_NOT_READ',
-    exit: EXIT.usage,
     message: `${command} cannot read the streams of another program`,
     why: 'it reads what only this program keeps',
     changed: 'nothing',

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { quorumOf } from '../../core/base/config.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { OpenLane } from '../../core/change/members/lane-nodes.js';
 import { keepRegistry } from '../../core/fleet/keep-registry.js';
 import type { LaneAccess } from '../../core/change/members/find-lane.js';
@@ -44,7 +44,6 @@ export function requireCluster(cluster: Cluster): void {
   if (cluster.identity.cluster === '' && answered < needed)
     throw new SeqError({
       code: 'NO_ANSWER',
-      exit: EXIT.noQuorum,
       message: `${answered} of ${cluster.nodes.length} nodes answered, and ${needed} are needed`,
       why: 'it is not known which cluster this is',
       changed: 'nothing',
@@ -54,7 +53,6 @@ export function requireCluster(cluster: Cluster): void {
   if (cluster.identity.cluster === '')
     throw new SeqError({
       code: 'NOT_INITIALISED',
-      exit: EXIT.precondition,
       message: 'no node knows which cluster this is: the default lane has no record on them',
       why: 'no cluster has been made of them yet, or all of them have lost the memory of the default lane',
       changed: 'nothing',

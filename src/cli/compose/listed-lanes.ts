@@ -71,7 +71,6 @@ export class Fleet {
     await this.requireCertain(list);
     throw new SeqError({
       code: 'LANE_NOT_FOUND',
-      exit: EXIT.notFound,
       message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster fits ${this.pattern}`,
       why: 'lanes are those that seq lane add has listed',
       changed: 'nothing',

@@ -2,7 +2,7 @@
 // Whether the others are enough without it is decided elsewhere (run-preflight.ts).
 import { advice, seq } from '../../core/base/steps.js';
 import { cannotServe } from '../../core/base/unfit-server.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { familyOf, isOfRemovedLane, isRetired } from '../../core/format/generation.js';
 import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
 import type { NodePort } from '../../core/base/ports.js';
@@ -44,7 +44,6 @@ export async function deniedNodes(cluster: Cluster, replies: readonly Answer[]):
         node,
         error: new SeqError({
           code: 'NODE_DENIED',
-          exit: EXIT.denied,
           message: `${node.id} (${node.url}) refused: ${refusalText(reply)}`,
           why:
             reply.reason === 'NOPERM'
@@ -117,7 +116,6 @@ export async function nodesWithoutRights(cluster: Cluster): Promise<Fault[]> {
     if (reply.outcome !== 'accepted' || reply.value.denied === null || reply.value.denied.length === 0) return [];
     const error = new SeqError({
       code: 'NODE_DENIED',
-      exit: EXIT.denied,
       message: `${node.id} (${node.url}): ${deniedText(reply.value.user, reply.value.denied)}`,
       why: 'a script that is denied a command in its middle would leave the node half-changed',
       changed: 'nothing',
@@ -130,7 +128,6 @@ export async function nodesWithoutRights(cluster: Cluster): Promise<Fault[]> {
 function laneRemoved(lane: string, { id, url }: NodePort): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
-    exit: EXIT.precondition,
     message: `lane ${lane} was removed: ${id} (${url}) has given it up for good`,
     why: 'seq lane rm has retired its memory on the nodes, so that nobody can lead it any more',
     changed: 'nothing',
@@ -141,7 +138,6 @@ function laneRemoved(lane: string, { id, url }: NodePort): SeqError {
 function notThisNode(message: string, url: string, why: string): SeqError {
   return new SeqError({
     code: 'WRONG_CLUSTER',
-    exit: EXIT.precondition,
     message,
     why,
     changed: 'nothing',

@@ -3,7 +3,7 @@
 import { seq } from '../../core/base/steps.js';
 import { whyNewerEntry } from '../../core/fleet/entries.js';
 import { formatNewer } from '../../core/format/newer.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { runsManyLanes } from '../../core/format/presence.js';
 import { readRegistry, type Registry } from '../../core/fleet/registry.js';
 import { newest } from '../../core/protocol/configuration.js';
@@ -43,7 +43,6 @@ async function registryOf(around: Surroundings): Promise<Registry> {
 function refusal(code: 'LANE_NOT_FOUND' | 'LANE_REMOVED', message: string): SeqError {
   return new SeqError({
     ...{ code, message },
-    exit: code === 'LANE_REMOVED' ? EXIT.precondition : EXIT.notFound,
     why: 'items belong to one open lane, which --lane names',
     changed: 'nothing',
     next: [seq('lane ls')],

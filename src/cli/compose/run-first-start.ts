@@ -4,7 +4,7 @@
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
@@ -84,7 +84,6 @@ async function refuseOldChain(
   const refuse = (where: string, recover: NextStep = seq('cluster recover', { 'dry-run': true })) =>
     new SeqError({
       code: 'ALREADY_INITIALISED',
-      exit: EXIT.precondition,
       message: `the nodes are empty, but ${where}`,
       why:
         'the nodes of a cluster that has a chain have lost their memory: a new cluster on them would be ' +

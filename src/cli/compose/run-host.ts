@@ -2,7 +2,7 @@
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
 // (run-preflight.ts).
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
@@ -137,7 +137,6 @@ function onUnexpected(fail: (error: SeqError) => void): () => void {
     fail(
       new SeqError({
         code: 'BUG',
-        exit: EXIT.bug,
         message: cause instanceof Error ? cause.message : String(cause),
         why: 'something happened that the program rules out',
         changed: 'unknown',

@@ -2,7 +2,7 @@
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { familyOf, isRetired } from '../../core/format/generation.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
@@ -146,7 +146,6 @@ function refuseStrangers(cluster: Cluster, log: SeqLog): void {
     const ids = named.map(({ port }) => `${port.id} (${port.url})`);
     throw new SeqError({
       code: 'NOT_MEMBER',
-      exit: EXIT.config,
       message:
         `${ids.join(', ')} ${named.length === 1 ? 'is no member' : 'are no members'} of cluster ` +
         cluster.identity.cluster,
@@ -231,7 +230,6 @@ function silenceOf(reply: NodeReply<NodeView>): string {
 function notInitialised(lane: string): SeqError {
   return new SeqError({
     code: 'NOT_INITIALISED',
-    exit: EXIT.precondition,
     message:
       lane === ''
         ? 'the nodes are empty: no cluster has been made of them yet'
@@ -256,7 +254,6 @@ function refuseDrift(cluster: Cluster, seen: readonly Seen[], ownId: string): vo
     if (other) {
       throw new SeqError({
         code: 'CONFIG_DRIFT',
-        exit: EXIT.config,
         message: `sequencer ${other.id} runs with another list of nodes than this one (seen on ${port.id})`,
         why: 'two sequencers that count different nodes can both reach a quorum',
         changed: 'nothing',

@@ -1,6 +1,6 @@
 // The errors of the config file: a file that cannot be used, and a context that is not in it.
 import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { ConfigFile } from './config-types.js';
 import { suggest } from '../support/suggest.js';
 
@@ -14,7 +14,6 @@ export function badConfig(
 ): SeqError {
   return new SeqError({
     code: 'BAD_CONFIG',
-    exit: EXIT.config,
     message: `${path}: ${message}`,
     why,
     changed: 'nothing',
@@ -26,7 +25,6 @@ export function contextNotFound(name: string, config: ConfigFile | null, path: s
   const known = Object.keys(config?.contexts ?? {});
   return new SeqError({
     code: 'CONTEXT_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `there is no context '${name}'`,
     why: config ? `${path} has: ${known.join(', ') || 'no context'}` : `there is no config file at ${path}`,
     changed: 'nothing',

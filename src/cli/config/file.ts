@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { link, open, readFile, rename, rm, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
@@ -33,7 +33,6 @@ export async function readConfig(path: string, named = Boolean(process.env['SEQ_
       if (!named) return null;
       throw new SeqError({
         code: 'CONFIG_NOT_FOUND',
-        exit: EXIT.config,
         message: `${path}: there is no such file`,
         why: 'SEQ_CONFIG names it',
         changed: 'nothing',
@@ -77,7 +76,6 @@ async function withLock<T>(path: string, work: (lock: Lock) => Promise<T>): Prom
     if (performance.now() > until) {
       throw new SeqError({
         code: 'CONFIG_LOCKED',
-        exit: EXIT.tryAgain,
         message: `${lock}: held by another writer for more than ${LOCK_WAIT_MS} ms`,
         why: 'another seq is changing the config file',
         changed: 'nothing',

@@ -75,7 +75,6 @@ function fromFile<T>(parse: (text: string, what: string) => T, value: unknown, w
     if (!(error instanceof SeqError)) throw error;
     throw new SeqError({
       code: 'BAD_CONFIG',
-      exit: 78,
       message: error.message,
       why: 'the config file holds a value that cannot be read',
       changed: 'nothing',

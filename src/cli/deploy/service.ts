@@ -1,7 +1,7 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
 import { advice, seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { credentialsOf, given, type SecretFile } from './credentials.js';
 
@@ -43,7 +43,6 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
   if (watched !== undefined)
     throw new SeqError({
       code: 'CREDENTIALS_DIFFER',
-      exit: EXIT.config,
       message: `the sentinels of ${watched.id ?? watched.url} have credentials of their own`,
       why: 'a service gets its credentials from its environment, and that has none for sentinels',
       changed: 'nothing',

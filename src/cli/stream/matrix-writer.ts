@@ -2,7 +2,7 @@
 // decides which, and keeps memory bounded.
 import { blanked, csvCell, printableDocument } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { OutputFormat } from '../support/flags.js';
 import { usageError } from '../support/failure.js';
 import { wire } from '../present/envelope.js';
@@ -72,7 +72,6 @@ export class MatrixWriter<Row> {
     if (this.held <= MOST_ROWS) return row;
     throw new SeqError({
       code: 'DOCUMENT_TOO_LARGE',
-      exit: EXIT.usage,
       message: `-o ${this.options.format} is one answer, and this one passes ${MOST_ROWS} heights`,
       why: 'it would have to be held in memory whole',
       changed: 'nothing',

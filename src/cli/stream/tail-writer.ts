@@ -2,7 +2,7 @@
 // json and yaml are one document and therefore bounded. All other formats can run for ever in constant memory.
 import { csvQuoted } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import { cursorText } from '../../core/format/cursor.js';
 import type { OutputFormat } from '../support/flags.js';
@@ -132,7 +132,6 @@ export class TailWriter {
     if (this.collectedBytes > MOST_DOCUMENT_BYTES) {
       throw new SeqError({
         code: 'DOCUMENT_TOO_LARGE',
-        exit: EXIT.usage,
         message:
           `-o ${this.options.format} is one document, and this one passes ` +
           `${MOST_DOCUMENT_BYTES / 1024 / 1024} MiB`,

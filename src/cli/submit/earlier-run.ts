@@ -3,7 +3,7 @@
 // Where a run may have existed and its state cannot be used, this refuses.
 import { basename, dirname } from 'node:path';
 import { advice, program, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
 import { familyOf, generationOf } from '../../core/format/generation.js';
 import { NOTHING_DONE } from '../../core/submit/checkpoint.js';
@@ -80,7 +80,6 @@ async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming):
 function unsafe(message: string, why: string, steps: NextStep[]): SeqError {
   return new SeqError({
     code: 'RESUME_UNSAFE',
-    exit: EXIT.precondition,
     message,
     why,
     changed: 'nothing',

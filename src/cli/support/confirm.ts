@@ -6,7 +6,7 @@
 import { createInterface } from 'node:readline';
 import { printable } from '../../core/base/printable.js';
 import { shellLine } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { shellWord } from '../../core/base/step-lines.js';
 import { withoutSecrets } from './node-url.js';
 import { terminalWrap } from './terminal-wrap.js';
@@ -58,7 +58,6 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
     if (fits(asking.confirm, digest)) return;
     throw new SeqError({
       code: 'PLAN_STALE',
-      exit: EXIT.precondition,
       message: `--confirm ${asking.confirm} is not the digest of what would be done now (${digest.slice(0, TYPED)})`,
       why: 'the plan was made from another state of the cluster, or the digest is mistyped',
       changed: 'nothing',
@@ -76,7 +75,6 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
   if (yes) return;
   throw new SeqError({
     code: 'DECLINED',
-    exit: EXIT.safety,
     message: `${what}: not confirmed, nothing was done`,
     why: answer === '' ? 'No is the default' : `the answer was '${answer.slice(0, 40)}'`,
     changed: 'nothing',
@@ -103,7 +101,6 @@ function fits(given: string, digest: string): boolean {
 function needed(message: string, command: string, flag: string): SeqError {
   return new SeqError({
     code: 'CONFIRMATION_NEEDED',
-    exit: EXIT.safety,
     message,
     why: `it needs ${flag}`,
     changed: 'nothing',

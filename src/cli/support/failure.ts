@@ -94,7 +94,6 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
     const missing = reason === 'ENOENT';
     return new SeqError({
       code: missing ? 'FILE_NOT_FOUND' : 'SYSTEM_ERROR',
-      exit: missing ? EXIT.notFound : EXIT.config,
       message: `${path ? `${path}: ` : ''}${reason} while ${doing}`,
       why: error.message,
       changed: progress.changed,
@@ -109,7 +108,6 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
   const invariant = error instanceof InvariantError || error.name === 'InvariantError';
   return new SeqError({
     code: invariant ? 'INVARIANT' : 'BUG',
-    exit: EXIT.bug,
     message: `${invariant ? error.message : `${error.name}: ${error.message}`} (while ${doing})`,
     why: invariant
       ? 'something that must always hold does not: this is a bug in seq, or the data was changed by somebody else'

@@ -1,7 +1,7 @@
 // `[ID=]URL` → one node's address. A password in a URL would show in every process list and shell history. So it is
 // refused, and the error says how to pass it.
 import { advice, type NextStep } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 
 export interface NodeUrl {
   /**
@@ -17,7 +17,6 @@ const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'BAD_NODE_URL',
-    exit: EXIT.usage,
     message: `node '${shown}': ${why}`,
     why: 'the address of a node cannot be used as it is',
     changed: 'nothing',

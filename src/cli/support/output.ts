@@ -1,7 +1,7 @@
 // Where output goes. One writer for stdout handles closed pipes (quiet end) and full disks (74). Everything else goes
 // to stderr.
 import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 
 /** The reader closed the pipe (`| head`). Nobody reads any more, so the command ends quietly with 0. */
 export class ReaderGone extends Error {
@@ -30,7 +30,6 @@ function fail(error: NodeJS.ErrnoException): void {
       ? new ReaderGone()
       : new SeqError({
           code: 'OUTPUT_FAILED',
-          exit: EXIT.output,
           message: `stdout: ${error.code ?? error.message}`,
           why: error.code === 'ENOSPC' ? 'no space is left where the output goes' : 'the output could not be written',
           changed: 'nothing',

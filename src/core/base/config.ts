@@ -1,7 +1,7 @@
 // Timing and size rules of a cluster, with their defaults and bounds (docs/PROTOCOL.md section 10). Every reader of a
 // configuration checks it here.
 import { advice } from './steps.js';
-import { EXIT, SeqError } from './errors.js';
+import { SeqError } from './errors.js';
 
 export { quorumOf } from '../protocol/quorum.js';
 
@@ -50,7 +50,6 @@ export function checkTiming(timing: Timing): void {
     const slowest = Math.floor((timing.ttlMs - timing.nodeTimeoutMs) / 2);
     throw new SeqError({
       code: 'TTL_TOO_SHORT',
-      exit: EXIT.config,
       message: `ttl ${timing.ttlMs} ms is below 2 × block-time + node-timeout = ${least} ms`,
       why:
         'only an accepted write renews the lease: two block times and one node timeout must fit into it, ' +

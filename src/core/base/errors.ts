@@ -2,7 +2,7 @@
 // calls to nodes are data, never exceptions (protocol/types.ts).
 import { stepTexts } from './step-lines.js';
 import { advice, type NextStep } from './steps.js';
-import type { ErrorCode } from './error-codes.js';
+import { ERROR_CODES, type CodeWithExit, type ErrorCode } from './error-codes.js';
 import { withoutPasswords } from './url-password.js';
 
 export const EXIT = {
@@ -29,10 +29,10 @@ export const EXIT = {
 } as const;
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-export interface SeqErrorParts {
-  /** Stable and SCREAMING_SNAKE. `seq explain CODE` describes it. */
-  code: ErrorCode;
-  exit: ExitCode;
+/** `code` is stable, and `seq explain CODE` describes it. Without `exit`, that of error-codes.ts counts. */
+type Codes = { code: CodeWithExit; exit?: ExitCode } | { code: ErrorCode; exit: ExitCode };
+
+interface Parts {
   /** What happened: one sentence that names the node, step and limit. */
   message: string;
   /** Why it happened, as far as seq knows. */
@@ -46,8 +46,11 @@ export interface SeqErrorParts {
   cause?: unknown;
 }
 
+/** All of an error but what has changed, for code that does not know that yet. */
+export type Fault = Codes & Omit<Parts, 'changed'>;
+
 /** The package exports SeqError, and programs that make one give its steps as strings. They count as advice. */
-type WithSentences = Omit<SeqErrorParts, 'next'> & { next: readonly string[] };
+type WithSentences = Omit<Parts, 'next'> & { next: readonly string[] };
 
 /** A failure that the operator can act on. It carries all that the five-part error and the JSON envelope show. */
 export class SeqError extends Error {
@@ -66,11 +69,11 @@ export class SeqError extends Error {
    * The texts may quote an address that somebody typed, or wrote into a file or onto a node. The password of such an
    * address is hidden.
    */
-  constructor(parts: SeqErrorParts | WithSentences) {
+  constructor(parts: Codes & (Parts | WithSentences)) {
     super(withoutPasswords(parts.message), parts.cause === undefined ? undefined : { cause: parts.cause });
     this.name = 'SeqError';
     this.code = parts.code;
-    this.exit = parts.exit;
+    this.exit = parts.exit ?? EXIT[ERROR_CODES[parts.code as CodeWithExit]];
     this.why = withoutPasswords(parts.why);
     this.changed = parts.changed;
     this.changedNodes = parts.changedNodes ?? [];

@@ -1,7 +1,7 @@
 // Shortcuts: code that makes seq faster and changes nothing else. The environment variable SEQ_DISABLE switches each
 // one off. So its gain can be measured, and the plain code path can be tested (docs/ARCHITECTURE.md, "Shortcuts").
 import { advice } from './steps.js';
-import { EXIT, SeqError } from './errors.js';
+import { SeqError } from './errors.js';
 
 export const SHORTCUTS = ['fast-append', 'own-resp', 'command-index'] as const;
 export type Shortcut = (typeof SHORTCUTS)[number];
@@ -17,7 +17,6 @@ export function disabledShortcuts(value: string | undefined): ReadonlySet<Shortc
     if (known === undefined) {
       throw new SeqError({
         code: 'BAD_CONFIG',
-        exit: EXIT.config,
         message: `SEQ_DISABLE: there is no shortcut '${name.slice(0, 40)}'`,
         why: `the shortcuts are ${SHORTCUTS.join(', ')}`,
         changed: 'nothing',

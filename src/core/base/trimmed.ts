@@ -1,6 +1,6 @@
 // A store or a backup may begin above block 1 (docs/DISK.md). A reader below that is told where, and gets no gap.
 import type { Height } from '../protocol/types.js';
-import { EXIT, SeqError } from './errors.js';
+import { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
 import { advice, blank, seq } from './steps.js';
 
@@ -13,7 +13,6 @@ export class BlockTrimmed extends SeqError {
   ) {
     super({
       code: 'BLOCK_TRIMMED',
-      exit: EXIT.notFound,
       message: `block ${height} is not in ${where}: the chain now begins at ${firstHeight}`,
       why: 'a sequencer that runs with --keep has removed the older blocks',
       changed: 'nothing',

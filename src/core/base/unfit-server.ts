@@ -54,7 +54,6 @@ export function refuseSameServer(views: Iterable<{ url: string; runId: string }>
     if (first !== undefined) {
       throw new SeqError({
         code: 'SAME_SERVER',
-        exit: EXIT.config,
         message: `${first} and ${url} are the same server (run id ${runId.slice(0, 8)}…)`,
         why: 'one server counted twice would make a quorum out of a minority',
         changed: 'nothing',

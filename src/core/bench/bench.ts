@@ -6,7 +6,7 @@ import { seq } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
 import { tellAll } from '../nodes/ask-all.js';
 import { familyOf } from '../format/generation.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { genesisHash, makeBlock } from '../format/block.js';
 import type { BenchServer, Clock, NodePort, Random } from '../base/ports.js';
 import type { Block, NodeCall, ReplyTo } from '../protocol/types.js';
@@ -327,7 +327,6 @@ class Measurement {
     );
     return new SeqError({
       code: 'BENCH_NO_QUORUM',
-      exit: EXIT.noQuorum,
       message: `the measurement stopped: ${message}`,
       why: nodes.join('; '),
       changed: 'nothing',

@@ -3,7 +3,7 @@
 // level in the configuration, so that nodes that are admitted later get it. A lane without a leader leaves that to its
 // next one. No progress is stored: a second run finds on the nodes what is done.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { planLanes, changeEveryLane } from './members/every-lane.js';
 import type { EveryLaneDone, EveryLaneOptions, LaneOutcome, LanePlan } from './members/every-lane.js';
 import { findLane, memberViews, openFound, type FoundLane } from './members/find-lane.js';
@@ -109,7 +109,6 @@ function countingViews(found: FoundLane): NodeView[] {
   if (counting.length < quorum)
     throw new SeqError({
       code: 'NO_QUORUM',
-      exit: EXIT.noQuorum,
       message: `${counting.length} of ${members.length} nodes answer and count, ${quorum} are needed`,
       why: 'older releases are locked out only when a quorum of the nodes has the new level',
       changed: 'nothing',
@@ -119,7 +118,6 @@ function countingViews(found: FoundLane): NodeView[] {
   if (configuration !== null) return counting;
   throw new SeqError({
     code: 'EXPECTATION',
-    exit: EXIT.precondition,
     message: 'the first release made this cluster, and no node knows its members yet',
     why: 'the format level is part of the configuration, which the first release did not write',
     changed: 'nothing',
@@ -161,7 +159,6 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
     return missed.map((id) => `${id} did not take the new level: a leader raises it when it takes that node back`);
   throw new SeqError({
     code: 'PARTIAL',
-    exit: EXIT.partial,
     message: `${raised.length} of ${nodes.length} nodes took the new level; ${missed.join(', ')} did not`,
     why: 'older releases are locked out only when a quorum of the nodes has the new level',
     changed: raised.length > 0 ? 'some' : 'unknown',
@@ -197,7 +194,6 @@ function refuseOlder(sequencers: readonly SequencerRelease[]): void {
   const knows = older.length === 1 ? 'does not know' : 'do not know';
   throw new SeqError({
     code: 'OLDER_SEQUENCER',
-    exit: EXIT.precondition,
     message: `${ids} ${knows} format level ${FORMAT_LEVEL}: the sequencers run ${releasesText(sequencers)}`,
     why: 'an older sequencer could neither lead nor follow afterwards',
     changed: 'nothing',
@@ -210,7 +206,6 @@ function unfinished([first, ...more]: readonly LaneOutcome[], again: NextStep): 
   const lane = first!.lane === '' ? 'the default lane' : `lane ${first!.lane}`;
   return new SeqError({
     code: 'PARTIAL',
-    exit: EXIT.partial,
     message: `${lane}${more.length > 0 ? ` and ${more.length} more` : ''} not finished: ${first!.text}`,
     why: 'a lane was added, or a node or a leader changed, while the upgrade ran',
     changed: 'some',

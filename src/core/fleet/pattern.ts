@@ -1,7 +1,7 @@
 // Matches lane names against the pattern of `--lanes`, as in a shell: `*` is any text, `?` one character. Several
 // patterns have commas between them. Pure.
 import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 
 const PATTERN = /^[a-z0-9*?-]{1,64}$/;
 
@@ -12,7 +12,6 @@ export function lanePattern(text: string): (lane: string) => boolean {
   if (bad !== undefined)
     throw new SeqError({
       code: 'BAD_LANE',
-      exit: EXIT.config,
       message: `'${bad.slice(0, 80)}' is no pattern of lanes`,
       why: 'a lane has 1 to 32 of a-z, 0-9 and -; in a pattern, * is any text and ? one character',
       changed: 'nothing',
@@ -29,7 +28,6 @@ export function requireFit(names: readonly string[], pattern: string): void {
   if (wanted('') || names.some(wanted)) return;
   throw new SeqError({
     code: 'LANE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `no lane on these nodes fits ${pattern}`,
     why: `they hold ${names.length} lanes besides the default one`,
     changed: 'nothing',

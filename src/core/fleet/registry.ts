@@ -3,7 +3,7 @@
 // sees every change that counted. Who the members are is agreed by the default lane.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { quorumOf } from '../base/config.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
 import type { Clock, NodePort } from '../base/ports.js';
@@ -163,7 +163,6 @@ export function requireQuorum(registry: Registry): Registry {
   if (answers.size >= quorum)
     throw new SeqError({
       code: 'LANES_FORGOTTEN',
-      exit: EXIT.precondition,
       message:
         `${answers.size - forgot.length} of ${members} nodes remember the list of lanes, ${quorum} are needed; ` +
         `${forgot.join(', ')} lost their memory since` +
@@ -178,7 +177,6 @@ export function requireQuorum(registry: Registry): Registry {
     });
   throw new SeqError({
     code: 'NO_QUORUM',
-    exit: EXIT.noQuorum,
     message: `${answers.size} of ${members} nodes showed their lanes, ${quorum} are needed: ${saidBy(silent)}`,
     why: 'a lane that was added may be known to the other nodes alone',
     changed: 'nothing',
@@ -265,7 +263,6 @@ export async function changeLanes(
   const some = noted.stored.length > 0;
   throw new SeqError({
     code: some ? 'PARTIAL' : 'OUTCOME_UNKNOWN',
-    exit: some ? EXIT.partial : EXIT.outcomeUnknown,
     message:
       `the lanes are stored on ${noted.stored.length} of ${registry.members} nodes, ${quorumOf(registry.members)} ` +
       `are needed: ${saidBy(noted.failed)}`,

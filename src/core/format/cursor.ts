@@ -1,7 +1,7 @@
 // A cursor names one item of one chain: its height, its index, and the hash of its block. The hash is what a position
 // lacks: after a recovery that left out blocks, the same height and index belong to another item. Callers treat the
 // text as opaque. Its first field is the version of the format.
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { advice } from '../base/steps.js';
 import type { Hash, Height } from '../protocol/types.js';
 
@@ -35,7 +35,6 @@ export function cursorLost(
     'head' in found ? `ends at block ${found.head}` : `has block ${found.hash.slice(0, 12)}… at that height`;
   return new SeqError({
     code: 'CURSOR_LOST',
-    exit: EXIT.precondition,
     message: `the cursor names block ${cursor.height} (${cursor.hash.slice(0, 12)}…), and the chain ${instead}`,
     why: 'a recovery or a restore has left that block out, or the cursor belongs to another cluster or lane',
     changed: 'nothing',

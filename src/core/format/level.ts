@@ -1,7 +1,7 @@
 // The format level of a lane (docs/UPGRADING.md): which forms may stand on its nodes, and so which releases may use
 // them. It is an agreed setting of the configuration, and each node's record repeats it. It never falls. Pure.
 import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { newest } from '../protocol/configuration.js';
 import type { NodeView, Presence } from '../protocol/types.js';
 import { factOf } from './presence.js';
@@ -35,7 +35,6 @@ export function requireLevel(level: number, needed: number, feature: string): vo
   if (level >= needed) return;
   throw new SeqError({
     code: 'FORMAT_TOO_LOW',
-    exit: EXIT.precondition,
     message: `${feature} needs format level ${needed}, and this cluster is at level ${level}`,
     why: `only ${releasesFor(needed)} can read what it would write, and older sequencers may still use this cluster`,
     changed: 'nothing',

@@ -1,7 +1,7 @@
 // What a later release has written is refused by name. It is never read by guesswork and never overwritten, and no
 // next step deletes it.
 import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
 
@@ -11,7 +11,6 @@ export const USE_NEWER_RELEASE = advice('use the release of seq that wrote it, o
 export function formatNewer(what: string): SeqError {
   return new SeqError({
     code: 'FORMAT_NEWER',
-    exit: EXIT.config,
     message: what,
     why: 'this release would misread it, and would destroy it by writing its own form over it',
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // other. Its id ends in the digest of the manifest, which has the digest of every file. So one check covers a snapshot
 // on disk, from a peer and from a backup, and no name in it can lead out of its folder.
 import { createHash, type Hash as Hasher } from 'node:crypto';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { parseObject } from '../base/http-answer.js';
 import { advice } from '../base/steps.js';
 import type { Dispute } from '../protocol/divergence.js';
@@ -147,7 +147,6 @@ export async function proveContent(...snapshot: Parameters<typeof provenContent>
 export function snapshotDamaged(id: string, why: string): SeqError {
   return new SeqError({
     code: 'SNAPSHOT_DAMAGED',
-    exit: EXIT.data,
     message: `the snapshot at height ${heightOfSnapshot(id)} is damaged`,
     why,
     changed: 'nothing',
@@ -158,7 +157,6 @@ export function snapshotDamaged(id: string, why: string): SeqError {
 export function snapshotFailed(why: string): SeqError {
   return new SeqError({
     code: 'SNAPSHOT_FAILED',
-    exit: EXIT.tryAgain,
     message: 'no snapshot was taken',
     why,
     changed: 'nothing',
@@ -170,7 +168,6 @@ export function snapshotFailed(why: string): SeqError {
 export function noSnapshots(why: string): SeqError {
   return new SeqError({
     code: 'NO_SNAPSHOTS',
-    exit: EXIT.precondition,
     message: 'this sequencer takes no snapshots',
     why,
     changed: 'nothing',

@@ -5,7 +5,7 @@ import { advice, seq } from '../base/steps.js';
 import { refuseSameServer } from '../base/unfit-server.js';
 import { judgeFindings } from '../base/verdicts.js';
 import { bounded } from '../nodes/ask-all.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import type { Clock } from '../base/ports.js';
 import { pause } from '../nodes/pause.js';
 import type { NodeReply } from '../protocol/types.js';
@@ -92,7 +92,6 @@ export function refuseFuelSilence(probes: readonly FuelProbe[]): void {
   const denied = rows.every((row) => row.error?.code === 'NOAUTH' || row.error?.code === 'NOPERM');
   throw new SeqError({
     code: denied ? 'NODE_DENIED' : 'NO_ANSWER',
-    exit: denied ? EXIT.denied : EXIT.noQuorum,
     message:
       `none of ${probes.length} nodes ${denied ? 'lets us in' : 'answered'}: ` +
       `${rows.map((row) => `${row.id} (${row.url}): ${row.note}`).join('; ')}`,

@@ -1,6 +1,6 @@
 // Gives readers the committed blocks from any height on, each one as soon as it is synced and reported (I10).
 import { advice } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
 import type { BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
@@ -73,7 +73,6 @@ export class BlockFeed {
 function damagedBlock(height: Height): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
-    exit: EXIT.tryAgain,
     message: `block ${height} in this sequencer's store is damaged`,
     why: 'its bytes do not match its hash, so nobody gets it; it is fetched from the nodes and from peers',
     changed: 'nothing',

@@ -87,7 +87,6 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
 export function otherSettings(message: string, flags = '--help'): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
-    exit: EXIT.config,
     message,
     why: 'sequencers that differ in an agreed setting would judge one item in two ways',
     changed: 'nothing',
@@ -102,7 +101,6 @@ export function otherSettings(message: string, flags = '--help'): SeqError {
 export function otherProducer(message: string): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
-    exit: EXIT.config,
     message,
     why: 'a lane has one producer: who reads its blocks, and a child that applies them, knows one format',
     changed: 'nothing',

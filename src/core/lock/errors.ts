@@ -13,7 +13,6 @@ export function requireLockName(name: string): void {
   if (NAME.test(name)) return;
   throw new SeqError({
     code: 'BAD_LOCK_NAME',
-    exit: EXIT.usage,
     message: `${JSON.stringify(name.slice(0, 80))} cannot be the name of a lock`,
     why: 'a name has 1 to 128 of A-Z, a-z, 0-9 and . _ : / -, and begins with a letter or a digit',
     changed: 'nothing',
@@ -25,7 +24,6 @@ export function requireLockName(name: string): void {
 export function upgradeUnfinished(): SeqError {
   return new SeqError({
     code: 'FORMAT_TOO_LOW',
-    exit: EXIT.precondition,
     message: 'seq lock needs format level 2, and no leader has finished the upgrade to it yet',
     why: 'until a leader records the level, a restarted node could forget a lock unnoticed',
     changed: 'nothing',
@@ -74,7 +72,6 @@ export function notGranted(name: string, obstacle: Obstacle): SeqError {
 export function lockLost(name: string, fence: string, refusals: readonly NodeAnswer<unknown>[]): SeqError {
   return new SeqError({
     code: 'LOCK_LOST',
-    exit: EXIT.tryAgain,
     message: `the lease of lock ${name} was not renewed in time, so the command was ended`,
     why:
       refusals.length === 0

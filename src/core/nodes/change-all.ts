@@ -1,8 +1,8 @@
 // Makes one change on several nodes: the answer of each node, and the result of all. The change is done when a quorum
 // accepted it. An unknown outcome is never reported as a refusal.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import type { ErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
+import type { CodeWithExit } from '../base/error-codes.js';
+import { SeqError } from '../base/errors.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import { describeReply } from '../protocol/describe.js';
 import type { NodeReply } from '../protocol/types.js';
@@ -41,7 +41,6 @@ export async function changeNodes(
 export function nodeMoved({ id, url, to }: { id: string; url: string; to: string }): SeqError {
   return new SeqError({
     code: 'NODE_MOVED',
-    exit: EXIT.precondition,
     message: `${id} was moved to ${to}: what is at ${url} is not that node any more`,
     why: 'a node must never be two servers',
     changed: 'nothing',
@@ -79,7 +78,6 @@ export function requireExpectedOf(
 export function unexpected(message: string, next: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'EXPECTATION',
-    exit: EXIT.precondition,
     message,
     why: 'the cluster is not as expected',
     changed: 'nothing',
@@ -98,17 +96,16 @@ export function requireAccepted(
   const accepted = of('accepted');
   if (accepted.length >= needed) return;
   const unknown = of('unknown').length;
-  const [code, exit, changed]: [ErrorCode, ExitCode, 'nothing' | 'some' | 'unknown'] =
+  const [code, changed]: [CodeWithExit, 'nothing' | 'some' | 'unknown'] =
     accepted.length > 0
-      ? ['PARTIAL', EXIT.partial, 'some']
+      ? ['PARTIAL', 'some']
       : unknown > 0
-        ? ['OUTCOME_UNKNOWN', EXIT.outcomeUnknown, 'unknown']
+        ? ['OUTCOME_UNKNOWN', 'unknown']
         : changes.some((change) => change.refusal === 'EXPECTATION')
-          ? ['EXPECTATION', EXIT.precondition, 'nothing']
-          : ['CHANGE_REFUSED', EXIT.precondition, 'nothing'];
+          ? ['EXPECTATION', 'nothing']
+          : ['CHANGE_REFUSED', 'nothing'];
   throw new SeqError({
     code,
-    exit,
     changed,
     changedNodes: accepted.map((change) => change.id),
     next,

@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
 import { MAX_BLOCK_BYTES } from '../base/config.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
@@ -44,10 +44,8 @@ const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
 type Failure = 'PEER_UNREACHABLE' | 'PEER_LACKS_BLOCKS' | 'PEER_SPOKE_GARBAGE' | 'CHAIN_MISMATCH';
 
 function peerError(url: string, code: Failure, message: string, why: string): SeqError {
-  const exit = code === 'PEER_LACKS_BLOCKS' ? EXIT.notFound : code === 'PEER_UNREACHABLE' ? EXIT.tryAgain : EXIT.data;
   return new SeqError({
     code,
-    exit,
     message: `peer ${new URL(url).host}: ${message}`,
     why,
     changed: 'nothing',
@@ -68,7 +66,6 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
   if (typeof target === 'string')
     throw new SeqError({
       code: 'PEER_URL',
-      exit: EXIT.config,
       message: `--peer: ${target}`,
       why: 'a peer is the HTTP address of a sequencer',
       changed: 'nothing',

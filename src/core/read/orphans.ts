@@ -1,7 +1,7 @@
 // What the nodes keep as evidence: superseded entries, and a stream that was set aside (docs/PROTOCOL.md section 2). It
 // only reads. A node that did not answer has a row; it never counts as "nothing there".
 import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import type { Clock, NodePort, OrphansRead } from '../base/ports.js';
 import { describeReply } from '../protocol/describe.js';
 import { bounded } from '../nodes/ask-all.js';
@@ -35,7 +35,6 @@ export async function readOrphans(options: {
   if (rows.every(({ read }) => read === null)) {
     throw new SeqError({
       code: 'NO_ANSWER',
-      exit: EXIT.noQuorum,
       message:
         `none of ${rows.length} nodes answered: ` +
         `${rows.map(({ id, url, why }) => `${id} (${url}): ${why}`).join('; ')}`,

@@ -4,7 +4,7 @@
 // then for its content.
 import { blank, seq } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { joined, lowestTrimmed } from '../nodes/proven-range.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -52,7 +52,6 @@ export async function* readArchives(
   if (trimmed) throw trimmed;
   throw new SeqError({
     code: 'BELOW_FLOOR',
-    exit: EXIT.notFound,
     message: `height ${range.from} is below the floor: the nodes keep ${range.to + 1} and above`,
     why:
       reasons.length > 0
@@ -142,7 +141,6 @@ async function* readAgain(
 function changed(archive: Archive, height: Height): SeqError {
   return new SeqError({
     code: 'ARCHIVE_CHANGED',
-    exit: EXIT.tryAgain,
     message: `${archive.name} did not give block ${height} a second time as it did the first`,
     why: 'it went away or changed between the check and the reading',
     changed: 'nothing',

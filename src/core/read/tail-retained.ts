@@ -3,7 +3,7 @@
 // out, the other nodes must prove its last block. The links then prove the rest. So an orphan at a lagging node's head
 // is never handed out.
 import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import { quorumOf } from '../base/config.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
 import type { Accepted, EntriesRead, Entry, Hash, Height, NodeReply, NodeView } from '../protocol/types.js';
@@ -156,7 +156,6 @@ async function provenCount(
 function conflict(height: Height, one: Hash, nodes: string[], other: Hash): SeqError {
   return new SeqError({
     code: 'CONFLICT',
-    exit: EXIT.data,
     message:
       `height ${height}: two blocks are proven committed, ${one.slice(0, 12)} and ` +
       `${other.slice(0, 12)} (${nodes.join(', ')})`,

@@ -2,10 +2,10 @@
 // one fault may end many calls, and each has made different progress.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
-import { EXIT, type ExitCode, type SeqErrorParts } from '../base/errors.js';
+import { EXIT, type ExitCode, type Fault } from '../base/errors.js';
 import { TRUST_IT } from '../base/http-call.js';
 
-export type Fault = Omit<SeqErrorParts, 'changed'>;
+export type { Fault };
 
 /** What a sequencer may ask of its callers. */
 const ACCESS: Partial<Record<string, { what: string; runWith: string; step: string }>> = {
@@ -33,7 +33,6 @@ export function accessFault(code: string | undefined, by: readonly { url: string
 export function laneRemovedFault(url: string): Fault {
   return {
     code: 'LANE_REMOVED',
-    exit: EXIT.precondition,
     message: `${url}: the lane is closed or removed`,
     why: 'seq lane rm has closed it, so no process runs it',
     next: [seq('lane ls')],
@@ -43,7 +42,6 @@ export function laneRemovedFault(url: string): Fault {
 export function wrongClusterFault(why: string, statusSteps: NextStep[]): Fault {
   return {
     code: 'WRONG_CLUSTER',
-    exit: EXIT.precondition,
     message: 'the addresses lead to sequencers of another cluster, generation or lane',
     why,
     next: [...statusSteps, advice('name a sequencer of that cluster and lane with --http, or leave out --lane')],
@@ -54,7 +52,6 @@ export function wrongClusterFault(why: string, statusSteps: NextStep[]): Fault {
 export function laneNotFoundFault(named: boolean, why: string): Fault {
   return {
     code: 'LANE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: named ? 'no process at these addresses runs the lane' : 'the processes run many lanes, and none is named',
     why,
     next: [advice('name one of their lanes with --lane: GET /v1/lanes lists them')],
@@ -66,7 +63,6 @@ export function laneNotFoundFault(named: boolean, why: string): Fault {
 export function itemTooLargeFault(name: string, bytes: number, why: string): Fault {
   return {
     code: 'ITEM_TOO_LARGE',
-    exit: EXIT.data,
     message: `${name} has ${bytes} bytes, and does not fit into one block`,
     why,
     next: [advice(`split ${name}, or raise --max-block-bytes on every sequencer`)],
@@ -76,7 +72,6 @@ export function itemTooLargeFault(name: string, bytes: number, why: string): Fau
 export function bodyTooLargeFault(name: string, bytes: number, why: string): Fault {
   return {
     code: 'BODY_TOO_LARGE',
-    exit: EXIT.data,
     message: `${name} has ${bytes} bytes, which is more than a proxy accepts`,
     why,
     next: [
@@ -89,7 +84,6 @@ export function bodyTooLargeFault(name: string, bytes: number, why: string): Fau
 export function keyConflictFault(name: string, key: string, why: string): Fault {
   return {
     code: 'KEY_CONFLICT',
-    exit: EXIT.data,
     message: `${name}: its key ${key} was used before for other bytes`,
     why,
     next: [advice('give this input a --key-prefix of its own')],
@@ -100,7 +94,6 @@ export function keyConflictFault(name: string, key: string, why: string): Fault 
 export function itemRefusedFault(name: string, why: string): Fault {
   return {
     code: 'ITEM_REFUSED',
-    exit: EXIT.data,
     message: `the producer refused ${name}`,
     why,
     next: [advice('change the item; its key may be used again')],
@@ -110,7 +103,6 @@ export function itemRefusedFault(name: string, why: string): Fault {
 export function itemChangedFault(name: string): Fault {
   return {
     code: 'USAGE',
-    exit: EXIT.usage,
     message: `the bytes of ${name} were changed while it waited`,
     why: 'the client holds as many copies as it may, so this item was to be read when its turn came',
     next: [advice('give each item a buffer of its own, or wait for the receipt before you use the buffer again')],
@@ -153,7 +145,6 @@ export function givingUpFault({ giveUpMs, sequenced, last, problem, doubt, nobod
   if (doubt !== '')
     return {
       code: 'OUTCOME_UNKNOWN',
-      exit: EXIT.outcomeUnknown,
       message: `${told}, and the fate of those sent last is not known`,
       why: `${doubt}; last: ${problem}`,
       next,
@@ -161,7 +152,6 @@ export function givingUpFault({ giveUpMs, sequenced, last, problem, doubt, nobod
     };
   return {
     code: nobody ? 'NO_SEQUENCER' : 'NO_PROGRESS',
-    exit: nobody ? EXIT.noQuorum : EXIT.tryAgain,
     message: nobody ? `no sequencer answered; ${told}` : told,
     why: problem,
     next,

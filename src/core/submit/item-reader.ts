@@ -3,7 +3,7 @@
 // chunk. An item over the limit, or a frame that is cut short, ends the reading with its number, before it is read
 // whole. All earlier items are handed over first.
 import { advice, blank, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 
 export interface RawItem {
   /** From 1: the line or frame number within the whole input. */
@@ -27,7 +27,6 @@ function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: s
   const what = binary ? 'frame' : 'line';
   return new SeqError({
     code: 'ITEM_TOO_LARGE',
-    exit: EXIT.data,
     message: `${what} ${number} has ${bytes} bytes; at most ${limit} fit into one block`,
     why: 'one item has to fit into one block together with its key',
     changed: number > firstNumber ? 'some' : 'nothing',
@@ -104,7 +103,6 @@ export async function* readItems(chunks: AsyncIterable<Buffer>, options: ReadOpt
   if (options.binary) {
     throw new SeqError({
       code: 'FRAME_TRUNCATED',
-      exit: EXIT.data,
       message: `frame ${number} breaks off after ${restBytes} bytes`,
       why: 'the input ended before the length that the frame announces',
       changed: number > options.firstNumber ? 'some' : 'nothing',

@@ -143,7 +143,6 @@ export class Querier {
   #givingUp(nobody: boolean, why: string): Fault {
     return {
       code: nobody ? 'NO_SEQUENCER' : 'STATE_NOT_READY',
-      exit: nobody ? EXIT.noQuorum : EXIT.tryAgain,
       message: `no sequencer answered the query for ${this.giveUpMs} ms`,
       why,
       next: [...this.sequencers.statusSteps, advice('ask again')],
@@ -161,7 +160,6 @@ function refusal({ code, message, why, facts: { next } }: SequencerError): Fault
 function noStateMachine(why: string): Fault {
   return {
     code: 'NO_STATE_MACHINE',
-    exit: EXIT.precondition,
     message: 'none of the sequencers that answer has a child that takes queries',
     why,
     next: [advice('run the sequencers with --apply -- CMD, where CMD says hello with "features":["query"]')],

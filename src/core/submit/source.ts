@@ -7,7 +7,7 @@ import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { program } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 
 export interface SourceIdentity {
   /** Absolute path, '' for a pipe. */
@@ -20,7 +20,6 @@ function unreadable(path: string, error: unknown): SeqError {
   const code = (error as { code?: string }).code ?? '';
   return new SeqError({
     code: code === 'ENOENT' ? 'FILE_NOT_FOUND' : 'FILE_UNREADABLE',
-    exit: code === 'ENOENT' ? EXIT.notFound : EXIT.data,
     message: `${path} cannot be read`,
     why: (error as Error).message,
     changed: 'nothing',

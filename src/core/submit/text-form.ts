@@ -3,7 +3,7 @@
 // item is sent, and `--text` converts the input to UTF-8 lines.
 import { TextDecoder } from 'node:util';
 import { advice, blank, program } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 
 /** What was found in the first bytes. CR LF and blank lines are looked for everywhere. */
 export type TextForm = 'utf-16le' | 'utf-16be' | 'byte-order-mark' | 'crlf' | 'cr' | 'blank-lines';
@@ -156,7 +156,6 @@ function decoded(decoder: TextDecoder, chunk?: Buffer): Buffer {
   } catch (error) {
     throw new SeqError({
       code: 'NOT_TEXT',
-      exit: EXIT.data,
       message: 'the input begins as UTF-16 and is none',
       why: (error as Error).message,
       changed: 'unknown',

@@ -1,6 +1,6 @@
 // Who leads the lanes of a lab? Its sequencers are asked (`GET /v1/lanes`).
 import { seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/base/errors.js';
 import { getJson } from '../http-get.js';
 import { waitUntil } from '../processes.js';
 import type { LabState } from '../state.js';
@@ -60,7 +60,6 @@ async function rolesAt(port: number): Promise<Map<string, LaneRole>> {
 function noSequencer(): SeqError {
   return new SeqError({
     code: 'LAB_NO_SEQUENCER',
-    exit: EXIT.noQuorum,
     message: 'no sequencer is left that could lead a lane',
     why: 'all of them are dead or paused',
     changed: 'some',

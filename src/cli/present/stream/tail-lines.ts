@@ -3,7 +3,7 @@
 // line can be read back to the same bytes.
 import { seq } from '../../../core/base/steps.js';
 import { asBuffer, decodeBlockData } from '../../../core/format/items.js';
-import { EXIT, SeqError } from '../../../core/base/errors.js';
+import { SeqError } from '../../../core/base/errors.js';
 import type { CommittedBlock } from '../../../core/base/ports.js';
 import type { Column } from '../result.js';
 
@@ -36,7 +36,6 @@ export function itemsOf(block: CommittedBlock): ShownItem[] {
     return content.data.length === 0 ? [] : [{ index: 0, key: undefined, bytes: asBuffer(content.data) }];
   throw new SeqError({
     code: 'MALFORMED_BLOCK',
-    exit: EXIT.data,
     message: `block ${block.height} holds no items that this version can read`,
     why: content.why,
     changed: 'nothing',

@@ -1,6 +1,6 @@
 // The errors of backups. A backup that is refused is not changed.
 import { advice, blank, seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';
 
 export const laneName = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
@@ -26,7 +26,6 @@ export function describeDamage({ lane, range, snapshot, file, why }: Damage): st
 export function backupDamaged(target: string, damage: Damage): SeqError {
   return new SeqError({
     code: 'BACKUP_DAMAGED',
-    exit: EXIT.data,
     message: `the backup in ${target} is damaged`,
     why: describeDamage(damage),
     changed: 'nothing',
@@ -37,7 +36,6 @@ export function backupDamaged(target: string, damage: Damage): SeqError {
 export function backupForeign(target: string, why: string): SeqError {
   return new SeqError({
     code: 'BACKUP_FOREIGN',
-    exit: EXIT.precondition,
     message: `the backup in ${target} belongs to another chain`,
     why,
     changed: 'nothing',
@@ -66,7 +64,6 @@ export function keysMissing(target: string, store: string, short: ShortOfKeys, h
   const later = { store, 'to-height': keysWholeAt };
   return new SeqError({
     code: 'KEYS_MISSING',
-    exit: EXIT.precondition,
     message: `the backup in ${target} is known to hold every remembered key only from block ${keysWholeAt} on`,
     why: describeShortOfKeys(short),
     changed: 'nothing',
@@ -83,7 +80,6 @@ export function keysMissing(target: string, store: string, short: ShortOfKeys, h
 export function backupNotFound(target: string, lacks?: string): SeqError {
   return new SeqError({
     code: 'BACKUP_NOT_FOUND',
-    exit: EXIT.notFound,
     message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
     why: 'no backup has written such a thing there',
     changed: 'nothing',
@@ -94,7 +90,6 @@ export function backupNotFound(target: string, lacks?: string): SeqError {
 export function nothingToSave(source: string, lane: string | undefined): SeqError {
   return new SeqError({
     code: 'STORE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `${source} holds no chain${lane === undefined ? '' : ` of ${laneName(lane)}`}`,
     why: 'its sequencer has not begun to run such a lane',
     changed: 'nothing',

@@ -1,6 +1,6 @@
 // The chains of a running sequencer as the source of a backup, read over its HTTP address.
 import { advice } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -73,7 +73,6 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
 function unanswered(url: string, why: string): SeqError {
   return new SeqError({
     code: 'NO_SEQUENCER',
-    exit: EXIT.noQuorum,
     message: `the sequencer at ${url} did not give its chain`,
     why,
     changed: 'unknown',

@@ -1,6 +1,6 @@
 // The port to the storage of a backup: a directory or a bucket. Names are paths with `/`, relative to the target.
 import { advice } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 
 export interface BackupTarget {
   /** As the operator wrote it. */
@@ -17,7 +17,6 @@ export interface BackupTarget {
 export function targetFailed(target: string, doing: 'read' | 'written', cause: unknown): SeqError {
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
-    exit: EXIT.output,
     message: `the backup in ${target} could not be ${doing}`,
     why: cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause),
     changed: doing === 'read' ? 'nothing' : 'unknown',

@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { program, seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';
 import {
   asEnd,
@@ -256,7 +256,6 @@ function unreadable(path: string, error: NodeJS.ErrnoException): SeqError {
   const missing = error.code === 'ENOENT' || error.code === 'ENOTDIR';
   return new SeqError({
     code: missing ? 'FILE_NOT_FOUND' : 'FILE_UNREADABLE',
-    exit: missing ? EXIT.notFound : EXIT.data,
     message: `the bundle ${path} cannot be read`,
     why: error.code ?? error.message,
     changed: 'nothing',

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { access, link, open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { advice, program } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { cleaner } from '../log/redact.js';
 import type { BundleEnd, BundleFacts, BundleHead, BundleLine } from './format.js';
 
@@ -107,7 +107,6 @@ export class BundleWriter {
 function exists(path: string): SeqError {
   return new SeqError({
     code: 'FILE_EXISTS',
-    exit: EXIT.output,
     message: `${path} is there already`,
     why: 'a bundle is evidence: it is never written over',
     changed: 'nothing',
@@ -119,7 +118,6 @@ function failed(path: string, error: unknown): SeqError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new SeqError({
     code: 'OUTPUT_FAILED',
-    exit: EXIT.output,
     message: `the bundle ${path} could not be written`,
     why: code ?? message,
     changed: 'nothing',

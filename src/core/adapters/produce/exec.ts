@@ -2,7 +2,7 @@
 // only when its state holds the parent. That state, and the life of the child, are in child-machine.ts.
 import { advice } from '../../base/steps.js';
 import { encodeExec, execOverhead, itemDigest, type TakenItem } from '../../format/items.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock, Item, Produced, Producer, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
@@ -95,7 +95,6 @@ class ExecProducer implements Producer {
       build.reject(
         new SeqError({
           code: 'PRODUCER_REVOKED',
-          exit: EXIT.precondition,
           message: `block ${build.request.height} is no longer wanted from the producer`,
           why: reason,
           changed: 'nothing',
@@ -197,7 +196,6 @@ function takenItem(item: Item): TakenItem {
 function failed(why: string): SeqError {
   return new SeqError({
     code: 'PRODUCER_FAILED',
-    exit: EXIT.tryAgain,
     message: 'the producer made no block',
     why,
     changed: 'nothing',

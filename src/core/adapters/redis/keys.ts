@@ -1,7 +1,7 @@
 // The names of all keys that `seq` keeps on a node (docs/PROTOCOL.md section 2): prefix `seq:`, in lane L `seq:L:`.
 // A lane is a second, independent chain on the same servers.
 import { advice } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 
 export interface NodeKeys {
   lock: string;
@@ -36,7 +36,6 @@ function prefixOf(lane: string): string {
   if (!LANE.test(lane)) {
     throw new SeqError({
       code: 'BAD_LANE',
-      exit: EXIT.config,
       message: `'${lane.slice(0, 80)}' cannot be the name of a lane`,
       why: 'a lane is part of every key: 1 to 64 of A-Z, a-z, 0-9, dot, underscore, hyphen',
       changed: 'nothing',

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { advice } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { readCaFile } from './listen.js';
 import { TokenFile } from './tokens.js';
@@ -103,7 +103,6 @@ function pem(path: string, flag: string): Buffer {
 function unusable(message: string, cause: unknown): SeqError {
   return new SeqError({
     code: 'CERTIFICATE_UNREADABLE',
-    exit: EXIT.config,
     message,
     why: (cause as Error).message,
     changed: 'nothing',

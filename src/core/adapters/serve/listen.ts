@@ -3,7 +3,7 @@
 // address is refused before anything is bound (exit 78).
 import { readFileSync } from 'node:fs';
 import { advice, program } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { isLoopback } from '../../base/loopback.js';
 
 export interface Listen {
@@ -24,7 +24,6 @@ export function parseListen(text: string, flag = '--http'): Listen {
   if (host === undefined || !(port <= 65535)) {
     throw new SeqError({
       code: 'HTTP_ADDRESS',
-      exit: EXIT.config,
       message: `${flag} ${JSON.stringify(text)} is not HOST:PORT`,
       why:
         'a host (or nothing, for loopback), a colon and a port from 0 to 65535 are needed; IPv6 ' +
@@ -41,7 +40,6 @@ export function checkListen(listen: Listen, protection: { token: boolean; tls: b
   if (isLoopback(listen.host) || protection.token || protection.tls) return;
   throw new SeqError({
     code: 'HTTP_NOT_LOOPBACK',
-    exit: EXIT.config,
     message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and there is neither a token nor TLS`,
     why: 'anyone who reaches this port could put items into the chain and read it',
     changed: 'nothing',
@@ -59,7 +57,6 @@ export function readCaFile(path: string): string {
   } catch (error) {
     throw new SeqError({
       code: 'CERTIFICATE_UNREADABLE',
-      exit: EXIT.config,
       message: `the certificate file ${path} cannot be read`,
       why: (error as Error).message,
       changed: 'nothing',
@@ -76,7 +73,6 @@ export function listenError(listen: Listen, error: unknown, flag = '--http'): Se
   if (code === 'EADDRINUSE') {
     return new SeqError({
       code: 'PORT_IN_USE',
-      exit: EXIT.config,
       message: `${flag} ${at}: the port is in use`,
       why: 'another process listens there',
       changed: 'nothing',
@@ -86,7 +82,6 @@ export function listenError(listen: Listen, error: unknown, flag = '--http'): Se
   }
   return new SeqError({
     code: 'HTTP_ADDRESS',
-    exit: EXIT.config,
     message: `${flag} ${at}: cannot listen there`,
     why: (error as Error).message,
     changed: 'nothing',

@@ -5,7 +5,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '../../base/step-lines.js';
 import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 
 const SCOPES = ['submit', 'read', 'metrics'] as const;
 export type Scope = (typeof SCOPES)[number];
@@ -110,7 +110,6 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
 function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {
   return new SeqError({
     code: 'HTTP_TOKEN_FILE',
-    exit: EXIT.config,
     message,
     why,
     changed: 'nothing',

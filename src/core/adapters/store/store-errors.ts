@@ -1,7 +1,7 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 
 /** Without a `cause`, a check of this program has found the damage. */
 export function unreadable(dir: string, why: string, cause?: unknown): SeqError {
@@ -23,7 +23,7 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
 
 function cannotRead(dir: string, why: string, next: NextStep[], cause?: unknown): SeqError {
   const message = `the store in ${dir} cannot be read`;
-  return new SeqError({ code: 'STORE_UNREADABLE', exit: EXIT.config, message, why, changed: 'nothing', cause, next });
+  return new SeqError({ code: 'STORE_UNREADABLE', message, why, changed: 'nothing', cause, next });
 }
 
 export function noLocks(dir: string): SeqError {
@@ -52,7 +52,6 @@ export function noAddressSpace(dir: string, { needed, left }: { needed: number; 
 export function damagedBlock(height: number, dir: string): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
-    exit: EXIT.tryAgain,
     message: `block ${height} in the store in ${dir} is damaged`,
     why: 'its bytes do not match its hash, so it is given to nobody; the sequencer of the store repairs it by itself',
     changed: 'nothing',
@@ -64,7 +63,6 @@ export function damagedBlock(height: number, dir: string): SeqError {
 export function cannotBeMade(dir: string, cause: unknown): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
-    exit: EXIT.config,
     message: `the directory ${dir} of the store cannot be made`,
     why: cause instanceof Error ? cause.message : String(cause),
     changed: 'nothing',
@@ -156,7 +154,6 @@ export function readFailed(dir: string, error: unknown): SeqError {
 export function newerFormat(dir: string, format: number, known: number): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
-    exit: EXIT.config,
     message: `the store in ${dir} has format ${format}; this version knows up to ${known}`,
     why: 'a newer version of seq has written it',
     changed: 'nothing',
@@ -167,7 +164,6 @@ export function newerFormat(dir: string, format: number, known: number): SeqErro
 export function foreign(dir: string, what: 'cluster' | 'lane', theirs: string, ours: string): SeqError {
   return new SeqError({
     code: 'STORE_FOREIGN',
-    exit: EXIT.precondition,
     message: `the store in ${dir} holds the chain of ${what} '${theirs}', not of '${ours}'`,
     why: `two ${what}s never share a chain; going on would mix them`,
     changed: 'nothing',
@@ -183,7 +179,6 @@ export function noSuchLane(dir: string, lane: string, held: readonly string[]): 
   const more = held.length > MOST_NAMED ? ` and ${held.length - MOST_NAMED} more` : '';
   return new SeqError({
     code: 'STORE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `the store in ${dir} holds no chain of ${named(lane)}`,
     why: `it holds ${held.slice(0, MOST_NAMED).map(named).join(', ')}${more}`,
     changed: 'nothing',
@@ -195,7 +190,6 @@ export function twoChains(dir: string, lane: string): SeqError {
   const [here, aside] = [resolve(dir), `${resolve(dir)}.first`];
   return new SeqError({
     code: 'STORE_FOREIGN',
-    exit: EXIT.precondition,
     message: `the store in ${dir} holds two different chains of ${named(lane)}`,
     why: 'chain.mdb and lanes.mdb were both written, and neither chain continues the other',
     changed: 'nothing',
@@ -212,7 +206,6 @@ export function twoChains(dir: string, lane: string): SeqError {
 export function notForEarlier(dir: string, lane: string, first: number): SeqError {
   return new SeqError({
     code: 'STORE_TRIMMED',
-    exit: EXIT.precondition,
     message: `the chain of ${named(lane)} in ${dir} begins at block ${first}`,
     why: 'earlier releases read only a store that has every block from 1 on',
     changed: 'nothing',
@@ -226,7 +219,6 @@ export function notForEarlier(dir: string, lane: string, first: number): SeqErro
 export function notEmpty(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_EMPTY',
-    exit: EXIT.precondition,
     message: `there is a store in ${dir} already`,
     why: 'a restore never writes over a store: it may hold blocks that the backup lacks',
     changed: 'nothing',
@@ -237,7 +229,6 @@ export function notEmpty(dir: string): SeqError {
 export function noRoom(dir: string, { needed, free }: { needed: number; free: number }): SeqError {
   return new SeqError({
     code: 'STORE_NO_ROOM',
-    exit: EXIT.config,
     message: `the chain in ${dir} cannot be moved into the other file of its store`,
     why: `the copy needs ${mib(needed)} until the original is removed, and the disk has ${mib(free)} free`,
     changed: 'nothing',
@@ -248,7 +239,6 @@ export function noRoom(dir: string, { needed, free }: { needed: number; free: nu
 export function locked(dir: string, lockFile: string, holder: string): SeqError {
   return new SeqError({
     code: 'STORE_LOCKED',
-    exit: EXIT.config,
     message: `the store in ${dir} is in use by ${holder}`,
     why: 'a store has one writer: two would each append their own blocks',
     changed: 'nothing',
@@ -262,7 +252,6 @@ export function locked(dir: string, lockFile: string, holder: string): SeqError 
 export function absent(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `there is no store in ${dir}`,
     why: 'no sequencer has written a chain there',
     changed: 'nothing',
@@ -273,7 +262,6 @@ export function absent(dir: string): SeqError {
 export function writeFailed(dir: string, cause: unknown): SeqError {
   return new SeqError({
     code: 'STORE_WRITE_FAILED',
-    exit: EXIT.output,
     message: `the store in ${dir} could not be written`,
     why: `${lmdbSays(cause)}; what was acknowledged before is safe, nothing after it is`,
     changed: 'unknown',
@@ -285,7 +273,6 @@ export function writeFailed(dir: string, cause: unknown): SeqError {
 export function closed(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_CLOSED',
-    exit: EXIT.tryAgain,
     message: `the store in ${dir} is closed`,
     why: 'this process is stopping',
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // the plans side by side, and report what is left. Each lane is changed and verified by the rules for one lane. No
 // progress is stored: a second run finds on the nodes what is done.
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { inTurns, namesText } from './lane-nodes.js';
 import { findLane, type FoundLane, type LaneAccess } from './find-lane.js';
 import { LANES_AT_ONCE } from './lanes-held.js';
@@ -175,7 +175,6 @@ export function requireFinished(
   const done = lanes.filter(({ state }) => state === 'changed' || state === 'not-needed').length;
   throw new SeqError({
     code: 'PARTIAL',
-    exit: EXIT.partial,
     message: `${done} of ${lanes.length} lanes are done; ${message}`,
     why,
     changed: 'some',

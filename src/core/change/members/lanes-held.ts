@@ -90,5 +90,5 @@ export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string
 
 export function lanesLeft(message: string, next: NextStep[]): SeqError {
   const why = 'lanes are found through the nodes of the default lane, so the default lane leaves a server last';
-  return new SeqError({ code: 'LANES_LEFT', exit: EXIT.safety, message, why, changed: 'nothing', next });
+  return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

@@ -3,7 +3,7 @@
 // of its own, and with that another genesis block (docs/decisions/0015).
 import { advice, seq, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
 import { bootstrap, laneLost } from '../operate/bootstrap.js';
 import type { Random } from '../../base/ports.js';
@@ -114,7 +114,6 @@ function aboutLane(name: string, error: unknown, command: string): unknown {
 export function laneRemoved(names: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
-    exit: EXIT.precondition,
     message: `${namesText(names)}: there was a lane of this name, and it was removed`,
     why: 'stores of sequencers may hold its chain, and would put those blocks into a new lane of the same name',
     changed: 'nothing',
@@ -126,7 +125,6 @@ function otherCluster(name: string, clusters: string[], own: string): SeqError {
   const others = [...new Set(clusters.filter((cluster) => cluster !== ''))];
   return new SeqError({
     code: 'LANE_OTHER_CLUSTER',
-    exit: EXIT.precondition,
     message: `lane ${name} of these nodes belongs to cluster ${others.join(', ')}, not to ${own}`,
     why: 'seq cluster init --lane made it a cluster of its own; listed lanes share the cluster of the default lane',
     changed: 'nothing',

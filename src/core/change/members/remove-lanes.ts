@@ -3,7 +3,7 @@
 // entry stays, as removed. After an interruption the same command continues.
 import { createHash } from 'node:crypto';
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
@@ -131,7 +131,6 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
       const [{ name, ids }] = inUse as [(typeof inUse)[number]];
       throw new SeqError({
         code: 'LANE_IN_USE',
-        exit: EXIT.tryAgain,
         message: `${inUse.length} of ${names.length} lanes are still in use: ${ids.join(', ')} in lane ${name}`,
         why: 'the lanes are closed now; a sequencer that was started for one lane alone does not read that',
         changed: 'some',
@@ -148,7 +147,6 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
 export function laneNotFound(names: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `${namesText(names)}: the cluster has no lane of this name`,
     why: 'lanes are those that seq lane add has listed',
     changed: 'nothing',

@@ -3,7 +3,7 @@
 // be led.
 import { shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { clusterNamed, clusterIdOf, isRetired, REMOVED } from '../../format/generation.js';
 import { memberOf } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
@@ -22,7 +22,6 @@ export async function retireLane(options: Options, lane: string): Promise<string
     const failed = members.flatMap(({ id }, at) => (whyNot[at] === '' ? [] : [`${id}: ${whyNot[at]}`]));
     throw new SeqError({
       code: 'PARTIAL',
-      exit: EXIT.partial,
       message: `lane ${lane} is gone from ${retired.length} of ${members.length} nodes: ${failed.join('; ')}`,
       why: 'a lane is removed when a quorum of its nodes has given it up',
       changed: 'some',

@@ -3,7 +3,7 @@
 // (docs/decisions/0015).
 import { advice, seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { clusterIdOf } from '../../format/generation.js';
 import type { FoundLane } from './find-lane.js';
 import { isSameServer } from './lanes-held.js';
@@ -28,7 +28,6 @@ export function requireWithinReach(
   if (room(after) > 0 || room(after) >= room(before)) return;
   throw new SeqError({
     code: 'LANE_OUT_OF_REACH',
-    exit: EXIT.safety,
     message:
       `${away(after).sort().join(', ')} would be a quorum of the lane on servers ` +
       `that the default lane does not have`,

@@ -159,7 +159,6 @@ export async function unlessRefused<Result>(
   if (typeof first !== 'string') return first.result;
   throw new SeqError({
     code: 'REQUEST_REFUSED',
-    exit: EXIT.precondition,
     message: `${leader} ${first}`,
     why: 'only the leader can do this, and it says no',
     changed: done.length === 0 ? 'nothing' : 'some',

@@ -147,7 +147,6 @@ export function requireNewName(lane: string): void {
   if (!lane.startsWith('-')) return;
   throw new SeqError({
     code: 'BAD_LANE',
-    exit: EXIT.config,
     message: `'${lane}' cannot be the name of a new lane: it looks like a flag`,
     why: 'the name of a new lane begins with a letter or a digit',
     changed: 'nothing',
@@ -381,7 +380,6 @@ function refuseLiving(seen: readonly Seen[]): void {
 function chainExists(ids: readonly string[], who: string): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
-    exit: EXIT.precondition,
     message: `the nodes are empty, but ${who}`,
     why: 'the nodes have lost their memory: a new cluster on them would be another chain beside the old one',
     changed: 'nothing',
@@ -436,7 +434,6 @@ async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: Boots
 export function laneLost(name: string): SeqError {
   return new SeqError({
     code: 'LANE_LOST',
-    exit: EXIT.precondition,
     message: `lane ${name} is or may have been listed, and no node holds anything of it`,
     why: 'its chain is in the stores of its sequencers; an empty lane of this name would sequence its keys again',
     changed: 'nothing',
@@ -532,7 +529,6 @@ async function phase(
   if (before === 'gate' && failed.every(({ reply }) => reply.outcome === 'refused')) {
     throw new SeqError({
       code: 'BOOTSTRAP_BROKEN_OFF',
-      exit: EXIT.tryAgain,
       message:
         'another bootstrap was first: ' +
         `${failed.map(({ port, reply }) => `${port.id}: ${whyOf(reply)}`).join('; ')}`,
@@ -604,7 +600,6 @@ function brokenOff(phase: string, reasons: string[], done: string[]): SeqError {
 function nameIsUsed(cluster: string): SeqError {
   return new SeqError({
     code: 'ALREADY_INITIALISED',
-    exit: EXIT.precondition,
     message: `the nodes are empty, but the context names the cluster ${cluster}`,
     why: 'its chain may be in the stores of its sequencers, and a new cluster of that name would pass for it',
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // the leader, and wait until the nodes have recorded the change and a leader uses it. An interrupted change continues
 // from the state that the configuration shows.
 import { advice, seq, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { requireExpected } from '../../nodes/change-all.js';
@@ -241,7 +241,6 @@ async function untilMade(
   if (made !== undefined) return made;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
-    exit: EXIT.partial,
     message: `the change is not made yet: ${told}`,
     why: 'the leader goes on with it while it leads, and the same command goes on with it',
     changed: 'some',

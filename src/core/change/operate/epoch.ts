@@ -38,7 +38,6 @@ function planHeal(epochs: EpochView, to: Epoch | undefined): HealPlan {
   if (leader === null && !view.leaderKnown && to === undefined) {
     throw new SeqError({
       code: 'LEADER_UNKNOWN',
-      exit: EXIT.noQuorum,
       message: `to which epoch the nodes should be raised cannot be told: ${view.reason}`,
       why: 'a node that did not answer may hold the lock of a leader',
       changed: 'nothing',

@@ -1,7 +1,7 @@
 // The options and refusals that all changes by an operator share. The steps are always the same: plan (reads only),
 // confirm, apply, read the effect back, and leave an audit record.
-import type { ErrorCode } from '../../base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../../base/errors.js';
+import type { CodeWithExit } from '../../base/error-codes.js';
+import { SeqError } from '../../base/errors.js';
 import type { Random } from '../../base/ports.js';
 import { seq, type NextStep } from '../../base/steps.js';
 import type { Recording } from '../../nodes/audit-record.js';
@@ -33,24 +33,10 @@ export interface OperatorChange<Plan> extends AwaitedChange {
 
 /** A change that is refused before anything was written. */
 export function refused(
-  code: ErrorCode,
+  code: CodeWithExit,
   message: string,
   why: string,
   next: readonly NextStep[] = [seq('status')],
 ): SeqError {
-  return new SeqError({ code, exit: EXITS[code] ?? EXIT.precondition, message, why, changed: 'nothing', next });
+  return new SeqError({ code, message, why, changed: 'nothing', next });
 }
-
-/** The refusals that do not exit as an unmet precondition. */
-const EXITS: Partial<Record<ErrorCode, ExitCode>> = {
-  NO_QUORUM: EXIT.noQuorum,
-  NODE_UNREACHABLE: EXIT.noQuorum,
-  QUORUM_AT_RISK: EXIT.safety,
-  ONE_AT_A_TIME: EXIT.safety,
-  OLD_SERVER_SILENT: EXIT.safety,
-  LEADER_ANSWERS: EXIT.safety,
-  NOT_MEMBER: EXIT.config,
-  SAME_SERVER: EXIT.config,
-  DEADLINE: EXIT.tryAgain,
-  REQUEST_UNANSWERED: EXIT.tryAgain,
-};

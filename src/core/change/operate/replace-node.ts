@@ -4,7 +4,7 @@
 // time, and never when fewer than a quorum of other nodes count.
 import { advice, seq } from '../../base/steps.js';
 import { createHash } from 'node:crypto';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import { describeReply } from '../../protocol/describe.js';
 import { displaced, memberOf } from '../../protocol/configuration.js';
@@ -227,7 +227,6 @@ async function retire({ nodes, id, limitMs, clock, step }: ReplaceOptions, plan:
   const open = reply.outcome === 'unknown';
   throw new SeqError({
     code: open ? 'OUTCOME_UNKNOWN' : 'EXPECTATION',
-    exit: open ? EXIT.outcomeUnknown : EXIT.precondition,
     message: `${id} at ${plan.from} was not retired: ${describeReply(reply)}`,
     why: open ? 'it did not say whether it took the call' : 'it is no longer what the plan was made from',
     changed: open ? 'unknown' : 'nothing',
@@ -281,7 +280,6 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
   if (counting !== undefined) return counting;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
-    exit: EXIT.partial,
     message: `${plan.to} does not count as ${id} yet: ${told}`,
     why:
       'the old server is out; the leader goes on filling the new one if it took the request, and the ' +

@@ -2,7 +2,7 @@
 // anything is sent (docs/PROTOCOL.md sections 5 and 6). Pure. A target that is unknown or not ready is refused by name:
 // nothing is released before another sequencer can take over.
 import { blank, seq, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
@@ -97,7 +97,6 @@ function nobodyLeads(view: ClusterView): SeqError {
   if (!view.leaderKnown || view.verdict === 'UNKNOWN' || admitted < view.quorum)
     return new SeqError({
       code: view.leaderKnown ? 'NO_QUORUM' : 'LEADER_UNKNOWN',
-      exit: EXIT.noQuorum,
       message: `who leads cannot be told: ${view.reason}`,
       why: `${view.answered} of ${view.configured} nodes answered, ${view.quorum} are needed`,
       changed: 'nothing',
@@ -136,7 +135,6 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     const known = candidates.map((one) => one.id).join(', ');
     throw new SeqError({
       code: 'CANDIDATE_NOT_FOUND',
-      exit: EXIT.notFound,
       message:
         `there is no sequencer ${to}: ` + (known === '' ? 'no other one shows itself' : `${known} could be named`),
       why: 'no node has a presence record of it',

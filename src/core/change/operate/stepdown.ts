@@ -109,7 +109,6 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
   if (now === null || now.owner !== leader.owner) {
     throw new SeqError({
       code: 'EXPECTATION',
-      exit: EXIT.precondition,
       message:
         `${leader.id} no longer holds the lock of epoch ${leader.epoch}: ` +
         `${now === null ? 'nobody leads' : `${now.id} leads under epoch ${now.epoch}`}`,
@@ -123,7 +122,6 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
   if ((view.committed?.height ?? 0) <= plan.height && !renewed) return;
   throw new SeqError({
     code: 'LEADER_ANSWERS',
-    exit: EXIT.safety,
     message:
       `${leader.id} is alive: ` +
       `${renewed ? 'its lease was renewed' : `it committed height ${view.committed?.height}`} within ` +
@@ -149,7 +147,6 @@ async function settle(
   if (successor === null || (plan.named && successor !== to)) {
     throw new SeqError({
       code: 'WRONG_SUCCESSOR',
-      exit: EXIT.partial,
       message: `${leader.id} stepped down, and ${outcome}${plan.named ? `, not ${to}` : ''}`,
       why:
         successor === null
@@ -184,7 +181,6 @@ async function explainSilence(
   if (withdrawn && view.leader?.owner === leader.owner && (view.committed?.height ?? 0) > before + 1) {
     return new SeqError({
       code: 'REQUEST_UNANSWERED',
-      exit: EXIT.tryAgain,
       message: `${leader.id} did not take the request ${limit}: it still leads under epoch ${leader.epoch} and commits`,
       why: 'the request was withdrawn from every node',
       changed: 'nothing',
@@ -201,7 +197,6 @@ async function explainSilence(
   await audit(options, plan, view.leader?.epoch ?? leader.epoch, `unknown: ${moved}`);
   return new SeqError({
     code: 'HANDOVER_UNKNOWN',
-    exit: EXIT.outcomeUnknown,
     message:
       `no successor of ${leader.id} was seen to commit ${limit}: ${moved}, height ` +
       `${view.committed?.height ?? 'unknown'} is committed`,
@@ -232,7 +227,6 @@ async function cameBack(
   if (!options.revoke && waiting && (await withdraw(options, id))) {
     return new SeqError({
       code: 'EXPECTATION',
-      exit: EXIT.precondition,
       message: `${leader.id} renewed its term meanwhile: it leads under epoch ${succession.epoch}, not ${leader.epoch}`,
       why: 'a request is meant for one epoch, and void under another',
       changed: 'nothing',

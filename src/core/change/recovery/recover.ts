@@ -242,7 +242,6 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
   if (untouched) {
     return new SeqError({
       code: 'PLAN_STALE',
-      exit: EXIT.precondition,
       message: `the nodes moved since the plan was made: ${reasons.join('; ')}`,
       why: 'a plan is carried out only on what it was made from',
       changed: 'nothing',

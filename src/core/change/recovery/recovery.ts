@@ -140,7 +140,6 @@ function refuseOtherFleet(
   if (theirs === undefined) return;
   throw new SeqError({
     code: 'STORE_FOREIGN',
-    exit: EXIT.precondition,
     message: `the stores hold chains of cluster ${theirs}, and the nodes hold cluster ${ours}`,
     why: 'these are other servers, or they were initialised after they had lost their memory',
     changed: 'nothing',
@@ -383,7 +382,6 @@ function digestOf(lanes: readonly LaneOutcome[]): string {
 function planStale(command: string): SeqError {
   return new SeqError({
     code: 'PLAN_STALE',
-    exit: EXIT.precondition,
     message: 'the nodes or stores changed since the plan was made',
     why: 'a plan is carried out only on what it was made from',
     changed: 'nothing',

@@ -1,7 +1,7 @@
 // A repair by the leader (docs/PROTOCOL.md sections 6, 8, 9). The order lies in `seq:leader:request` on the nodes. The
 // leader's own term carries it out and records the outcome in the audit log. This side writes no block.
 import { seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { poll } from '../../nodes/pause.js';
 import { outcomeOf } from '../../nodes/requests.js';
@@ -33,7 +33,6 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
   if (plan.hand.by !== 'leader')
     throw new SeqError({
       code: 'BUG',
-      exit: EXIT.bug,
       message: 'the leader was asked without one',
       why: plan.hand.by,
       changed: 'nothing',
@@ -66,7 +65,6 @@ async function refuseSecond(leader: Asked['leader'], options: LeaderRepairOption
   if (other === undefined) return;
   throw new SeqError({
     code: 'REPAIR_UNDER_WAY',
-    exit: EXIT.tryAgain,
     message: `${other.by} has asked ${leader.id} for a repair, and it is not done yet`,
     why: 'the leader carries out one repair at a time',
     changed: 'nothing',
@@ -94,7 +92,6 @@ async function withdraw({ leader, id }: Asked, waitedMs: number, options: Leader
   const withdrawn = (await withdrawRequest(options, id)).some(({ reply }) => reply.outcome === 'accepted');
   return new SeqError({
     code: 'REPAIR_UNANSWERED',
-    exit: EXIT.outcomeUnknown,
     message:
       `${leader.id} did not say within ${waitedMs} ms what became of the ` +
       `repair${withdrawn ? '; the request was withdrawn' : ''}`,
@@ -110,7 +107,6 @@ function refusedBy({ leader }: Asked, outcome: string, options: LeaderRepairOpti
   const busy = outcome.includes('is under way');
   return new SeqError({
     code: busy ? 'REPAIR_UNDER_WAY' : 'REPAIR_REFUSED',
-    exit: busy ? EXIT.tryAgain : EXIT.precondition,
     message: `${leader.id} ${outcome}`,
     why: 'with a leader only its own term writes',
     changed: 'nothing',

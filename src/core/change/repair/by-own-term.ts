@@ -196,7 +196,6 @@ function refuseLost(end: TermEnd): void {
   if (end.code !== 'PROMOTION_LOST' && end.code !== 'CLAIM_LOST' && end.code !== 'CHOICE_OVERTAKEN') return;
   throw new SeqError({
     code: 'REPAIR_LOST',
-    exit: EXIT.tryAgain,
     message: `the repair was not promoted: ${end.reason}`,
     why: 'somebody else leads or repairs now, or a node moved since the plan was made; no block was written',
     changed: 'nothing',

@@ -5,7 +5,7 @@ import { seq } from '../../base/steps.js';
 import { familyOf } from '../../format/generation.js';
 import { pause } from '../../nodes/pause.js';
 import { genesisHash } from '../../format/block.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Hash, Height, NodeView } from '../../protocol/types.js';
@@ -63,7 +63,6 @@ export async function gatherEvidence(options: EvidenceOptions): Promise<RepairEv
       if (attempt < ATTEMPTS) continue;
       throw new SeqError({
         code: 'CLUSTER_MOVES',
-        exit: EXIT.tryAgain,
         message: `nobody leads, and yet the nodes changed each of the ${ATTEMPTS} times they were read`,
         why: 'leadership is moving, or somebody writes by hand',
         changed: 'nothing',

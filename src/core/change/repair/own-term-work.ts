@@ -2,7 +2,7 @@
 // chosen block, a lease that covers the work, and the quorum that it asks for its votes. Everything here comes from the
 // evidence of the plan. Nothing is written.
 import { seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
 import { newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
 import type { TermSettings } from '../../protocol/term-state.js';
@@ -64,7 +64,6 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
   if (plan.hand.by !== 'own-term')
     throw new SeqError({
       code: 'BUG',
-      exit: EXIT.bug,
       message: 'a repair by its own term was asked for with another plan',
       why: plan.hand.by,
       changed: 'nothing',
@@ -179,7 +178,6 @@ async function fetchChosen(chosen: RepairPlan['chosen'][number], options: Repair
   }
   throw new SeqError({
     code: 'CLUSTER_MOVES',
-    exit: EXIT.tryAgain,
     message: `block ${chosen.height} ${chosen.hash.slice(0, 8)} is no longer on ${chosen.holders.join(', ')}`,
     why: 'it was there when the plan was made',
     changed: 'nothing',

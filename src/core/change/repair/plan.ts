@@ -6,7 +6,7 @@ import { seq, type NextStep } from '../../base/steps.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { memoryNamed, newest, NO_TERM_MADE_IT } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
@@ -352,7 +352,6 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
     if (new Set(found.map(({ copy }) => copy.hash)).size !== 1) {
       throw new SeqError({
         code: 'CHOICE_NOT_FOUND',
-        exit: EXIT.notFound,
         message:
           `--choose-block ${prefix}: ` +
           (found.length === 0
@@ -370,7 +369,6 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
     if (against !== undefined) {
       throw new SeqError({
         code: 'CHOICE_REFUSED',
-        exit: EXIT.safety,
         message:
           `${copy.hash.slice(0, 8)} cannot be chosen for height ${contest.height}: ${against.store} holds ` +
           `${against.hash?.slice(0, 8)} as committed`,

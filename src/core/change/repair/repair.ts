@@ -74,7 +74,6 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
   if (unfinished.length > 0)
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
-      exit: EXIT.partial,
       message: `${done.length} of ${result.nodes.length} nodes are repaired; ${outcome}`,
       why: 'what was written is whole, and no node is worse than before',
       changed: done.length > 0 ? 'some' : 'unknown',
@@ -179,7 +178,6 @@ async function reread(
   if (again.plan.digest === plan.digest) return again;
   throw new SeqError({
     code: 'PLAN_STALE',
-    exit: EXIT.precondition,
     message: `the cluster moved while you were asked: ${whatMoved(plan, again.plan)}`,
     why: 'a plan is carried out only on what it was made from',
     changed: 'nothing',
@@ -210,7 +208,6 @@ function refuseUndecided(plan: RepairPlan): void {
   if (conflict === undefined) return;
   throw new SeqError({
     code: 'CHOICE_NEEDED',
-    exit: EXIT.safety,
     message:
       `${conflict.why}: ` +
       conflict.copies

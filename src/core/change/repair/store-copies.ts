@@ -3,7 +3,7 @@
 // an answer may hold the block that would be set aside. So the operator must name that store explicitly to continue
 // without it.
 import { advice, shellLine } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { NotReached, type Archive } from '../../read/tail-archive.js';
 
@@ -67,7 +67,6 @@ export function refuseSilentStores(
   const flags = unknown.map(({ id }) => ` --without-store ${/^[\w./:-]+$/.test(id) ? id : `'${id}'`}`);
   throw new SeqError({
     code: 'STORE_SILENT',
-    exit: EXIT.safety,
     message: `${what}: ${unknown.map(({ store, why }) => `${store} did not answer (${why})`).join('; ')}`,
     why:
       'a store may hold the block that would be set aside: its sequencer has acknowledged that block, and the chain ' +

@@ -5,7 +5,7 @@
 // stops it, until the operator names that store. This is an explicit exception to I4.
 import { createHash } from 'node:crypto';
 import { seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { Block, NodeReply, NodeView } from '../../protocol/types.js';
 import { auditChange } from '../../nodes/audit-record.js';
@@ -91,7 +91,6 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
   if (bad.length > 0 || after.steps.length > 0) {
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
-      exit: EXIT.partial,
       message: `the repair was not undone everywhere: ${outcome}`,
       why: 'what was written is whole',
       changed: 'some',
@@ -122,7 +121,6 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
   if (nodes.length - answered >= quorumOf(nodes.length)) {
     throw new SeqError({
       code: 'NO_QUORUM',
-      exit: EXIT.noQuorum,
       message:
         `${answered} of ${nodes.length} nodes showed what operators changed: the last repair may be ` +
         'recorded on the others',
@@ -137,7 +135,6 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
   if (newest === undefined || after === null) {
     throw new SeqError({
       code: 'NOTHING_TO_UNDO',
-      exit: EXIT.notFound,
       message: 'no repair is recorded on the nodes that answered',
       why: 'the audit keeps the newest 10000 changes',
       changed: 'nothing',
@@ -233,7 +230,6 @@ async function refuseInStore(last: LastRepair, evidence: RepairEvidence, options
 function refused(why: string): SeqError {
   return new SeqError({
     code: 'UNDO_REFUSED',
-    exit: EXIT.safety,
     message: `the repair cannot be undone: ${why}`,
     why: 'a block that somebody may rely on stays (I4)',
     changed: 'nothing',

@@ -2,7 +2,7 @@
 // what remains. The process hands its lanes over by itself, and ends. A second order takes the drain back.
 import { advice, inLane, seq, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../members/lane-nodes.js';
@@ -164,7 +164,6 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
   const held = stuck.length > 0 ? `; it waits for ${stuckText(stuck)}` : '';
   throw new SeqError({
     code: 'LANES_NOT_MOVED',
-    exit: EXIT.partial,
     message: `${id} still has ${told} after ${timeoutMs} ms${held}`,
     why: 'it goes on draining until another process leads each lane, also one that nobody leads',
     changed: 'some',
@@ -188,7 +187,6 @@ function stuckText(stuck: readonly StuckLane[]): string {
 function takenBack(id: string): SeqError {
   return new SeqError({
     code: 'EXPECTATION',
-    exit: EXIT.precondition,
     message: `the drain of ${id} was taken back`,
     why: 'somebody ran seq lane drain --undo',
     changed: 'some',
@@ -199,7 +197,6 @@ function takenBack(id: string): SeqError {
 function hasEnded(id: string, changed: 'nothing' | 'some'): SeqError {
   return new SeqError({
     code: 'CANDIDATE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `${id} has ended: its drain is over`,
     why: 'a drain can be taken back only while the process runs',
     changed,
@@ -211,7 +208,6 @@ function unknown(message: string, why: string): SeqError {
   const next = [seq('lane ls')];
   return new SeqError({
     code: 'OUTCOME_UNKNOWN',
-    exit: EXIT.outcomeUnknown,
     message,
     why,
     changed: 'unknown',

@@ -1,7 +1,7 @@
 // What the commands that steer a fleet read and write: its processes, orders to them, and who leads each lane.
 import { seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
 import type { Operator } from '../../nodes/audit-record.js';
@@ -71,7 +71,6 @@ export async function requireProcessViews(options: ProcessAccess): Promise<NodeV
   if (views !== null) return views;
   throw new SeqError({
     code: 'NO_QUORUM',
-    exit: EXIT.noQuorum,
     message: 'fewer than a quorum of nodes showed the processes of the fleet',
     why: 'a process may be known to the other nodes alone',
     changed: 'nothing',
@@ -87,7 +86,6 @@ export function requireProcess(id: string, processes: readonly FleetMember[]): F
   const others = processes.map((one) => one.id).join(', ');
   throw new SeqError({
     code: 'CANDIDATE_NOT_FOUND',
-    exit: EXIT.notFound,
     message: `the fleet has no process ${id.slice(0, 80)}: ${others === '' ? 'none shows itself' : `it has ${others}`}`,
     why: 'a process of the fleet is a running seq run --lanes',
     changed: 'nothing',

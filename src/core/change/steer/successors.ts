@@ -3,7 +3,7 @@
 // then reads a quorum.
 import { advice, shellLine } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import { sleep } from '../../nodes/pause.js';
 import type { NodeView } from '../../protocol/types.js';
@@ -120,7 +120,6 @@ function lanesWithout(processes: readonly FleetMember[], lanes: readonly string[
 function noSuccessor(message: string, { command }: SteerOptions): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
-    exit: EXIT.precondition,
     message,
     why: 'a drain hands lanes to other processes; SIGTERM ends a process without them',
     changed: 'nothing',

@@ -1,7 +1,7 @@
 // When no node answered, there is no view of the cluster to judge. That is an expected failure, with every node's
 // reason.
 import { advice, distinct, redisAdmin, seq, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { NodeReply } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from './cluster-view.js';
 import { reachCommand } from './reach-command.js';
@@ -65,7 +65,6 @@ export function refuseNoAnswer(view: ClusterView): void {
   if (view.nodes.length > 0 && view.nodes.every((n) => n.error?.code === 'UNSUPPORTED'))
     throw new SeqError({
       code: 'SERVER_UNSUPPORTED',
-      exit: EXIT.config,
       message: `no server can be a node: ${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,
       why: 'they answer, and lack what the protocol rests on: waiting does not help',
       changed: 'nothing',
@@ -74,7 +73,6 @@ export function refuseNoAnswer(view: ClusterView): void {
   const denied = view.nodes.length > 0 && view.nodes.every((n) => DENIED.has(n.error?.code ?? ''));
   throw new SeqError({
     code: denied ? 'NODE_DENIED' : 'NO_ANSWER',
-    exit: denied ? EXIT.denied : EXIT.noQuorum,
     message:
       `none of ${view.configured} nodes ${denied ? 'lets us in' : 'answered'}: ` +
       `${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,

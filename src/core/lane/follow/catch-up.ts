@@ -4,7 +4,7 @@
 // that it remembers the same keys.
 import { advice } from '../../base/steps.js';
 import type { ClientTls } from '../../base/http-call.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -119,7 +119,6 @@ function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, un
   const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
   return new SeqError({
     code: 'NO_PEER',
-    exit: EXIT.notFound,
     message: `${missing} are below the nodes' retained range, and ${stuck}`,
     why: said.join('; ') || 'no peer is known: none was named and no other sequencer shows a url',
     changed: 'nothing',

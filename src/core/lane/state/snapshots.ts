@@ -1,7 +1,7 @@
 // The snapshots of one lane's child (docs/EXEC.md, "Snapshots"): when one is taken, which are kept, and which one a
 // child is offered. A snapshot is offered only when its files match their digests, its block is in this chain, and
 // the state that it was made from is not in doubt.
-import { EXIT, SeqError } from '../../base/errors.js';
+import { SeqError } from '../../base/errors.js';
 import type { Cancel } from '../../base/schedule.js';
 import type {
   ChildState,
@@ -313,7 +313,6 @@ export class Snapshots implements SnapshotApi {
 function stateInDoubt(why: string): SeqError {
   return new SeqError({
     code: 'STATE_DIVERGED',
-    exit: EXIT.precondition,
     message: 'no snapshot is taken of a state that is in doubt',
     why,
     changed: 'nothing',
