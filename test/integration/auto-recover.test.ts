@@ -223,3 +223,38 @@ test(
     }),
   LONG_MS,
 );
+
+test(
+  'a power cut while new servers are filled → resize and replace go on with them, and with no other cluster’s server',
+  () =>
+    withLab(AUTO, async (lab) => {
+      await Promise.all([lab.waitForLeader(), allOnRoster(lab)]);
+      const { cluster } = (await seq(lab, 'status')).data;
+      await cutPower(lab);
+      await powerOn(lab);
+      const healthy = async () => (await seq(lab, 'wait', '--for', 'healthy', '--timeout', '1m')).error;
+      expect(await healthy()).toBeNull();
+      const halfFilled = async (name: string, node: string, of: string): Promise<string> => {
+        const port = await lab.startSpare(name);
+        const redis = new Redis(port, '127.0.0.1', { protocol: 2 });
+        const [head_hash, floor_hash] = ['a'.repeat(64), 'a'.repeat(64)];
+        const filling = { pending: 'a-1', pending_owner: 'seq-a/a', pending_epoch: 1, run: 'before+the-cut' };
+        const heads = { head: 0, head_epoch: 0, head_hash, floor: 0, floor_hash };
+        await redis.hset('seq:node:admission', { cluster: of, node, ...filling, ...heads });
+        redis.disconnect();
+        return lab.nodeUrlAt(port);
+      };
+      const change = async (...args: string[]) => (await seq(lab, ...args, '--yes', '--timeout', '1m')).error;
+      const stranger = await halfFilled('r5', 'r5', 'another.1');
+      expect(await change('cluster', 'resize', '--add', `r5=${stranger}`)).toMatchObject({ code: 'NOT_PRISTINE' });
+      const replace = ['node', 'replace', '--on', 'r3', '--to', await halfFilled('r6', 'r3', cluster)];
+      const digest = (await change(...replace)).next[0].split(' ').at(-1);
+      expect(await change(...replace, '--confirm', digest)).toBeNull();
+      expect(await change('cluster', 'resize', '--add', `r4=${await halfFilled('r4', 'r4', cluster)}`)).toBeNull();
+      const { nodes } = (await seq(lab, 'status')).data;
+      expect(nodes.map(({ id, admitted }: { id: string; admitted: boolean }) => `${id} ${admitted}`)).toEqual(
+        ['r1', 'r2', 'r3', 'r4'].map((id) => `${id} true`),
+      );
+    }),
+  LONG_MS,
+);

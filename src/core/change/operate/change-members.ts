@@ -23,10 +23,18 @@ import { isDone } from '../../protocol/reconfigure.js';
 import { serverOf, type Height, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
+import { RECOVERY_NONCE } from '../recovery/stand-ins.js';
 import { refuseUnfit } from './bootstrap.js';
 import { refused, type OperatorChange } from './operator-change.js';
 import { LeaderAsker, type Wish } from './ask-leader.js';
-import { inspectNode, requireAnswer, requireEmpty, requireNoAdmission } from './new-server.js';
+import {
+  inspectNode,
+  isLeftOver,
+  requireAnswer,
+  requireEmpty,
+  requireNoAdmission,
+  takeUpLeftOver,
+} from './new-server.js';
 
 const EVERY_MS = 50;
 /** A leader may refuse because something else is under way, or may change. Then the request is made again. */
@@ -72,6 +80,7 @@ export async function changeMembers(options: ChangeMembersOptions): Promise<Chan
   if (!plan.done) await options.confirm(plan);
   const startedAt = clock.now();
   options.changing('unknown', []);
+  if (options.wanted.kind === 'add' && !plan.done) await takeUpLeftOver(options.wanted.server, options);
   const { view, configuration } = await untilMade(options, plan, startedAt + timeoutMs);
   const retired = await retireRemoved(options);
   const version = versionText(configuration.version);
@@ -190,7 +199,8 @@ async function refuseUnfitServer(
       advice('use a server of its own'),
     ]);
   refuseUnfit([...seen, { port: server, view: fresh }]);
-  requireEmpty(server, fresh, fresh.cluster === cluster && fresh.node === server.id && fresh.admission !== 'foreign');
+  const hasBegun = fresh.cluster === cluster && fresh.node === server.id && fresh.admission !== 'foreign';
+  requireEmpty(server, fresh, hasBegun || isLeftOver(server, fresh, cluster));
 }
 
 /** Asks the leader until the nodes have noted the change, and until a later term counts by it. */
@@ -302,8 +312,9 @@ async function progressOf({ wanted, limitMs, clock }: ChangeMembersOptions): Pro
   if (wanted.kind !== 'add') return { text: 'waiting for the leader to note the change', runs: false };
   const reply = await inspectNode(wanted.server, { limitMs, clock });
   if (reply.outcome !== 'accepted') return { text: `${wanted.server.id}: ${describeReply(reply)}`, runs: false };
-  const { admission, head } = reply.value;
-  return { text: `${wanted.server.id} is ${admission}, at height ${head}`, runs: admission === 'admitting' };
+  const { admission, head, pending } = reply.value;
+  const runs = admission === 'admitting' && !pending.startsWith(RECOVERY_NONCE);
+  return { text: `${wanted.server.id} is ${admission}, at height ${head}`, runs };
 }
 
 /** A removed server counts for nobody. Retired, it also refuses everybody who still takes it for a node. */

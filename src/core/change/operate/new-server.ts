@@ -5,13 +5,16 @@ import { refuseUnsupported } from '../../base/unfit-server.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { Clock, NodePort } from '../../base/ports.js';
+import { genesisHash } from '../../format/block.js';
+import { familyOf, generationOf } from '../../format/generation.js';
 import { describeReply } from '../../protocol/describe.js';
-import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
+import { recoveryExpectation, serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { NodeRow } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, type InspectOptions } from '../../inspect/view/inspect.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
+import { handToLeader } from '../recovery/recover.js';
 import { LeaderAsker, type AskingOptions } from './ask-leader.js';
-import { refused } from './operator-change.js';
+import { refused, type OperatorChange } from './operator-change.js';
 
 const EVERY_MS = 50;
 /** A leader that has changed meanwhile never sees the request, so it is made again. */
@@ -49,6 +52,36 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
     'what a server promised under another name must not be forgotten',
     [advice('use an empty server, or FLUSHALL it if nothing else needs what it holds')],
   );
+}
+
+/** The server was being filled as this node when a recovery, which knew only the members, began a new generation. */
+export function isLeftOver({ id }: NodePort, view: NodeView, cluster: string): boolean {
+  const its = generationOf(view.cluster);
+  const isEarlier = familyOf(view.cluster) === familyOf(cluster) && its > 0 && its < generationOf(cluster);
+  return view.admission === 'foreign' && view.newer !== true && view.node === id && isEarlier;
+}
+
+/** Moves such a server to the present generation, like a member that missed the recovery. Its stream is set aside. */
+export async function takeUpLeftOver(server: NodePort, options: OperatorChange<never>): Promise<void> {
+  const { expectedCluster } = options;
+  const reply = await inspectNode(server, options);
+  if (reply.outcome !== 'accepted' || !isLeftOver(server, reply.value, expectedCluster)) return;
+  const rejoin = [
+    { id: server.id, url: server.url, expect: recoveryExpectation(reply.value), epoch: reply.value.epoch },
+  ];
+  const genesis = genesisHash(familyOf(expectedCluster), server.lane ?? '');
+  const marking = { ...options, nodes: [server], readers: [], command: '', changed: () => undefined };
+  await handToLeader({ rejoin }, genesis, marking).catch((error: unknown) => {
+    if (!(error instanceof SeqError)) throw error;
+    throw new SeqError({
+      code: 'NOT_ADMITTED_YET',
+      message: `${server.url} could not be moved to the present generation: ${error.message}`,
+      why: 'it was being filled before a recovery; the same command tries again',
+      changed: error.changed,
+      next: [seq('status')],
+      retryable: true,
+    });
+  });
 }
 
 export function requireNoAdmission(rows: readonly NodeRow[]): void {

@@ -18,7 +18,14 @@ import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js
 import { configurationAmong } from '../../inspect/view/membership.js';
 import { refused, type OperatorChange } from './operator-change.js';
 import { LeaderAsker } from './ask-leader.js';
-import { inspectNode, requireAnswer, requireEmpty, requireNoAdmission } from './new-server.js';
+import {
+  inspectNode,
+  isLeftOver,
+  requireAnswer,
+  requireEmpty,
+  requireNoAdmission,
+  takeUpLeftOver,
+} from './new-server.js';
 import { bounded } from '../../nodes/ask-all.js';
 
 const EVERY_MS = 100;
@@ -64,6 +71,7 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
   await options.confirm(plan);
   const startedAt = clock.now();
   options.changing('unknown', []);
+  await takeUpLeftOver(options.successor, options);
   if (plan.old === 'retire') await retire(options, plan);
   options.changing('some', [id]);
   const view = await untilAdmitted(options, plan, startedAt + timeoutMs);
@@ -127,7 +135,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     { port: successor, view: fresh },
   ]);
   const begun = ['admitting', 'admitted'].includes(fresh.admission) && fresh.node === id;
-  requireEmpty(successor, fresh, begun);
+  requireEmpty(successor, fresh, begun || isLeftOver(successor, fresh, expectedCluster));
   const state = moved ? 'done' : oldState(was);
   if (state === 'gone' && !options.oldIsGone) throw oldIsSilent(old, was);
   const counted = !moved && view.nodes.find((row) => row.id === id)!.admitted;
