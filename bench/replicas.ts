@@ -98,16 +98,23 @@ async function joining(on: Measuring): Promise<void> {
   });
 }
 
+const callerOf = (cluster: PrivateCluster, lane: string) => (name: string, route: string, body: string) =>
+  cluster.waitFor(`${route} at ${name}`, LIMIT_MS, async () => {
+    const path = `/v1/${lane && `lanes/${lane}/`}${route}`;
+    const answer = await cluster.http(name, 'POST', path, { body, limitMs: LIMIT_MS });
+    return answer.status === 200 ? (JSON.parse(answer.body) as { height: number }) : undefined;
+  });
+
+async function answering(cluster: PrivateCluster, lane: string): Promise<void> {
+  for (const { name } of cluster.sequencers) await callerOf(cluster, lane)(name, 'query', '{}');
+}
+
 /** From the submission of the item that sets the bug off, until a node shows its height and both digests. */
 async function namedMs(cluster: PrivateCluster, lane: string, round: number): Promise<number> {
   const wrong = cluster.sequencers[round % 3]!.name;
   const kind = KINDS[round % KINDS.length]!;
-  const call = (name: string, route: string, body: string) =>
-    cluster.waitFor(`${route} at ${name}`, LIMIT_MS, async () => {
-      const answer = await cluster.http(name, 'POST', `/v1/${lane && `lanes/${lane}/`}${route}`, { body });
-      return answer.status === 200 ? (JSON.parse(answer.body) as { height: number }) : undefined;
-    });
-  for (const { name } of cluster.sequencers) await call(name, 'query', '{}');
+  const call = callerOf(cluster, lane);
+  await answering(cluster, lane);
   for (let item = 0; item <= round % 5; item++) await call('seq-a', 'submit', `before ${item}`);
   const node = new RedisNode({ id: 'r1', guessed: true, url: cluster.url('r1'), identity: { cluster: '', lane } });
   try {
@@ -141,9 +148,11 @@ async function bugs(on: Measuring): Promise<void> {
     alone.push(await withCluster({ sequencers: 3, runArgs: CHILD }, (cluster) => namedMs(cluster, '', alone.length)));
   tell('in a lone lane', alone);
   const lanes = on.pick(100, 10);
-  const many = await withCluster({ sequencers: 3, lanes, runArgs: CHILD }, (cluster) =>
-    inTurns([...laneNames(lanes).entries()], BUGS_AT_ONCE, ([round, lane]) => namedMs(cluster, lane, round)),
-  );
+  const many = await withCluster({ sequencers: 3, lanes, runArgs: CHILD }, async (cluster) => {
+    // The start of the fleet is not what is measured.
+    await inTurns(laneNames(lanes), BUGS_AT_ONCE, (lane) => answering(cluster, lane));
+    return inTurns([...laneNames(lanes).entries()], BUGS_AT_ONCE, ([round, lane]) => namedMs(cluster, lane, round));
+  });
   tell(`in ${lanes} lanes`, many);
 }
 
