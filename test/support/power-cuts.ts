@@ -77,7 +77,8 @@ export async function powerOn(lab: Lab, except: readonly string[] = []): Promise
 export async function powerCuts(lab: Lab, rounds: number): Promise<{ backMs: number[]; items: number }> {
   const lanes = laneNames(lab.settings.lanes ?? 0);
   const loads = (lanes.length === 0 ? [undefined] : lanes.slice(0, 2)).map((lane) => new LaneLoad(lab, lane));
-  const isBack = () => Promise.all([...loads.map((load) => load.goesOn()), allLed(lab, lanes.length)]);
+  // The leaders are counted last, because each question takes processor time from the recovery.
+  const isBack = () => Promise.all(loads.map((load) => load.goesOn())).then(() => allLed(lab, lanes.length));
   const backMs: number[] = [];
   try {
     await isBack();

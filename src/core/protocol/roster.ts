@@ -206,8 +206,10 @@ export function answersTo(call: Call, posts: readonly Post[]): Map<string, Answe
   return new Map(given.map(({ id, answer }) => [id, answer!]));
 }
 
-/** The one store that recovers a lane: that with the highest head, and of those the one with the lowest identity. */
+/** The one store that recovers a lane has its highest head. The lane's name breaks a tie, so all share the work. */
 export function recovererOf(lane: string, answers: ReadonlyMap<string, Answer>): string {
   const heightAt = (id: string): number => answers.get(id)!.heads.get(lane)?.height ?? -1;
-  return [...answers.keys()].sort((a, b) => heightAt(b) - heightAt(a) || (a < b ? -1 : 1))[0]!;
+  const top = Math.max(...[...answers.keys()].map(heightAt));
+  const highest = [...answers.keys()].filter((id) => heightAt(id) === top).sort();
+  return highest[[...lane].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % highest.length]!;
 }

@@ -2,6 +2,8 @@
 // Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
 // in which it has no doubts.
 import { SeqError } from '../../base/errors.js';
+import { parseObject } from '../../base/http-answer.js';
+import { httpCall } from '../../base/http-call.js';
 import type { Random } from '../../base/ports.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -17,6 +19,7 @@ import type { Retention } from './gather.js';
 import type { FolderAtHand } from './witnesses.js';
 
 const COMMAND = 'seq cluster recover';
+const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, maxReplyBytes: 65_536 };
 
 export interface VouchedOptions {
   /** Its id. */
@@ -63,7 +66,7 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
   const request = requestOf(options, { ...access, nodes });
   let isWriting = false;
   try {
-    const plan = await planRecovery(request);
+    const plan = await planRecovery({ ...request, peers: await peersToAsk(options) });
     const outcomes = plan.lanes.map((one) => {
       const isOwn = one.result?.outcome === 'plan' && generationOf(one.result.plan.cluster) === call.round;
       const [doubt = one.error?.message] = isOwn ? (one.doubts ?? []) : [];
@@ -73,8 +76,9 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
       done.recovered.push(one.lane);
       return one;
     });
+    const peers = await peersToAsk(options);
     isWriting = true;
-    await applyRecovery({ ...plan, lanes: outcomes }, request);
+    await applyRecovery({ ...plan, lanes: outcomes }, { ...request, peers });
     return done;
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
@@ -83,6 +87,22 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }
+}
+
+/**
+ * The plan asks each peer in each lane whether it leads. One question spares all those to a peer that leads no lane,
+ * and to a silent one, which would cost every lane its timeout.
+ */
+export async function peersToAsk(
+  options: Pick<VouchedOptions, 'peers' | 'lanes' | 'http' | 'signal'>,
+): Promise<readonly string[]> {
+  const { peers, lanes, http, signal } = options;
+  if (lanes.length === 1) return peers;
+  const kept = peers.map(async (url) => {
+    const answer = await httpCall({ url, path: '/leader', ...http, ...HTTP_LIMITS, signal });
+    return answer.outcome === 'answered' && parseObject(answer.body)?.['leader'] !== false ? [url] : [];
+  });
+  return (await Promise.all(kept)).flat();
 }
 
 function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): RecoveryRequest {
