@@ -162,9 +162,10 @@ test('keep: all is lost, and the restore ends just above the first block → eve
   });
 
   for (const node of Object.values(nodes)) await client(node as RedisServer).flushall();
-  const recover = ['cluster', 'recover', ...flagsOf(nodes), '--node-timeout', '2s', '--store', restored];
+  const gone = ['--old-server-is-gone', 'r1,r2,r3', '--node-timeout', '2s'];
+  const recover = ['cluster', 'recover', ...flagsOf(nodes), ...gone, '--store', restored];
   const planned = await ask(...recover, '--dry-run');
-  expect(planned.warnings.join()).toContain('KEYS_MISSING');
+  expect(JSON.stringify(planned)).toContain('may lack remembered keys');
   expect(await ask(...recover, '--accept-possible-loss', '--confirm', planned.data.digest)).toMatchObject({ ok: true });
   await logged(await start('a', nodes, KEEP, restored), /ALARM KEYS_MISSING/);
 });
