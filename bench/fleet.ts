@@ -44,7 +44,8 @@ export const bench: Bench = {
           await measure(on, fleet);
         }
       });
-    if (!on.short && on.wants('10,000 quiet lanes')) await withFleet(on, 10_000, (fleet) => idle(on, fleet));
+    // It takes as long as all the rest, so it runs only when `--only` names it.
+    if (wanted.length === 0 && on.wants('10,000 quiet lanes')) await withFleet(on, 10_000, (fleet) => idle(on, fleet));
   },
 };
 
