@@ -690,12 +690,11 @@ describe('reading', () => {
     const api = new FakeSequencer();
     const head = { height: 1, hash: 'a'.repeat(64), epoch: 7 };
     api.head = async () => ({ confirmed: true, ...head });
+    api.synced = () => new Promise(() => {});
     const hasty = await serve(api, { bounds: { headMs: 50 } });
     expect((await get(hasty, '/v1/head')).json().error.why).toContain('did not sync block 1');
-    api.head = async () => {
-      setImmediate(() => api.push(Buffer.from('a')));
-      return { confirmed: true, ...head };
-    };
+    expect((await get(hasty, '/v1/head?synced=false')).json()).toEqual(head);
+    api.synced = () => new Promise((resolve) => setImmediate(resolve));
     expect((await get(await serve(api), '/v1/head')).json()).toEqual(head);
   });
 

@@ -115,6 +115,8 @@ export class FakeSequencer implements SequencerApi {
     return () => void this.#successors.delete(listener);
   }
 
+  synced = async (): Promise<void> => {};
+
   confirmHead() {
     return this.head();
   }

@@ -425,6 +425,8 @@ export interface SequencerApi {
   confirmHead(): Promise<
     { confirmed: true; height: Height; hash: Hash; epoch: Epoch } | { confirmed: false; why: string }
   >;
+  /** Resolves when the store has synced every block that is known here to be committed. */
+  synced(): Promise<void>;
   /** From the local store. */
   block(height: Height): CommittedBlock | undefined;
   /** Where the item of this key is, from the local store. See ChainStore. */

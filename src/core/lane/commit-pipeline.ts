@@ -20,6 +20,8 @@ export class CommitPipeline {
   private behind = 0;
   private waiting: (() => void)[] = [];
   private failed = false;
+  /** The sync of the last block taken. Unlike its delivery, it waits for no producer. */
+  synced: Promise<void> = Promise.resolve();
   /** Highest block that is synced and delivered. */
   height: Height;
   hash: Hash;
@@ -31,7 +33,7 @@ export class CommitPipeline {
   /** Appends to the store (visible at once) and delivers once it is synced. */
   take(block: CommittedBlock): void {
     if (this.failed) return;
-    const synced = this.options.store.append(block);
+    const synced = (this.synced = this.options.store.append(block));
     this.options.syncing?.(block.height, synced);
     this.behind++;
     this.last = this.last

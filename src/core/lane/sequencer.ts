@@ -103,6 +103,10 @@ export class Sequencer implements SequencerApi {
     return this.parts.leader.confirmHead();
   }
 
+  synced(): Promise<void> {
+    return this.parts.commits.pipeline.synced;
+  }
+
   block(height: Height): CommittedBlock | undefined {
     return this.parts.commits.feed.proven(height);
   }

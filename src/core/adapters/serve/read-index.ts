@@ -100,7 +100,8 @@ export class ReadIndex {
     });
     const answer = await httpCall({
       url: leader.url,
-      path: `/v1/head?chain=${encodeURIComponent(`${cluster}/${lane}`)}`,
+      // The reader waits for its own store anyway.
+      path: `/v1/head?synced=false&chain=${encodeURIComponent(`${cluster}/${lane}`)}`,
       headers: { [HOP_HEADER]: '1' },
       ...{ token: outgoingToken?.(), tls: outgoingTls?.(), agents, signal: succeeded.signal },
       ...{ limitMs: readMs, connectMs, maxReplyBytes: MAX_REPLY_BYTES },

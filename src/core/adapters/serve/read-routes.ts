@@ -121,22 +121,19 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
     refuseOtherChain(request, api);
     let timer: NodeJS.Timeout | undefined;
     let why = `no quorum confirmed it within ${headMs} ms`;
-    let syncing: AbortController | undefined;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
       timer = setTimeout(() => resolve({ confirmed: false, why }), headMs);
     });
     // A power cut may take a block that no store has, and a later head would then be lower or another one.
     const stored = api.confirmHead().then(async (head) => {
-      if (!head.confirmed || api.status().height >= head.height) return head;
+      if (!head.confirmed || (request.query as { synced?: unknown }).synced === 'false') return head;
       why = `its store did not sync block ${head.height} within ${headMs} ms`;
-      syncing = new AbortController();
-      for await (const _block of api.follow(head.height, syncing.signal)) return head;
-      return late;
+      return api.synced().then(
+        () => head,
+        () => late,
+      );
     });
-    const head = await Promise.race([stored, late]).finally(() => {
-      clearTimeout(timer);
-      syncing?.abort();
-    });
+    const head = await Promise.race([stored, late]).finally(() => clearTimeout(timer));
     if (head.confirmed) return { height: head.height, hash: head.hash, epoch: head.epoch };
     const { leader, id } = api.status();
     const failure = unavailable('NOT_CONFIRMED', 'the committed head could not be confirmed', head.why).failure;

@@ -199,10 +199,10 @@ async function storeEvidence(
   }
 }
 
-/** A leader answers only after a quorum of its own nodes has confirmed its term. */
+/** A leader answers only after a quorum of its own nodes has confirmed its term. Its disk may hang. */
 async function confirmsHead(url: string, access: SequencerAccess, signal: AbortSignal): Promise<boolean> {
   const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, maxReplyBytes: 65_536 };
-  const answer = await httpCall({ url, path: '/v1/head', ...access, ...limits, signal });
+  const answer = await httpCall({ url, path: '/v1/head?synced=false', ...access, ...limits, signal });
   return answer.outcome === 'answered' && answer.status === 200;
 }
 
