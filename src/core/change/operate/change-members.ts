@@ -102,7 +102,7 @@ export async function changeMembers(options: ChangeMembersOptions): Promise<Chan
 }
 
 async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
-  const { nodes, wanted, expectedCluster } = options;
+  const { nodes, wanted } = options;
   const status = seq('status');
   const { view, configuration, replies } = await probeAll(options, nodes);
   if (!replies.some(({ reply }) => reply.outcome === 'accepted'))
@@ -150,7 +150,7 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
       'a change needs a term whose claim quorum accepted the present configuration',
     );
   requireNoAdmission(view.nodes.filter(({ id }) => memberOf(configuration, id)));
-  if (wanted.kind === 'add') await refuseUnfitServer(options, wanted.server, expectedCluster, replies);
+  if (wanted.kind === 'add') await refuseUnfitServer(options, wanted.server, configuration, replies);
   return plan;
 }
 
@@ -185,9 +185,10 @@ function refuseMovedMember(configuration: Configuration, server: NodePort, statu
 async function refuseUnfitServer(
   options: ChangeMembersOptions,
   server: NodePort,
-  cluster: string,
+  configuration: Configuration,
   replies: readonly { node: NodePort; reply: NodeReply<NodeView> }[],
 ): Promise<void> {
+  const { expectedCluster: cluster } = options;
   const fresh = requireAnswer(server, await inspectNode(server, options));
   const seen = replies.flatMap(({ node, reply: its }) =>
     its.outcome === 'accepted' ? [{ port: { id: node.id, url: node.url }, view: its.value }] : [],
@@ -200,7 +201,7 @@ async function refuseUnfitServer(
     ]);
   refuseUnfit([...seen, { port: server, view: fresh }]);
   const hasBegun = fresh.cluster === cluster && fresh.node === server.id && fresh.admission !== 'foreign';
-  requireEmpty(server, fresh, hasBegun || isLeftOver(server, fresh, cluster));
+  requireEmpty(server, fresh, hasBegun || isLeftOver(server, fresh, cluster, configuration));
 }
 
 /** Asks the leader until the nodes have noted the change, and until a later term counts by it. */

@@ -6,11 +6,13 @@ import { EXIT, SeqError } from '../../base/errors.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
-import { familyOf, generationOf } from '../../format/generation.js';
+import { continues, familyOf } from '../../format/generation.js';
+import type { Configuration } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import { recoveryExpectation, serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { NodeRow } from '../../inspect/view/cluster-view.js';
-import { inspectCluster, type InspectOptions } from '../../inspect/view/inspect.js';
+import { inspectCluster, inspectWithProbes, type InspectOptions } from '../../inspect/view/inspect.js';
+import { configurationAmong } from '../../inspect/view/membership.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
 import { handToLeader } from '../recovery/recover.js';
 import { LeaderAsker, type AskingOptions } from './ask-leader.js';
@@ -54,18 +56,22 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
   );
 }
 
-/** The server was being filled as this node when a recovery, which knew only the members, began a new generation. */
-export function isLeftOver({ id }: NodePort, view: NodeView, cluster: string): boolean {
-  const its = generationOf(view.cluster);
-  const isEarlier = familyOf(view.cluster) === familyOf(cluster) && its > 0 && its < generationOf(cluster);
-  return view.admission === 'foreign' && view.newer !== true && view.node === id && isEarlier;
+/**
+ * The server was being filled as this node when a recovery, which knew only the members, began a new generation. Only
+ * a lossless recovery proves that nobody leads the old one: beside a restored copy, the original may be running.
+ */
+export function isLeftOver({ id }: NodePort, view: NodeView, cluster: string, known: Configuration | null): boolean {
+  const isEarlier = view.cluster !== cluster && continues({ cluster, lossless: known?.settings.lossless }, view.cluster);
+  return isEarlier && view.newer !== true && view.node === id;
 }
 
 /** Moves such a server to the present generation, like a member that missed the recovery. Its stream is set aside. */
 export async function takeUpLeftOver(server: NodePort, options: OperatorChange<never>): Promise<void> {
   const { expectedCluster } = options;
   const reply = await inspectNode(server, options);
-  if (reply.outcome !== 'accepted' || !isLeftOver(server, reply.value, expectedCluster)) return;
+  if (reply.outcome !== 'accepted' || reply.value.admission !== 'foreign') return;
+  const known = configurationAmong((await inspectWithProbes(options)).probes, expectedCluster);
+  if (!isLeftOver(server, reply.value, expectedCluster, known)) return;
   const rejoin = [
     { id: server.id, url: server.url, expect: recoveryExpectation(reply.value), epoch: reply.value.epoch },
   ];

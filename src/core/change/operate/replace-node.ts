@@ -134,8 +134,10 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     ),
     { port: successor, view: fresh },
   ]);
-  const begun = ['admitting', 'admitted'].includes(fresh.admission) && fresh.node === id;
-  requireEmpty(successor, fresh, begun || isLeftOver(successor, fresh, expectedCluster));
+  const begun =
+    (['admitting', 'admitted'].includes(fresh.admission) && fresh.node === id) ||
+    isLeftOver(successor, fresh, expectedCluster, configuration);
+  requireEmpty(successor, fresh, begun);
   const state = moved ? 'done' : oldState(was);
   if (state === 'gone' && !options.oldIsGone) throw oldIsSilent(old, was);
   const counted = !moved && view.nodes.find((row) => row.id === id)!.admitted;
