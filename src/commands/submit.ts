@@ -113,7 +113,6 @@ export default class Submit extends SeqCommand {
         },
         wantsResults: flags.results,
         onSettled: (items, settled) => outcomes.add(items, settled),
-        onTakenLate: (name) => outcomes.takenLate(name),
         between: () => outcomes.flushed(),
         onSending: () => this.changing(),
         ...access,

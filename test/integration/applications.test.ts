@@ -163,10 +163,7 @@ test('refused items: the others of a gathered batch, a call and a file are seque
         error: { code: 'ITEM_REFUSED', changed },
       });
     const corrected = await withPrefix('h\ngood\ni\nj\n');
-    expect(JSON.parse(corrected.stdout)).toMatchObject({
-      data: { sequenced: 2 },
-      warnings: [expect.stringContaining('line 3 stands before its predecessor')],
-    });
+    expect(JSON.parse(corrected.stdout)).toMatchObject({ error: { code: 'OUT_OF_ORDER', changed: 'some' } });
   });
 });
 

@@ -19,7 +19,6 @@ export class ItemOutcomes {
   private leftOut = 0;
   private readonly refused = { count: 0, named: [] as string[] };
   private readonly unknown = { count: 0, first: '' };
-  private readonly late = { count: 0, first: '' };
   private written: Promise<void> = Promise.resolve();
 
   /** `format` null: no results were asked for. */
@@ -51,25 +50,15 @@ export class ItemOutcomes {
     this.written.catch(() => undefined);
   }
 
-  /** `name` stands in the chain before the item that precedes it in the input. */
-  takenLate(name: string): void {
-    if (++this.late.count === 1) this.late.first = name;
-  }
-
   /** Resolves when the reader has taken everything. Rejects when the output has failed. */
   flushed(): Promise<void> {
     return this.written;
   }
 
   warnings(): string[] {
-    const { unknown, leftOut, late } = this;
+    const { unknown, leftOut } = this;
     const are = unknown.count === 1 ? 'item is' : 'items are';
-    const places = late.count > 1 ? `, and likewise at ${late.count - 1} more places` : '';
-    const earlier =
-      `${late.first} stands before its predecessor in the chain${places}: it was sequenced earlier, ` +
-      'as when the producer refused the predecessor at first';
     return [
-      ...(late.count > 0 ? [earlier] : []),
       ...(unknown.count > 0 ? [`${unknown.count} ${are} sequenced without a known result; ${unknown.first}`] : []),
       ...(leftOut > 0 ? [`the last ${leftOut} results do not fit into one document: use -o ndjson`] : []),
     ];

@@ -71,19 +71,13 @@ export class Checkpoints {
     adopt();
   }
 
-  /**
-   * These items have these receipts; null for one that the producer has refused. Throws OUT_OF_ORDER for an item that
-   * stands before its predecessor, unless there is `onEarlier` to be told of it.
-   */
-  advance(items: readonly RawItem[], receipts: readonly (Receipt | null)[], onEarlier?: (name: string) => void): void {
+  /** These items have these receipts; null for one that the producer has refused. Throws OUT_OF_ORDER. */
+  advance(items: readonly RawItem[], receipts: readonly (Receipt | null)[]): void {
     let { bytes, first, last, terminated } = this.current;
     for (const [at, receipt] of receipts.entries()) {
       const { data, consumed, number } = items[at]!;
-      if (receipt && last && !isBehind(receipt, last)) {
-        const name = `${this.binary ? 'frame' : 'line'} ${number}`;
-        if (onEarlier === undefined) throw outOfOrder(name, receipt, last);
-        onEarlier(name);
-      }
+      if (receipt && last && !isBehind(receipt, last))
+        throw outOfOrder(`${this.binary ? 'frame' : 'line'} ${number}`, receipt, last);
       terminated = this.binary || consumed > data.length;
       if (this.binary) this.#hash.update(lengthPrefix(data));
       this.#hash.update(data);
@@ -118,7 +112,9 @@ function outOfOrder(name: string, receipt: Receipt, last: Receipt): SeqError {
     message:
       `${name} stands at (${receipt.height}, ${receipt.index}), ` +
       `not after its predecessor at (${last.height}, ${last.index})`,
-    why: 'its key was used by another submission before, or the sequencer broke the order of one request',
+    why:
+      'its key was used by another submission before, or the producer took its predecessor only when that was sent ' +
+      'again, or the sequencer broke the order of one request',
     changed: 'some',
     next: [
       seq('stream tail', { items: true, from: receipt.height }),

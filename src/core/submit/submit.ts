@@ -3,7 +3,6 @@
 // its number. Only an item that the producer refuses is reported and passed over.
 import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Receipt } from '../base/ports.js';
-import { parseConfiguration } from '../protocol/configuration.js';
 import { mostBytes } from './batch.js';
 import { withoutResult, type Outgoing, type Settled } from './call.js';
 import { Checkpoints, NOTHING_DONE, type Checkpoint } from './checkpoint.js';
@@ -56,11 +55,6 @@ export interface SubmitOptions extends SequencersOptions, SessionOptions {
    * Called with receipts and their results, and with refused items. With it, the run continues after a refused item.
    */
   onSettled?(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
-  /**
-   * Called with the name of an item that was in the chain before the one that precedes it in the input. A producer has
-   * refused that one at first, and taken it when it came again. Without this handler the run ends with OUT_OF_ORDER.
-   */
-  onTakenLate?: (name: string) => void;
   /** Awaited before more items go out, and at the end. */
   between?(): Promise<unknown>;
   /** Called before items go out. */
@@ -110,7 +104,6 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
     remembers: (key) => askKey(session.url!, sequencers.access, key, signal),
   });
   const done = new Checkpoints(plan.binary);
-  const mayRefuse = parseConfiguration(status.config ?? '')?.settings.producer.startsWith('exec:') === true;
   const tell = (waiting = ''): void => report(waiting, done.current, done.resumed);
   const input = plan.from && plan.from.items > 0 ? done.skip(plan.input, plan.from, tell) : plan.input;
   const { retries } = await submitStream(session, keyed(input, plan, status.limits), {
@@ -131,7 +124,7 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
       }),
     onReceipts(items, { receipts: sequenced, duplicates, resent }) {
       const receipts = options.wantsResults ? sequenced.map(withoutResult) : sequenced;
-      done.advance(items, receipts, mayRefuse ? options.onTakenLate : undefined);
+      done.advance(items, receipts);
       // A block that existed when this run began holds nothing of this run, however often a batch was sent.
       const older = receipts.filter(({ height }) => height <= status.height).length;
       known.duplicates += older;
