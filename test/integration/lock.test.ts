@@ -208,6 +208,18 @@ describe('the nodes', () => {
     expect(JSON.parse((await seq(nodes, 'status', '-o', 'json')).stdout)).toMatchObject({ data: { verdict: 'OK' } });
   });
 
+  test('lock: every node restarts empty in turn, with seq repair between → no pause, and the fence is handed on', async () => {
+    const nodes = await cluster();
+    const ahead = 5_000_000_000_000_000_000n;
+    for (const server of Object.values(nodes)) await client(server).hset('seq:locks', '+fence', String(ahead));
+    for (const server of Object.values(nodes)) {
+      await server.restart({ wipe: true });
+      const { digest } = JSON.parse((await seq(nodes, 'repair', 'plan', '--json')).stdout).data;
+      expect(await seq(nodes, 'repair', 'apply', '--confirm', digest)).toMatchObject({ code: 0 });
+    }
+    expect(await fenceOf(lock(nodes, FENCE, ['--no-wait']))).toBe(ahead + 1n);
+  });
+
   test('lock: every first node is replaced or removed while it is held → the holder stays alone', async () => {
     const nodes = await cluster();
     const [r4, other] = await Promise.all([redis(), redis()]);

@@ -6,6 +6,7 @@ import { advice } from '../../core/base/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
+import { keepLocks } from '../../core/nodes/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';
@@ -181,6 +182,8 @@ export abstract class RepairCommand extends SeqCommand {
     const { options, command, endProgress, cluster } = await this.applyOptions(flags, null);
     const repaired: Repaired = await applyRepair(options);
     endProgress();
+    // Without a sequencer, nobody else tells a node that was admitted again of the locks and their highest fence.
+    if (!options.dryRun && cluster.identity.lane === '') await keepLocks(cluster.nodes, options);
     return {
       ...repairedResult(repaired, options.dryRun, command),
       meta: { nodesAnswered: cluster.nodes.length },

@@ -1,5 +1,5 @@
 // Every time that a lane or its host waits for, in one place (docs/PROTOCOL.md section 10). All are in ms. They say who
-// tries what and when; the only time that safety depends on is the usable lease (config.ts).
+// tries what and when. The safety of the chain depends on none of them (I9).
 import type { Backoff } from './backoff.js';
 import { usableLeaseMs, type Timing } from './config.js';
 

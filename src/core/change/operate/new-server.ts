@@ -61,7 +61,8 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
  * a lossless recovery proves that nobody leads the old one: beside a restored copy, the original may be running.
  */
 export function isLeftOver({ id }: NodePort, view: NodeView, cluster: string, known: Configuration | null): boolean {
-  const isEarlier = view.cluster !== cluster && continues({ cluster, lossless: known?.settings.lossless }, view.cluster);
+  const isEarlier =
+    view.cluster !== cluster && continues({ cluster, lossless: known?.settings.lossless }, view.cluster);
   return isEarlier && view.newer !== true && view.node === id;
 }
 
