@@ -358,7 +358,7 @@ function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPl
     doubts: [
       ...doubted.map(({ doubt }) => doubt),
       ...(isVouched ? [] : gaps),
-      ...rosterDoubts(scene, { top: top.height, configuration }),
+      ...rosterDoubts(scene, { top: top.height, configuration, newest: lastSettings(scene) }),
     ],
     configuration,
     knowsSettings: lastSettings(scene) !== null,

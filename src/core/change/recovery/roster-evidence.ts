@@ -12,6 +12,8 @@ export interface RosterEvidence {
   least: { generation: number; height: Height } | undefined;
   /** The configuration of the default lane, as the stores have kept it. */
   home: string;
+  /** The plan is for another lane than the default lane. */
+  isOtherLane?: boolean;
   /** Stores that were not given. One whose sequencer runs, under the id `runsAs`, may be asked over HTTP. */
   others: readonly { id: string; text: string; runsAs: string | null }[];
 }
@@ -24,7 +26,7 @@ export function evidenceOf(
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
-  return { ...rest, givenUp: givenUp.get(lane), least: least.get(lane), home: home.config };
+  return { ...rest, givenUp: givenUp.get(lane), least: least.get(lane), home: home.config, isOtherLane: lane !== '' };
 }
 
 /** The generation after the one that was given up belongs to the round that gave it up. A person takes the next. */
@@ -61,25 +63,29 @@ export function losslessRecord(
   return { lossless: `${since}-${firstFreeGeneration(roster)}` };
 }
 
+/** `plan.newest`: the newest configuration of this lane that a node or a store has. */
 export function rosterDoubts(
   { roster, stores }: { roster?: RosterEvidence | undefined; stores: readonly { id: string; chain: unknown }[] },
-  plan: { top: Height; configuration: Configuration },
+  plan: { top: Height; configuration: Configuration; newest: Configuration | null },
 ): string[] {
   if (roster === undefined) return [];
   const { isVouched, least, others } = roster;
   const unasked = others.filter(({ runsAs }) => !stores.some(({ id, chain }) => id === runsAs && chain !== null));
+  // A resize or a replacement changes the default lane last, so a power cut may leave other lanes ahead of it.
+  const isAhead = roster.isOtherLane === true && plan.newest !== null && hasMembers(plan.configuration, plan.newest);
+  const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
   const lacksBlocks = least !== undefined && least.height > plan.top;
   return [
     ...unasked.map(({ text }) => `${text} was not asked: it may hold acknowledged blocks; give it by --store`),
     lacksBlocks && `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
     isVouched && !plan.configuration.settings.autoRecover && 'automatic recovery is not agreed in this lane',
-    isVouched && !hasMembers(plan.configuration, roster.home) && 'the nodes know other members than the stores',
+    isVouched && !isAgreed && 'the nodes know other members than the stores',
   ].filter((doubt) => doubt !== false);
 }
 
 /** Nodes that fell back to a snapshot may have forgotten a resize or a replacement. */
-function hasMembers(planned: Configuration, kept: string): boolean {
-  const { members = planned.members } = parseConfiguration(kept) ?? {};
+function hasMembers(planned: Configuration, kept: Configuration | null): boolean {
+  const { members = planned.members } = kept ?? {};
   const isPlanned = ({ id, url, since }: Configuration['members'][number]): boolean =>
     since === undefined ? memberOf(planned, id) !== undefined : memberOf(planned, id)?.url === url;
   return members.length === planned.members.length && members.every(isPlanned);
