@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
+import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/live-sequencers.js';
 import { allOnRoster, cutPower, LaneLoad, powerCuts, powerOn } from '../support/power-cuts.js';
@@ -255,6 +256,29 @@ test(
       expect(nodes.map(({ id, admitted }: { id: string; admitted: boolean }) => `${id} ${admitted}`)).toEqual(
         ['r1', 'r2', 'r3', 'r4'].map((id) => `${id} true`),
       );
+    }),
+  LONG_MS,
+);
+
+test(
+  'a power cut when one lane of a fleet has its new member → every lane comes back, and the resize is finished',
+  () =>
+    withLab({ ...AUTO, persist: 'always', lanes: 2 }, async (lab) => {
+      const [ahead] = laneNames(2) as [string];
+      const load = new LaneLoad(lab, ahead);
+      try {
+        await Promise.all([load.goesOn(), allOnRoster(lab)]);
+        const add = ['cluster', 'resize', '--add', `r4=${lab.nodeUrlAt(await lab.startSpare('r4'))}`, '--yes'];
+        expect((await seq(lab, ...add, '--lane', ahead, '--timeout', '1m')).error).toBeNull();
+        const all = [...lab.servers, ...lab.sequencers].map(({ name }) => name);
+        await Promise.all(all.map((name) => lab.kill(name)));
+        await Promise.all(all.map((name) => lab.startProcess(name)));
+        await load.goesOn();
+        await until('the resize to finish', async () => (await seq(lab, ...add)).error === null || undefined);
+        await load.stopAndCheck();
+      } finally {
+        load.stop();
+      }
     }),
   LONG_MS,
 );
