@@ -949,6 +949,7 @@ describe('guarding', () => {
     socket.on('error', () => undefined);
     socket.write('GET /livez HTTP/1.1\r\nHost: local');
     await until(() => said.includes('408'), 'the answer');
+    expect(said).toContain('"retryable":true');
     // Once our side is gone the kernel answers what the caller still writes with a reset.
     const gone = new Promise<void>((resolve) => socket.once('close', () => resolve()));
     const writing = setInterval(() => socket.write('x'), 20);

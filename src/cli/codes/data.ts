@@ -360,7 +360,7 @@ export const DATA = {
   NO_ROUTE: { meaning: 'There is no such path or method.', causes: ['a typo'], todo: ['GET /v1/status'] },
   REQUEST_TIMEOUT: {
     meaning: 'The request was not complete in time.',
-    causes: ['a slow or broken client'],
+    causes: ['a slow or broken client', 'the sequencer was paused before it had read the request'],
     todo: ['send it again'],
   },
   HEADERS_TOO_LARGE: {

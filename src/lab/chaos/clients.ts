@@ -210,7 +210,10 @@ export class Client {
   }
 }
 
-/** Nothing was accepted. A process of many lanes says so, too, of a lane that it has not started yet or handed on. */
+/**
+ * Nothing was accepted. A process of many lanes says so, too, of a lane that it has not started yet or handed on. One
+ * that was paused for long says so of a request that it was about to read (408).
+ */
 function isRefusal({ status, body }: Extract<HttpAnswer, { outcome: 'answered' }>): boolean {
-  return status === 503 || /"code":"LANE_(NOT_FOUND|MOVED)"/.test(body.toString('utf8'));
+  return status === 503 || status === 408 || /"code":"LANE_(NOT_FOUND|MOVED)"/.test(body.toString('utf8'));
 }

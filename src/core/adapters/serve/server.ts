@@ -288,7 +288,7 @@ function createApp(
           message: 'the request could not be read',
           why: error.message,
           next: [],
-          retryable: false,
+          retryable: code === 'REQUEST_TIMEOUT',
         }),
       );
       socket.end(
