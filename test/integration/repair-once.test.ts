@@ -137,3 +137,12 @@ test('repair: several nodes need a new memory, and others have higher epochs →
   ];
   expect(await leftAfterApply({ nodes })).toEqual([]);
 }, 60_000);
+
+test('repair: the quorum needs a node with a higher epoch that lacks the head → one apply is enough', async () => {
+  const nodes: Scene['nodes'] = [
+    [2, 'a higher epoch'],
+    [1, 'nothing by hand'],
+    [0, 'restarted'],
+  ];
+  expect(await leftAfterApply({ nodes })).toEqual([]);
+}, 60_000);

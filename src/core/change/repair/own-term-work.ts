@@ -83,7 +83,11 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
 export const newOwner = ({ host, random }: RepairTermOptions): string => `repair.${host}/${random.hex(8)}`;
 
 export async function prepare(plan: RepairPlan, evidence: RepairEvidence, options: RepairTermOptions): Promise<Work> {
-  const settles = plan.goal.height > evidence.top.height || plan.chosen.some((one) => one.height === plan.goal.height);
+  // The nodes' records may prove a head that their streams leave pending. The term must propose that one again, too.
+  const settles =
+    plan.goal.height > evidence.top.height ||
+    plan.steps.some(({ kind }) => kind === 'settle') ||
+    plan.chosen.some((one) => one.height === plan.goal.height);
   const base = settles
     ? { height: plan.goal.height - 1, hash: evidence.chain.get(plan.goal.height - 1) ?? evidence.floor.hash }
     : plan.goal;
