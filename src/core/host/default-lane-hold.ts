@@ -19,10 +19,12 @@ export class DefaultLaneHold {
   }
 
   isToBeHeld(views: readonly NodeView[]): boolean {
-    const others = views.flatMap(({ sequencers }) =>
-      sequencers.filter((record) => record.role !== 'stopping' && !runsManyLanes(record)),
-    );
-    this.unattended = others.length > 0 ? 0 : views.length > 0 ? this.unattended + 1 : this.unattended;
+    const running = views.flatMap(({ sequencers }) => sequencers.filter(({ role }) => role !== 'stopping'));
+    const others = running.filter((record) => !runsManyLanes(record));
+    if (others.length > 0) this.unattended = 0;
+    // Another process of the fleet has waited already. Until this one joins, `seq status` would miss it.
+    else if (running.length > 0) this.unattended = UNATTENDED_READINGS;
+    else if (views.length > 0) this.unattended++;
     if (this.unattended >= UNATTENDED_READINGS) this.held = hasNoOtherProducer(views);
     // It is left only to a sequencer that could lead.
     if (others.some((record) => record.role === 'leader' || factOf(record, 'ready'))) this.held = false;
