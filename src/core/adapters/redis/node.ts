@@ -14,7 +14,6 @@ import type {
 import type {
   Block,
   EntriesRead,
-  Height,
   NodeCall,
   NodeReply,
   NodeView,
@@ -26,10 +25,8 @@ import { FastAppend } from './fast-append/fast-append.js';
 import type { WriteCall } from './fast-append/watched-state.js';
 import {
   Connection,
-  isCut,
   isErrorReply,
   readAnswer,
-  received,
   send,
   unknown,
   type Answer,
@@ -38,7 +35,6 @@ import {
   type ServerAccess,
 } from './connection.js';
 import { checkUp } from './checkup.js';
-import { parseEntries } from './entries.js';
 import { parseErrorReply } from './error-replies.js';
 import { Hints, type LaneHints } from './hints.js';
 import { hintChannelOf, keysOf } from './keys.js';
@@ -51,17 +47,15 @@ import {
   type RightsAsked,
 } from './missing-rights.js';
 import { ORPHAN_MS, orphanBlock, readOrphans } from './orphans.js';
-import { readInPieces } from './read-in-pieces.js';
-import { ReadSize } from './read-size.js';
 import { parseSentinelUrl } from './sentinel.js';
-import { list, memoryOf, parseMemoryInfo, parseReply, readOrUnknown, text } from './replies.js';
+import { list, parseReply, text } from './replies.js';
 import { scanLanes } from './scan-lanes.js';
 import { allRights } from './rights.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { keysAndArguments, SCRIPTS, scriptText, type ScriptContext } from './scripts.js';
+import { StreamReader, type EntryRange } from './stream-reader.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
-import type { TailQuestion, TailRead } from './shared/tail.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import type { Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
@@ -94,11 +88,6 @@ interface Lines {
 
 type WriteReply = ReplyTo<WriteCall>;
 
-/** Time beyond waitMs that XREAD may take to report that nothing arrived. */
-const TAIL_SLACK_MS = 250;
-/** More than the tail's answer has without a payload. */
-const LONG_ANSWER_BYTES = 4096;
-
 /** A node that is polled is not asked for every right each time. */
 const RIGHTS_KNOWN_MS = 30_000;
 const RIGHTS_LIMIT_MS = 2000;
@@ -114,9 +103,7 @@ export class RedisNode implements NodePort {
   private reachedBy!: Pick<RedisNodeOptions, 'url' | 'sentinel'>;
   private readonly listeners = new Map<(hint: NodeHint) => void, () => void>();
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
-  /** Bytes that have come of the tail's answer that is under way. */
-  private tailed = () => 0;
-  private readonly tailSize = new ReadSize();
+  private readonly reader: StreamReader;
   private inspections = 0;
   private rights: { at: number; missing: Promise<MissingRights | null> } | undefined;
   /** Sum of the generations of connections to former addresses. */
@@ -127,6 +114,7 @@ export class RedisNode implements NodePort {
     this.context = { identity: options.identity, nodeId: options.id, keys: keysOf(options.identity.lane) };
     this.asking = options.guessed === true ? { ...this.context, nodeId: '' } : this.context;
     this.lines = this.open(options.url, options.sentinel);
+    this.reader = new StreamReader(this.context, () => this.lines);
   }
 
   get lane(): string {
@@ -389,79 +377,16 @@ export class RedisNode implements NodePort {
     return replies;
   }
 
-  async read(
-    range: { from: Height; to: Height; limit: number; data: boolean; newestFirst?: boolean },
-    limitMs: number,
-  ): Promise<NodeReply<EntriesRead>> {
-    if (!(range.limit > 0) || range.to < range.from) return this.nothingRead(limitMs);
-    const [low, high] = [streamBound(range.from), streamBound(range.to)];
-    const { stream } = this.context.keys;
-    const ask = async (command: string, ...bounds: (string | number)[]): Promise<NodeReply<EntriesRead>> => {
-      const answer = await this.bulk.stream(limitMs, (client) =>
-        this.withRecord(client, () => send(client, command, [stream, ...bounds])),
-      );
-      return answer.answered ? this.entriesReply(answer.value.record, answer.value.entries, range.data) : answer.reply;
-    };
-    if (range.newestFirst === true) return ask('xrevrange', high, low, 'COUNT', range.limit);
-    return readInPieces(range.limit, (after, count) => ask('xrange', after ? `(${after}` : low, high, 'COUNT', count));
+  read(range: EntryRange, limitMs: number): Promise<NodeReply<EntriesRead>> {
+    return this.reader.read(range, limitMs);
   }
 
   tail(afterId: string, waitMs: number, limit: number): Promise<NodeReply<EntriesRead>> {
-    const { stream, admission } = this.context.keys;
-    const after = afterId === '' ? '0-0' : afterId;
-    // BLOCK 0 waits for ever.
-    const question = { stream, admission, after, count: limit, waitMs: Math.max(1, Math.floor(waitMs)) };
-    const { shared } = this.lines;
-    return shared?.tail.read(question, (answer) => this.sharedTailReply(answer, limit)) ?? this.tailAlone(question);
-  }
-
-  private async tailAlone({
-    stream,
-    after,
-    count: limit,
-    waitMs: blockMs,
-  }: TailQuestion): Promise<NodeReply<EntriesRead>> {
-    const { tailing, tailSize } = this;
-    const asked = tailSize.asked(limit);
-    const startedAt = performance.now();
-    let bytes = 0;
-    const answer = await tailing.stream(blockMs + TAIL_SLACK_MS, async (client) => {
-      const before = received(client);
-      this.tailed = () => received(client) - before;
-      const read = await this.withRecord(client, () =>
-        send(client, 'xread', ['COUNT', asked, 'BLOCK', blockMs, 'STREAMS', stream, after]),
-      );
-      bytes = received(client) - before;
-      return read;
-    });
-    this.tailed = () => 0;
-    if (!answer.answered) {
-      if (answer.reply.outcome === 'unknown' && answer.reply.step === 'call')
-        tailSize.failed(asked, isCut(answer.reply));
-      return answer.reply;
-    }
-    const tookMs = performance.now() - startedAt;
-    const { record, entries } = answer.value;
-    return readOrUnknown(() => {
-      const found = entries === null ? [] : list(list(list(entries)[0])[1]);
-      tailSize.passed(asked, found.length >= asked, bytes, tookMs);
-      return this.entriesReply(record, found, true);
-    });
-  }
-
-  private sharedTailReply(answer: Answer<TailRead>, count: number): NodeReply<EntriesRead> {
-    // The shared tail sizes its reads itself. This lane only pauses, and tells the cause.
-    if (!answer.answered) {
-      if (isCut(answer.reply)) this.tailSize.failed(count, true);
-      return answer.reply;
-    }
-    this.tailSize.passed(count, false, 0, 0);
-    return this.entriesReply(answer.value.record, answer.value.entries ?? [], true);
+    return this.reader.tail(afterId, waitMs, limit);
   }
 
   get reading(): NodeReading {
-    const { bytesPerS, trouble, pauseMs } = this.tailSize;
-    return { bytesPerS, trouble, pauseMs, arriving: this.tailed() > LONG_ANSWER_BYTES };
+    return this.reader.reading;
   }
 
   async readAudit(limit: number, limitMs: number): Promise<NodeReply<Record<string, string>[]>> {
@@ -514,50 +439,6 @@ export class RedisNode implements NodePort {
     if (!answer.answered) return answer.reply;
     return parseReply<unknown>(answer.value, SCRIPTS[script].parse);
   }
-
-  /** Sends `entries` and, directly after it, the questions that tell which node this is. One round trip, in order. */
-  private async withRecord(
-    client: Wire,
-    entries: () => Promise<unknown>,
-  ): Promise<{ entries: unknown; record: unknown[] }> {
-    const results = await Promise.all(
-      client.together(() => [
-        entries(),
-        send(client, 'hmget', [this.context.keys.admission, 'cluster', 'incarnation', 'pending', 'run']),
-        send(client, 'info', ['server']),
-        send(client, 'info', ['replication']),
-      ]),
-    );
-    return { entries: results[0], record: [...list(results[1]), results[2], results[3]] };
-  }
-
-  private async nothingRead(limitMs: number): Promise<NodeReply<EntriesRead>> {
-    const answer = await this.bulk.run(limitMs, (client) => this.withRecord(client, () => Promise.resolve([])));
-    return answer.answered ? this.entriesReply(answer.value.record, [], false) : answer.reply;
-  }
-
-  /**
-   * The incarnation is '' unless the node is admitted. Entries of an unadmitted node may be read, but count towards no
-   * quorum.
-   */
-  private entriesReply(record: unknown[], entries: unknown, data: boolean): NodeReply<EntriesRead> {
-    return readOrUnknown((): NodeReply<EntriesRead> => {
-      const [cluster, incarnation, pending, run, server, replication] = record;
-      const named = cluster === null || cluster === undefined ? '' : text(cluster);
-      const { identity } = this.context;
-      if (named !== '' && identity.cluster !== '' && named !== identity.cluster) {
-        return { outcome: 'refused', reason: 'WRONG_CLUSTER', detail: { why: 'cluster', actual: named } };
-      }
-      const info = infoOf(server, replication);
-      const admitted =
-        incarnation !== null && pending === null && run !== null && text(run) === memoryOf(info, text(run));
-      return {
-        outcome: 'accepted',
-        incarnation: admitted ? text(incarnation) : '',
-        value: parseEntries(entries, { data }),
-      };
-    });
-  }
 }
 
 /** Shared connections stay open for the other lanes. */
@@ -569,19 +450,4 @@ function closeLines({ shared, hints, calls, writes, bulk, tailing }: Lines): voi
 function saysRestarted(reply: NodeReply<unknown>): boolean {
   if (reply.outcome === 'refused') return reply.reason === 'NOT_ADMITTED' && reply.detail.why === 'restarted';
   return reply.outcome === 'accepted' && (reply.value as Partial<NodeView> | null)?.admission === 'restarted';
-}
-
-let lastInfo: { server: unknown; info: Record<string, string> } | undefined;
-
-/** All lanes of one shared read bring the same answer of INFO. It is parsed once. */
-function infoOf(server: unknown, replication: unknown): Record<string, string> {
-  if (lastInfo === undefined || lastInfo.server !== server || !Buffer.isBuffer(server))
-    lastInfo = { server, info: parseMemoryInfo(`${text(server)}\n${text(replication)}`) };
-  return lastInfo.info;
-}
-
-/** Heights that a double cannot hold exactly stand for the ends of the stream. */
-function streamBound(height: Height): string {
-  if (height <= 0) return '-';
-  return height > Number.MAX_SAFE_INTEGER ? '+' : String(height);
 }

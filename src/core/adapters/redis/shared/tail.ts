@@ -84,7 +84,7 @@ export class SharedTail {
    * A stream has one reader. When it asks anew, its former question ends as unknown. A promise that has waited long
    * keeps its value until a full collection, so it gets what `parse` makes of the answer.
    */
-  read<T>(question: TailQuestion, parse: (answer: Answer<TailRead>) => T): Promise<T> {
+  read<T>(question: TailQuestion, parse: (answer: Answer<TailRead>) => T | Promise<T>): Promise<T> {
     const { stream, waitMs } = question;
     const former = this.busy.waiting.get(stream) ?? this.quiet.waiting.get(stream);
     if (former)

@@ -1,0 +1,66 @@
+// A bit that flips on the link must not pass for damage on the server: a leader empties a damaged node.
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo } from 'node:net';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { keysOf } from '../../src/core/adapters/redis/keys.js';
+import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
+import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { A, LIMIT, nodeOf, plainClient } from './fixture.js';
+
+const PAYLOAD = 'the payload';
+const BLOCK = makeBlock({ height: 1, parent: genesisHash('test', ''), timestamp: 1000, data: Buffer.from(PAYLOAD) });
+const RANGE = { from: 1, to: 1, limit: 10, data: true };
+
+let server: RedisServer;
+beforeAll(async () => void (server = await startRedis()));
+afterAll(() => server.stop());
+
+async function store(data: string): Promise<void> {
+  const redis = plainClient(server);
+  const { height, parent, hash, timestamp } = BLOCK;
+  const fields = Object.entries({ height, epoch: 1, timestamp, parent, hash, owner: A, data }).flat();
+  await redis.flushall();
+  await redis.xadd(keysOf('').stream, '1-1', ...fields).finally(() => redis.disconnect());
+}
+
+/** Each answer with the payload takes the next of `flips`: the byte of the payload in which a bit flips. */
+async function linkThatFlips(flips: number[]): Promise<string> {
+  const link = createServer((client) => {
+    const upstream = connect(Number(new URL(server.url).port), '127.0.0.1');
+    client.on('error', () => {}).on('close', () => upstream.destroy());
+    client.pipe(upstream).on('error', () => client.destroy());
+    upstream.on('data', (chunk: Buffer) => {
+      const at = chunk.indexOf(PAYLOAD);
+      if (at >= 0 && flips.length > 0) chunk[at + flips.shift()!]! ^= 1;
+      client.write(chunk);
+    });
+  }).listen(0, '127.0.0.1');
+  await once(link, 'listening');
+  onTestFinished(() => void link.close());
+  return `redis://127.0.0.1:${(link.address() as AddressInfo).port}`;
+}
+
+const READS = [
+  { name: 'a range', read: (node: RedisNode) => node.read(RANGE, LIMIT) },
+  { name: 'a range, newest first', read: (node: RedisNode) => node.read({ ...RANGE, newestFirst: true }, LIMIT) },
+  { name: 'the tail', read: (node: RedisNode) => node.tail('', 5000, 10) },
+  { name: 'the shared tail', read: (node: RedisNode) => node.tail('', 5000, 10), isShared: true },
+];
+const INTACT = { outcome: 'accepted', value: { entries: [{ hash: BLOCK.hash }], damaged: [] } };
+const DAMAGED = { outcome: 'accepted', value: { entries: [], damaged: [{ id: '1-1' }] } };
+const UNKNOWN = { outcome: 'unknown', cause: expect.stringContaining('1-1 looked damaged') };
+const CASES = [
+  { what: 'one flipped answer → unknown, then intact', stored: PAYLOAD, flips: [0], replies: [UNKNOWN, INTACT] },
+  { what: 'two flipped answers → unknown, then intact', stored: PAYLOAD, flips: [0, 1], replies: [UNKNOWN, INTACT] },
+  { what: 'damage on the server → damaged', stored: 'the paylode', flips: [], replies: [DAMAGED, DAMAGED] },
+];
+
+test.each(READS.flatMap((read) => CASES.map((one) => ({ ...read, ...one }))))('$name: $what', async (row) => {
+  await store(row.stored);
+  const pool = new LinePool();
+  const node = nodeOf({ url: await linkThatFlips([...row.flips]), ...(row.isShared && { pool }) });
+  onTestFinished(() => node.close().then(() => pool.close()));
+  expect([await row.read(node), await row.read(node)]).toMatchObject(row.replies);
+});
