@@ -56,8 +56,11 @@ if id ~= '' and (text ~= '' or string.match(fields[id .. '@'] or '', ' (%x+)$') 
 end
 if founds ~= '' then set(FOUNDING, run .. ' ' .. founds) end
 if #writes > 0 then
-  local first = redis.pcall('HSET', roster_key, unpack(writes))
+  -- A full node refuses HSET only as a script's first write. A store that cannot post may not lead, and only a leader
+  -- trims.
+  local first = redis.pcall('HDEL', roster_key, '')
   if type(first) == 'table' then return first end
+  must('HSET', roster_key, unpack(writes))
   for gone in string.gmatch(drop, '%w+') do
     fields[gone] = nil
     must('HDEL', roster_key, gone, gone .. '@')

@@ -115,6 +115,14 @@ test('OOM: a node without memory still commits, supersedes and trims; what can w
   expect((await must(node, { script: 'inspect' })).value).toMatchObject({ admission: 'admitting', length: 0 });
 });
 
+test('OOM: a node without memory still takes the post of a store, without which nobody may lead', async () => {
+  const { node, redis } = await open();
+  await redis.config('SET', 'maxmemory', '1');
+  const post = { id: 'a1', digest: 'ab', text: 'a post', known: [], drop: [], founds: '' };
+  const posted = await must(node, { script: 'post_roster', ...post });
+  expect(posted.value.posts).toMatchObject([{ id: 'a1', text: 'a post' }]);
+});
+
 test('READONLY: a replica refuses every write, inspect still answers', async () => {
   const { node, redis } = await open();
   await lead(node, blocks.slice(0, 2));
