@@ -71,7 +71,7 @@ export default class Doctor extends SeqCommand {
     ];
     const { settings } = cluster;
     const aclRules = flags.acl && rules.length === 0 ? await rulesWithoutNodes(settings.nodes, settings.lane) : rules;
-    const others = listed === null && judged.verdict === 'OK' ? await scope.judgeOthers() : null;
+    const others = listed === null ? await scope.judgeOthers(judged.verdict) : null;
     const said = others?.finding ?? judged;
     const found = diagnose(checked, {
       nodeTimeoutMs: cluster.settings.nodeTimeoutMs,

@@ -53,7 +53,7 @@ export default class Status extends SeqCommand {
     const result = withLocks(statusResult(view, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
-    const others = view.verdict === 'OK' ? await scope.judgeOthers() : null;
+    const others = await scope.judgeOthers(view.verdict);
     return others === null ? result : (await import('../cli/present/cluster/overview.js')).besideLanes(result, others);
   }
 

@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { advice } from '../core/base/steps.js';
+import { advice, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
@@ -49,14 +49,14 @@ export default class Wait extends SeqCommand {
       if (flags.verbose) this.note(text);
     };
     this.step(`waiting for ${flags.for}`);
-    let scope = await this.scope(flags.lanes);
+    let { scope, home } = await this.scopes(condition, flags.lanes);
     await scope.listed?.refuseMistakes();
     const { met, now, waitedMs, next, meta } = await waitFor({
       read: async () => {
-        const round = await readScope(scope, condition);
+        const round = await readScope(scope, home, condition);
         if (round.met || !(await scope.wasRecoveredWithoutLoss())) return round;
-        scope = await this.scope(flags.lanes);
-        return readScope(scope, condition);
+        ({ scope, home } = await this.scopes(condition, flags.lanes));
+        return readScope(scope, home, condition);
       },
       clock: systemClock,
       signal: this.signal,
@@ -75,11 +75,27 @@ export default class Wait extends SeqCommand {
       ...(meta ? { meta } : {}),
     };
   }
+
+  /** A restart concerns every lane of the servers, whichever lane is named. `home` is then the default lane. */
+  private async scopes(
+    condition: Condition,
+    pattern: string | undefined,
+  ): Promise<{ scope: Scope; home: Scope | null }> {
+    if (condition.is !== 'restart-safe') return { scope: await this.scope(pattern), home: null };
+    const namesLane = pattern === undefined && (await (await this.surroundings()).clusterSettings()).lane !== '';
+    // It is opened first, because the next steps name the lane that was opened last.
+    const home = namesLane ? await this.scope(undefined, { lane: '' }) : null;
+    const scope = await this.scope(pattern);
+    return { scope, home: home ?? scope };
+  }
 }
 
-/** A restart concerns every lane of the servers. */
-async function readScope(scope: Scope, condition: Condition): Promise<Round> {
+async function readScope(scope: Scope, home: Scope | null, condition: Condition): Promise<Round> {
   const own = await readRound(scope.lanes('as shown', { expectedCluster: scope.cluster.settings.cluster }), condition);
-  const others = own.met && condition.is === 'restart-safe' && scope.listed === null ? await scope.others() : null;
-  return others === null ? own : { ...own, ...(await readRound(others.lanes('as shown'), condition)) };
+  const others = own.met ? await home?.others() : null;
+  if (!home || !others) return own;
+  const ofDefault = home === scope && scope.listed === null ? own : await readRound(home.ownLane(), condition);
+  if (ofDefault.met) return { ...own, ...(await readRound(others.lanes('as shown'), condition)) };
+  const next = ofDefault.next.map((step) => (isSeq(step) ? { lane: '', ...step } : step));
+  return { ...own, met: false, now: `the default lane: ${ofDefault.now}`, next };
 }

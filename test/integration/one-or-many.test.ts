@@ -93,7 +93,7 @@ test.each([null, 't-1'])('one story, lane %s: healthy, a node evicts, all nodes 
   ]);
 });
 
-test('a lane that nobody runs → no command says OK, also without --lanes', () =>
+test('a lane that nobody runs → no command says OK or WARN, also without --lanes', () =>
   onStage(async (stage) => {
     const { ask, verdicts } = operatorOn(stage);
     await ask('cluster init');
@@ -103,4 +103,27 @@ test('a lane that nobody runs → no command says OK, also without --lanes', () 
     await ask('lane add t-1');
     const { told } = await verdicts('NO_LEADER');
     expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq run --id seq-new --lanes '*'"]);
+
+    execSync(`redis-cli -p ${stage.servers[0]!.port} config set maxmemory-policy allkeys-lru`);
+    const warned = await verdicts('NO_LEADER');
+    expect(warned.told.slice(0, 4)).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met']);
+    expect(warned.status).toMatchObject({ findings: [{ code: 'NO_LEADER' }, { code: 'EVICTION' }] });
+  }));
+
+test('a restarted node that one lane has not admitted again → no restart is safe, whichever lane is named', () =>
+  onStage(async (stage) => {
+    const { ask } = operatorOn(stage);
+    const waitFor = (timeout: string, ...flags: string[]) =>
+      stage.run(TODAY, ['wait', '--for', 'restart-safe', '--timeout', timeout, ...flags, ...stage.nodeFlags]);
+    await ask('cluster init');
+    await ask('lane add t-1 t-2');
+    await stage.start(TODAY, 'seq-a', [...stage.nodeFlags, '--lanes', 't-1']);
+    await stage.servers[0]!.restart({ wipe: true });
+    await vi.waitFor(async () => expect(await ask('status --lane t-1')).toMatchObject({ restart: { safe: true } }), {
+      timeout: STANDSTILL_MS,
+    });
+    const named = [[], ['--lane', 't-1'], ['--lanes', 't-1']];
+    for (const flags of named) expect((await waitFor('1ms', ...flags)).code, flags.join(' ')).toBe(1);
+    await stage.start(TODAY, 'seq-b', [...stage.nodeFlags, '--lanes', 't-2']);
+    for (const flags of named) expect((await waitFor('60s', ...flags)).code, flags.join(' ')).toBe(0);
   }));

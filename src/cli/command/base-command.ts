@@ -161,10 +161,13 @@ export abstract class SeqCommand extends Command {
   }
 
   /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
-  protected async scope(pattern: string | undefined): Promise<Scope> {
+  protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope> {
     const listed = await this.namedLanes(pattern);
-    const [{ Scope }, cluster] = await Promise.all([import('../compose/scope.js'), listed?.cluster ?? this.cluster()]);
-    return new Scope(cluster, listed, this.signal);
+    const [{ Scope }, cluster] = await Promise.all([
+      import('../compose/scope.js'),
+      listed?.cluster ?? this.cluster(request),
+    ]);
+    return new Scope(cluster, listed, this.signal, (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS);
   }
 
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */

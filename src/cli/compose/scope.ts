@@ -1,7 +1,7 @@
-// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. The default lane is OK only if
-// every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that here.
+// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. The default lane is OK or WARN
+// only if every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that here.
 import { seq } from '../../core/base/steps.js';
-import type { Judgement } from '../../core/base/verdicts.js';
+import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
@@ -35,6 +35,8 @@ export class Scope {
     /** Null: the lane of the settings is meant. */
     readonly listed: Fleet | null,
     private readonly signal: AbortSignal,
+    /** The time limit of the command. */
+    private readonly timeoutMs: number,
   ) {}
 
   lanes(listing: Listing, reading?: Reading): LaneSet {
@@ -42,7 +44,7 @@ export class Scope {
   }
 
   ownLane(reading?: Reading): LaneSet {
-    return oneLane(this.options(reading), () => this.judgeOthers());
+    return oneLane(this.options(reading), (own) => this.judgeOthers(own));
   }
 
   options(reading?: Reading): LaneOptions {
@@ -60,11 +62,14 @@ export class Scope {
 
   /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
   async others(signal = this.signal): Promise<Fleet | null> {
-    const { identity, nodes, nodeTimeoutMs } = this.cluster;
+    const { identity, nodes, nodeTimeoutMs, quorum, views } = this.cluster;
     // A bundle holds one lane.
     if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
     // Most clusters have no lanes: one round trip says so, and nothing more is loaded.
-    const replies = await tellAll(nodes, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs));
+    // A node that has cost its timeout once is not waited for again.
+    const answering = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');
+    const asked = answering.length >= quorum ? answering : nodes;
+    const replies = await tellAll(asked, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs));
     const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
     if (counts.every((count) => count === 0)) return null;
     const fleet = await (await import('./listed-lanes.js')).Fleet.open(this.cluster, '*', signal);
@@ -73,22 +78,26 @@ export class Scope {
     return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
   }
 
-  /** For a command that found the default lane in order. Null where there are no other lanes. */
-  async judgeOthers(): Promise<OtherLanes | null> {
-    const late = AbortSignal.timeout(SURVEY_MS);
-    const reader = (await this.others(AbortSignal.any([this.signal, late])))?.reader;
-    if (reader === undefined) return null;
-    const { overviewOf } = await import('../../core/inspect/survey/overview.js');
+  /** `own`: the verdict on the default lane. Null where that lane does not commit, or where there are no others. */
+  async judgeOthers(own: Verdict): Promise<OtherLanes | null> {
+    if (isWorse({ verdict: own }, { verdict: 'WARN' })) return null;
+    // A warning may be about a node that hangs. It must still be shown within the time of the command.
+    const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
+    const state = own === 'OK' ? 'is in order' : 'commits';
     try {
+      const reader = (await this.others(AbortSignal.any([this.signal, late])))?.reader;
+      if (reader === undefined) return null;
+      const { overviewOf } = await import('../../core/inspect/survey/overview.js');
       const survey = await overviewOf(reader.over(() => reader.list()));
       const { verdict, reasonCode, reason, next } = survey.whole;
       // A lane with a warning commits.
-      if (verdict === 'OK' || (verdict === 'WARN' && reasonCode !== 'DRAINING')) return { survey, finding: null };
-      const why = `the default lane is in order; the other lanes are ${verdict} (${reason})`;
+      const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';
+      if (isSlight || !isWorse({ verdict }, { verdict: own })) return { survey, finding: null };
+      const why = `the default lane ${state}; the other lanes are ${verdict} (${reason})`;
       return { survey, finding: { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] } };
     } catch (error) {
       if (error !== late.reason) throw error;
-      return { survey: null, finding: NOT_READ };
+      return { survey: null, finding: own === 'OK' ? NOT_READ : null };
     }
   }
 }

@@ -48,7 +48,7 @@ export function fleetStatusResult(survey: Overview, brief: boolean): Result {
   };
 }
 
-/** The status of the default lane, which is OK, with the other lanes. `finding` takes the place of that OK. */
+/** The status of the default lane, which commits, with the other lanes. `finding` takes the place of its verdict. */
 export function besideLanes(
   status: Result,
   { survey, finding }: { survey: Overview | null; finding: Judgement | null },
@@ -69,7 +69,8 @@ export function besideLanes(
   if (verdict === 'OK') return { ...status, data, facts };
   if (finding !== null) {
     const { next, ...judged } = finding;
-    const findings = [{ verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next }];
+    const worst = { verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next };
+    const findings = [worst, ...(status.data as { findings: unknown[] }).findings];
     return {
       ...status,
       data: { ...data, ...finding, findings },
@@ -78,6 +79,8 @@ export function besideLanes(
       verdict: { ...status.verdict!, ...judged },
     };
   }
+  // A warning keeps its reason and its steps.
+  if (status.verdict?.verdict !== 'OK') return { ...status, data, facts };
   const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
   const but = `the default lane only; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];

@@ -34,9 +34,9 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   }, AT_ONCE);
   const verdicts = lanes.map(({ worst }) => worst).sort(worstFirst);
   const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
-  // Other lanes are read only before all checks say OK of one lane. Processes are cheap to ask.
-  const looksOutside = only === null ? checks.includes('leader') : checks.length > 1 && troubled.length === 0;
-  const outside = looksOutside ? await set.outside() : null;
+  // Of one lane, only all checks together look at the other lanes. Processes are cheap to ask.
+  const looksOutside = only === null ? checks.includes('leader') : checks.length > 1;
+  const outside = looksOutside ? await set.outside(troubled[0]?.verdict ?? 'OK') : null;
   const answers = checks.map((check, at): CheckAnswer => {
     // Whatever is wrong outside, its effect is that some lane has no leader who commits.
     const finding = check === 'leader' ? (outside?.finding ?? null) : null;

@@ -20,7 +20,7 @@ export async function diagnoseLanes(set: LaneSet, servers: readonly CheckedFacts
   const said = [
     ...troubles.map((trouble) => ({ ...trouble, reason: `${whichLanes(trouble)}: ${trouble.reason}` })),
     judgeWhole([], doubt),
-    (await set.outside())?.finding,
+    (await set.outside('OK'))?.finding,
   ];
   return [
     ...said.flatMap(ofLanes),

@@ -74,7 +74,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<
     return row;
   });
   await measureRates(set, heads, rateMs);
-  const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside())?.finding ?? null);
+  const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside('OK'))?.finding ?? null);
   const overview = { whole, lanes, ...tally.result(), silent };
   if (silent[0] !== undefined) overview.restartUnsafe = `not now: ${silent[0].node} does not show the list of lanes`;
   return overview;

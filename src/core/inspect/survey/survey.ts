@@ -3,7 +3,7 @@
 // the same rules (view/verdict.ts), so no command can say better of a lane than another one does.
 import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
-import type { Judgement } from '../../base/verdicts.js';
+import type { Judgement, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, NodeProbe } from '../view/cluster-view.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
 
@@ -29,7 +29,7 @@ export interface Survey<Seen> {
 
 /** What is known outside the lanes of a set: of the processes that run them, or of the other lanes of the cluster. */
 export interface Outside {
-  /** What forbids an OK. Null: other lanes exist, and a brief look found that they commit. */
+  /** What is worse than the set's own verdict. Null: other lanes exist, and a brief look found nothing of the kind. */
   finding: Judgement | null;
 }
 
@@ -38,8 +38,8 @@ export interface LaneSet<Lane extends ReadLane = ReadLane> {
   options: Pick<InspectOptions, 'limitMs' | 'clock' | 'expectedCluster'> & { signal?: AbortSignal };
   /** `judge` also gets the number of lanes. At most `atOnce` lanes are in memory. Throws when aborted. */
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
-  /** Null when there is nothing to report. */
-  outside(): Promise<Outside | null>;
+  /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
+  outside(own: Verdict): Promise<Outside | null>;
 }
 
 export interface LaneOptions extends InspectOptions {
