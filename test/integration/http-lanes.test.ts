@@ -11,11 +11,11 @@ afterEach(async () => {
 });
 
 /** `sizes`: the agreed block size of each lane. */
-async function serve(sizes: Record<string, number>, limits: HttpServerOptions['limits'] = {}) {
+async function serve(sizes: Record<string, number>, limits: HttpServerOptions['limits'] = {}, bounds = {}) {
   const apis = Object.keys(sizes).map((lane) => Object.assign(new FakeSequencer(), { state: { lane } }));
   const lanes = { ...directoryOf(apis), maxBlockBytes: (lane: string) => sizes[lane]! };
   const listen = { host: '127.0.0.1', port: 0 };
-  const server = await startHttpServer({ lanes, listen, limits, bounds: { closeMs: 50 } });
+  const server = await startHttpServer({ lanes, listen, limits, bounds: { closeMs: 50, ...bounds } });
   closers.push(() => server.close());
   const at = (lane: string, path: string): string => `${server.url}/v1/lanes/${lane}/${path}`;
   const submit = async (lane: string, bytes: number): Promise<number> => {
@@ -47,6 +47,23 @@ test('lanes: 300 callers send 128 KiB to one lane → it refuses its excess, and
   expect(refused).toBeGreaterThanOrEqual(300 - 256);
   for (let item = 0; item < 12; item++) expect(await submit('idle', 100)).toBe(200);
   expect(await submit('idle', 1000 * KIB)).toBe(200);
+  commit();
+  await Promise.all(callers);
+});
+
+test('lanes: as many callers as connections wait in a stalled lane → an idle lane is still served', async () => {
+  const { apis, submit } = await serve({ busy: KIB, idle: KIB }, {}, { connections: 64 });
+  const [busy] = apis as [FakeSequencer];
+  let commit!: () => void;
+  const stalled = new Promise<void>((resolve) => (commit = resolve));
+  busy.intercept = (items) => stalled.then(() => busy.commit(items));
+  let refused = 0;
+  const callers = Array.from({ length: 64 }, async () => {
+    if ((await submit('busy', 100)) === 503) refused += 1;
+  });
+  await until(() => busy.calls.length + refused === 64, 'every caller is held or refused');
+  expect(refused).toBe(8);
+  for (let item = 0; item < 12; item++) expect(await submit('idle', 100)).toBe(200);
   commit();
   await Promise.all(callers);
 });

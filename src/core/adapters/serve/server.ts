@@ -97,6 +97,9 @@ const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leade
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const READ_CONNECTIONS = 64;
 
+/** Each submission that waits holds a connection. Those of one lane leave an eighth of the connections to others. */
+const WAITING_GREED = 7;
+
 /** How long the last answer on a connection has to reach its caller. */
 const LINGER_MS = 1000;
 
@@ -134,7 +137,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const closing = new AbortController();
   const app = createApp(options, bounds, bounds.connections, true);
   const feeds = { open: 0, shares: new Shares() };
-  const submissions = { open: 0, answeredAt: -Infinity };
+  // A lane that is alone has nobody to leave connections to.
+  const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
+  const submissions = { shares: new Shares(WAITING_GREED), mostOfLane, answeredAt: -Infinity };
   const bodies = new BodyReader();
   const recent = new RecentSubmissions();
   const outgoing = {
@@ -194,7 +199,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
           if (one.server instanceof TlsServer) one.server.setSecureContext(secureContext(tls, one === app));
       },
       observe: (event, lane) => metrics.observe(event, lane),
-      callers: () => ({ submissions: submissions.open, readers: feeds.open }),
+      callers: () => ({ submissions: submissions.shares.total, readers: feeds.open }),
       quietMs: () => performance.now() - submissions.answeredAt,
       // Health is answered until the end.
       close: () =>

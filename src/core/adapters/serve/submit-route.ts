@@ -14,6 +14,7 @@ import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { RecentSubmissions } from './recent-submissions.js';
+import type { Shares } from './shares.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
 import { parseBatch } from './submission-batch.js';
 import { parseSingle, refuseUndeclaredBatch } from './submission.js';
@@ -31,14 +32,14 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Told of every submission. */
   recent: RecentSubmissions;
   /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
-  submissions: { open: number; answeredAt: number };
+  submissions: { shares: Shares; mostOfLane: number; answeredAt: number };
 }
 
 const NDJSON = 'application/x-ndjson';
 const SMALL_BODY_BYTES = 64 * 1024;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
-  const { apiOf, prefix, bodies, limitsOf, metrics, recent } = options;
+  const { apiOf, prefix, bodies, limitsOf, metrics, recent, submissions } = options;
   // Made once for each lane, not for each request.
   const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string; limits: HttpLimits }>();
 
@@ -79,13 +80,19 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
             keysInHeader: false,
           };
       refuseOtherChain(request, api);
+      if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
+        throw unavailable(
+          'BUSY',
+          'too many submissions are being held',
+          "submissions that wait for their commit fill this lane's share of the connections",
+        );
       const caller = new AbortController();
       const gone = () => {
         if (!reply.raw.writableFinished) caller.abort();
       };
       reply.raw.on('close', gone);
       const record = recent.begin(routing.lane, items, hopped);
-      options.submissions.open += 1;
+      submissions.shares.add(routing.lane, 1);
       try {
         const routed = await routeSubmission(
           { items, body, keysInHeader, order, headers: passedHeaders(request, results), hopped, caller },
@@ -101,8 +108,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         recent.failed(record, error);
         throw error;
       } finally {
-        options.submissions.open -= 1;
-        if (!hopped) options.submissions.answeredAt = performance.now();
+        submissions.shares.add(routing.lane, -1);
+        if (!hopped) submissions.answeredAt = performance.now();
         reply.raw.off('close', gone);
       }
     });
