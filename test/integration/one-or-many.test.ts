@@ -110,6 +110,15 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
     expect(warned.status).toMatchObject({ findings: [{ code: 'NO_LEADER' }, { code: 'EVICTION' }] });
   }));
 
+test('the steps after cluster init keep the settings that it was given', () =>
+  onStage(async (stage) => {
+    const { ask, follow } = operatorOn(stage);
+    const planned = await ask('cluster init --producer exec --dedup-window 168h --dry-run');
+    expect(planned.next[0]).toContain('--producer exec --dedup-window 168h');
+    const made = await follow(planned.next[0]!.replace(' --json', ''));
+    expect(made).toMatchObject({ next: [], advice: [expect.stringMatching(/^seq run .*--producer exec.* -- CMD$/)] });
+  }));
+
 test('a restarted node that one lane has not admitted again → no restart is safe, whichever lane is named', () =>
   onStage(async (stage) => {
     const { ask } = operatorOn(stage);

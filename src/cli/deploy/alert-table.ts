@@ -1,5 +1,6 @@
 // Which alert does each code raise: how bad it is, which page of docs/RUNBOOKS.md is about it, and which command comes
 // first. The compiler holds the findings against the codes of `seq status`, so that no code is without its alert.
+import { blank, seq, type SeqStep } from '../../core/base/steps.js';
 import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 
 export type Severity = 'critical' | 'warning';
@@ -10,62 +11,65 @@ export interface FindingAlert {
   /** Title of the page in docs/RUNBOOKS.md. null: `seq explain` says all there is. */
   page: string | null;
   /** The flags of the cluster are added. */
-  next: string;
+  next: SeqStep;
 }
 
-const see = (page: string | null, severity: FindingAlert['severity'], next = 'seq status'): FindingAlert => ({
+const see = (page: string | null, severity: FindingAlert['severity'], next = seq('status')): FindingAlert => ({
   severity,
   page,
   next,
 });
+
+/** Prometheus fills in the code. */
+const EXPLAIN = seq('explain', blank('{{ $labels.code }}'));
 
 const MEMORY_LOST = 'A node was wiped, or restored from an old dump';
 
 /** The findings of `seq status`: the metric `seq_finding` has their codes. */
 export const FINDING_ALERTS = {
   WRONG_CLUSTER: see(null, 'critical'),
-  LANE_REMOVED: see(null, 'critical', 'seq lane ls'),
-  CLUSTER_MIXED: see(null, 'critical', 'seq config show'),
-  SAME_SERVER: see(null, 'critical', 'seq config show'),
-  TWO_LEADERS: see(null, 'critical', 'seq node list'),
-  CONFLICT: see('A conflict', 'critical', 'seq repair plan'),
-  NODES_SET_BACK: see('A quorum lost its memory', 'critical', 'seq status -o wide'),
+  LANE_REMOVED: see(null, 'critical', seq('lane ls')),
+  CLUSTER_MIXED: see(null, 'critical', seq('config show')),
+  SAME_SERVER: see(null, 'critical', seq('config show')),
+  TWO_LEADERS: see(null, 'critical', seq('node list')),
+  CONFLICT: see('A conflict', 'critical', seq('repair plan')),
+  NODES_SET_BACK: see('A quorum lost its memory', 'critical', seq('status', { o: 'wide' })),
   NOT_INITIALISED: see('A quorum lost its memory', 'critical'),
   NO_QUORUM: see('No quorum', 'critical'),
   LEADER_UNKNOWN: see('No quorum', 'critical'),
   NO_LEADER: see('No leader', 'critical'),
-  LEADER_STALLED: see('No leader', 'critical', 'seq stepdown'),
+  LEADER_STALLED: see('No leader', 'critical', seq('stepdown')),
   LEADER_SILENT: see('No leader', 'either'),
   LEASE_CLOSING: see('Flapping', 'warning'),
-  LOCK_STUCK: see('No leader', 'either', 'seq stepdown --revoke'),
-  NO_STANDBY: see('Planned maintenance of a sequencer', 'warning', 'seq status -o wide'),
+  LOCK_STUCK: see('No leader', 'either', seq('stepdown', { revoke: true })),
+  NO_STANDBY: see('Planned maintenance of a sequencer', 'warning', seq('status', { o: 'wide' })),
   NODE_DOWN: see('A slow or hanging node', 'warning'),
   NODE_REFUSED: see('A slow or hanging node', 'warning'),
-  NODE_DENIED: see(null, 'critical', 'seq doctor'),
+  NODE_DENIED: see(null, 'critical', seq('doctor')),
   NODE_NOT_ADMITTED: see(MEMORY_LOST, 'warning'),
-  NODE_FOREIGN: see(null, 'warning', 'seq config show'),
-  NOT_MEMBER: see(null, 'warning', 'seq config show'),
+  NODE_FOREIGN: see(null, 'warning', seq('config show')),
+  NOT_MEMBER: see(null, 'warning', seq('config show')),
   NODE_LAGGING: see('A slow or hanging node', 'warning'),
-  NODE_FENCED: see('A wrong epoch', 'warning', 'seq epoch show'),
-  EPOCH_BEHIND: see('A wrong epoch', 'warning', 'seq epoch show'),
+  NODE_FENCED: see('A wrong epoch', 'warning', seq('epoch show')),
+  EPOCH_BEHIND: see('A wrong epoch', 'warning', seq('epoch show')),
   NODE_UNLEASED: see('A slow or hanging node', 'warning'),
-  NODE_ORPHAN: see('A divergent node', 'warning', 'seq stream diff'),
-  DIVERGED: see('A divergent node', 'warning', 'seq repair plan'),
-  PENDING_BLOCK: see('A pending block', 'warning', 'seq stream inspect --limit 3'),
-  HELD: see('No leader', 'warning', 'seq resume'),
-  CONFIG_DRIFT: see(null, 'warning', 'seq status -o wide'),
-  SAME_ADDRESS: see(null, 'warning', 'seq status -o wide'),
-  LEADER_UNREACHED: see(null, 'warning', 'seq status -o wide'),
-  EVICTION: see(null, 'warning', 'seq doctor'),
-  CLOCK_OFF: see('A clock was wrong', 'warning', 'seq doctor'),
-  RETENTION_NARROWED: see('A node is out of memory', 'warning', 'seq doctor'),
-  RETENTION_CLOSING: see('A node is out of memory', 'warning', 'seq status -o wide'),
-  RETENTION_LOST: see('A node is out of memory', 'warning', 'seq status -o wide'),
+  NODE_ORPHAN: see('A divergent node', 'warning', seq('stream diff')),
+  DIVERGED: see('A divergent node', 'warning', seq('repair plan')),
+  PENDING_BLOCK: see('A pending block', 'warning', seq('stream inspect', { limit: 3 })),
+  HELD: see('No leader', 'warning', seq('resume')),
+  CONFIG_DRIFT: see(null, 'warning', seq('status', { o: 'wide' })),
+  SAME_ADDRESS: see(null, 'warning', seq('status', { o: 'wide' })),
+  LEADER_UNREACHED: see(null, 'warning', seq('status', { o: 'wide' })),
+  EVICTION: see(null, 'warning', seq('doctor')),
+  CLOCK_OFF: see('A clock was wrong', 'warning', seq('doctor')),
+  RETENTION_NARROWED: see('A node is out of memory', 'warning', seq('doctor')),
+  RETENTION_CLOSING: see(null, 'warning', seq('status', { o: 'wide' })),
+  RETENTION_LOST: see(null, 'warning', seq('status', { o: 'wide' })),
   STATE_DIVERGED: see(null, 'either'),
   BACKUP_BEHIND: see(null, 'warning'),
   STORE_OVER_BOUND: see(null, 'warning'),
   STORE_ABSENT: see('A power cut', 'warning'),
-  STORE_DAMAGED: see(null, 'warning', 'seq doctor'),
+  STORE_DAMAGED: see(null, 'warning', seq('doctor')),
 } satisfies Record<Exclude<ReasonCode, 'OK'>, FindingAlert>;
 
 /** What has no finding, because one process tells it, or because no process is left to tell anything. */
@@ -76,7 +80,7 @@ export interface OtherAlert {
   code: string;
   severity: Severity;
   page: string | null;
-  next: string;
+  next: SeqStep;
   /** One sentence. Absent: the meaning of the code. */
   summary?: string;
   /** `JOB` stands for the label that selects the sequencers. */
@@ -100,7 +104,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'UNKNOWN',
     severity: 'critical',
     page: 'No leader',
-    next: 'seq status',
+    next: seq('status'),
     summary: 'No sequencer tells what the nodes hold: whether the cluster writes is not known.',
     // Several clusters may share the job: a sound one does not hide one that cannot be read.
     expr:
@@ -113,7 +117,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: 'Planned maintenance of a sequencer',
-    next: 'seq status -o wide',
+    next: seq('status', { o: 'wide' }),
     summary: 'The sequencer {{ $labels.instance }} does not answer.',
     expr: 'up{JOB} == 0',
     for: '30s',
@@ -123,7 +127,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: 'Flapping',
-    next: 'seq history --limit 10',
+    next: seq('history', { limit: 10 }),
     summary: 'Leadership changed three times or more within ten minutes.',
     // A process of many lanes counts by its average lane.
     expr: `sum by (cluster, lane) (${WON_A_LANE} or ${WON}) > 2.5`,
@@ -134,7 +138,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'NO_LEADER',
     severity: 'critical',
     page: 'No leader',
-    next: "seq status --lanes '*'",
+    next: seq('status', { lanes: '*' }),
     summary: '{{ $labels.instance }} sees no leader in {{ $value }} of its lanes.',
     expr: 'seq_lanes_leaderless{JOB} > 0',
     for: '15s',
@@ -144,7 +148,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: null,
-    next: "seq status --lanes '*'",
+    next: seq('status', { lanes: '*' }),
     summary: '{{ $labels.instance }} could not lead {{ $value }} of its lanes.',
     expr: 'seq_lanes_wanted{JOB} - seq_lanes_ready{JOB} > 0',
     for: '30s',
@@ -154,7 +158,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: 'Flapping',
-    next: 'seq explain {{ $labels.code }}',
+    next: EXPLAIN,
     summary: 'A term of leadership ended by {{ $labels.code }}.',
     expr: happened('seq_stepdown_timestamp_seconds', `,code!~"${GOOD_ENDS.join('|')}"`),
     for: '0s',
@@ -164,7 +168,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'OOM',
     severity: 'warning',
     page: 'A node is out of memory',
-    next: 'seq doctor',
+    next: seq('doctor'),
     expr: happened('seq_alarm_timestamp_seconds', ',code="OOM"'),
     for: '0s',
   },
@@ -173,7 +177,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'OOM',
     severity: 'warning',
     page: 'A node is out of memory',
-    next: 'seq doctor',
+    next: seq('doctor'),
     summary: 'More than nine tenths of the memory of {{ $labels.node }} are used.',
     expr: 'max by (cluster, lane, node) (seq_node_memory_used_bytes{JOB} / seq_node_memory_limit_bytes{JOB}) > 0.9',
     for: '30s',
@@ -183,7 +187,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'DAMAGED_ENTRY',
     severity: 'warning',
     page: 'A divergent node',
-    next: 'seq stream verify',
+    next: seq('stream verify'),
     expr: happened('seq_alarm_timestamp_seconds', ',code="DAMAGED_ENTRY"'),
     for: '0s',
   },
@@ -192,7 +196,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: 'A divergent node',
-    next: 'seq stream verify',
+    next: seq('stream verify'),
     summary: 'The stream of a node has a violation: seq check stream found it.',
     expr: 'max by (cluster) (seq_check_status{check="stream"}) > 0 < 3',
     for: '0s',
@@ -202,7 +206,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: '',
     severity: 'warning',
     page: null,
-    next: 'seq explain {{ $labels.code }}',
+    next: EXPLAIN,
     summary: 'A sequencer raised the alarm {{ $labels.code }}.',
     expr: happened('seq_alarm_timestamp_seconds', ',code!~"OOM|DAMAGED_ENTRY"'),
     for: '0s',
@@ -212,7 +216,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'BUSY',
     severity: 'warning',
     page: null,
-    next: 'seq status -o wide',
+    next: seq('status', { o: 'wide' }),
     summary: 'More than four fifths of the inbox wait for a block on {{ $labels.instance }}.',
     expr: 'seq_inbox_bytes{JOB} / seq_inbox_limit_bytes{JOB} > 0.8',
     for: '30s',
@@ -222,7 +226,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     code: 'STORE_WRITE_FAILED',
     severity: 'warning',
     page: null,
-    next: 'seq doctor',
+    next: seq('doctor'),
     summary: 'Less than 1 GiB is free for the store of {{ $labels.instance }}.',
     expr: 'seq_store_free_bytes{JOB} < 1073741824',
     for: '30s',

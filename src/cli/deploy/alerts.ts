@@ -1,6 +1,8 @@
 // Prometheus rules made from the codes of the program. Each rule has the code, a severity, a plain summary, the page of
 // docs/RUNBOOKS.md and the command to begin with. A rule waits 15 s (critical) or 30 s (warning), so that a takeover
 // raises none; at the usual 15 s between scrapes it fires within a minute.
+import { asksCluster, namesLanes, stepLine } from '../../core/base/step-lines.js';
+import type { SeqStep } from '../../core/base/steps.js';
 import type { Explained } from '../codes/codes.js';
 import { FINDING_ALERTS, OTHER_ALERTS, type FindingAlert, type Severity } from './alert-table.js';
 
@@ -31,7 +33,7 @@ const EITHER = [
 export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Explained>): AlertRule[] {
   const job = `job="${options.job}"`;
   const meaning = (code: string) => codes.get(code)?.meaning ?? code;
-  const annotations = (summary: string, page: string | null, next: string) => ({
+  const annotations = (summary: string, page: string | null, next: SeqStep) => ({
     summary,
     // The table at the top says what to do where there is no page.
     runbook_url: `${options.runbooks}#${anchorOf(page ?? 'Runbooks')}`,
@@ -78,8 +80,8 @@ export function anchorOf(heading: string): string {
 }
 
 /** The command names the cluster, and the lane of the alert unless it is about all lanes. `seq explain` asks nobody. */
-function withTarget(command: string, target: string): string {
-  if (command.startsWith('seq explain')) return command;
-  const lane = /^seq lane |--lanes/.test(command) ? '' : '{{ with $labels.lane }} --lane {{ . }}{{ end }}';
-  return `${command} ${target}`.trimEnd() + lane;
+function withTarget(step: SeqStep, target: string): string {
+  const { text } = stepLine(step);
+  if (!asksCluster(step)) return text;
+  return `${text} ${target}`.trimEnd() + (namesLanes(step) ? '' : '{{ with $labels.lane }} --lane {{ . }}{{ end }}');
 }

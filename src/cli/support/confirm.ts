@@ -88,9 +88,9 @@ export function commandLine(id: string, argv: readonly string[]): string {
   return ['seq', ...id.split(':'), ...kept].join(' ');
 }
 
-/** The command without the confirmation of an earlier plan. */
+/** The line of `commandLine` without the confirmation of an earlier plan. Quoted words stay as they are. */
 export function unconfirmed(command: string): string {
-  return command.replace(/ (?:--confirm[ =]\S+|--yes|-y)(?= |$)/g, '');
+  return command.replace(/('[^']*'|\\')| (?:--confirm[ =]\S+|--yes|-y)(?= |$)/g, '$1');
 }
 
 /** The text has at least as many digits as a person must type, and they match. */

@@ -1,13 +1,15 @@
 import { Flags } from '@oclif/core';
-import { advice, seq } from '../../core/base/steps.js';
+import { advice, shellLine } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/compose/agreed-settings.js';
 import { setting } from '../../cli/config/settings.js';
+import { commandLine } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
+import { runStep } from '../../core/inspect/view/findings/facts.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 
 export default class ClusterInit extends SeqCommand {
@@ -95,8 +97,8 @@ export default class ClusterInit extends SeqCommand {
       warnings: made.warnings,
       next: [
         made.how === 'planned'
-          ? seq('cluster init', { 'auto-recover': flags['auto-recover'] })
-          : seq('run', { id: 'seq-a' }),
+          ? shellLine(commandLine('cluster:init', this.argv))
+          : runStep({ producer: agreed.producer.value }, { id: 'seq-a' }),
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },
     };

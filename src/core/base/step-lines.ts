@@ -69,15 +69,24 @@ function written(step: NextStep, aim: Aim): StepLine {
   }
 }
 
+const isUnder = ({ command }: SeqStep, topic: string): boolean => command === topic || command.startsWith(`${topic} `);
+const has = ({ flags }: SeqStep, ...names: string[]): boolean => names.some((name) => flags[name] !== undefined);
+
+/** A bundle names its cluster and lane itself. */
+export function asksCluster(step: SeqStep): boolean {
+  return !WITHOUT_CLUSTER.some((topic) => isUnder(step, topic)) && !has(step, 'help', 'from-bundle');
+}
+
+/** The lanes of `seq lane …` are its arguments. */
+export function namesLanes(step: SeqStep): boolean {
+  return isUnder(step, 'lane') || has(step, 'lane', 'lanes');
+}
+
 /** The flags that a step lacks to reach the same cluster and lane. */
-function aimedFlags({ command, flags, lane: ownLane }: SeqStep, aim: Aim): StepFlags {
-  const isUnder = (topic: string): boolean => command === topic || command.startsWith(`${topic} `);
-  const has = (...names: string[]): boolean => names.some((name) => flags[name] !== undefined);
-  // A bundle names its cluster and lane itself.
-  if (WITHOUT_CLUSTER.some(isUnder) || has('help', 'from-bundle')) return {};
-  // The lanes of `seq lane …` are its arguments.
-  const lane = isUnder('lane') || has('lane', 'lanes') ? '' : (ownLane ?? aim.lane ?? '');
-  return { ...(has('c', 'context', 'node') ? {} : aim.cluster), ...(lane === '' ? {} : { lane }) };
+function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
+  if (!asksCluster(step)) return {};
+  const lane = namesLanes(step) ? '' : (step.lane ?? aim.lane ?? '');
+  return { ...(has(step, 'c', 'context', 'node') ? {} : aim.cluster), ...(lane === '' ? {} : { lane }) };
 }
 
 function flagWords(flags: StepFlags): Word[] {
