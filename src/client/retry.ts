@@ -1,5 +1,5 @@
 // Retries a call after a jittered pause that doubles, until the limit on time without progress is reached.
-import { backoffMs, jittered } from '../core/base/backoff.js';
+import { backoffMs, jittered } from '../core/protocol/backoff.js';
 import { SeqError } from '../core/base/errors.js';
 import { pause } from '../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../core/nodes/system-clock.js';

@@ -1,6 +1,6 @@
 // Every time that a lane or its host waits for, in one place (docs/PROTOCOL.md section 10). All are in ms. They say who
 // tries what and when. The safety of the chain depends on none of them (I9).
-import type { Backoff } from './backoff.js';
+import type { Backoff } from '../protocol/backoff.js';
 import { usableLeaseMs, type Timing } from './config.js';
 
 /**
@@ -41,6 +41,14 @@ export const TIMES = {
   repairLimitMs: 10 * MINUTE,
   /** The pause between two renewals of a term for the same node. Twice the longest without one resets it. */
   termRenewal: { firstMs: SECOND, mostMs: MINUTE },
+  /** A refusal is kept as long as a client goes on without progress, and twice as long as it waits for one answer. */
+  refusalKeptMs: MINUTE,
+  /** A state's digest is kept longer than any living sequencer takes to read a record and to answer it. */
+  digestKeptMs: 30 * SECOND,
+  /** The limit for asking a peer which blocks it has. */
+  peerStatusMs: 5 * SECOND,
+  /** A leader gives a node's new address at least this long to answer. */
+  tryAddressMs: SECOND,
   /** A block's timestamp gains at most this much on the time that has passed since its parent. */
   timestampGainMs: SECOND,
   /** A leap of the nodes' clocks that lasts this long is believed. */
@@ -82,6 +90,10 @@ export const HOST_TIMES = {
   },
   /** The registry is read this often. A large one is read less often, because a change asks for a reading anyway. */
   registry: { everyMs: 2 * SECOND, perLaneMs: 10, mostMs: 20 * SECOND },
+  /** The least limit of a call about the registry, which is about 1 MB for 10,000 lanes. */
+  registryLimitMs: SECOND,
+  /** The nodes keep an operator's order to a process this long. */
+  orderKeptMs: MINUTE,
   /** After a node has changed, the registry is read this often until all nodes remember it. */
   registryRetryMs: 100,
   /** A lone leader of the default lane checks this often that the nodes remember the registry. */
@@ -103,7 +115,7 @@ export const HOST_TIMES = {
   /** A drain checks this often what remains, and reports it this often. */
   drainPollMs: 10 * ROUND_TRIP_MS,
   drainProgressMs: 250,
-  /** When no lane has left for this long, the log names those that hold the drain up. */
+  /** When no lane has left for this long, the log and `seq lane drain` name those that hold the drain up. */
   drainStuckMs: 2 * SECOND,
   /** A drained host waits this long for a busy client's next request, whose reply says that the lane has moved. */
   nextRequestMs: 500,

@@ -5,6 +5,7 @@ import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
 import type { Candidate } from './placement.js';
+import { HOST_TIMES } from '../base/times.js';
 
 /** What still depends on a process: lanes without another leader, submissions without an answer, open feeds. */
 export interface Remaining {
@@ -37,7 +38,6 @@ export const REREAD = '!lanes';
 export const drainOrder = (id: string): string => `!drain:${id}`;
 /** The token of the same order that takes the drain back. */
 export const undoToken = (instance: string): string => `undo:${instance}`;
-const ORDER_TTL_MS = 60_000;
 
 /** The processes whose record was renewed lately on some node, and that have not stopped; sorted by id. */
 export function liveProcesses(views: Views): FleetMember[] {
@@ -84,7 +84,7 @@ export function memberOf(record: Presence): FleetMember | null {
 export function orderCall(id: string, token: string, by: string): Extract<NodeCall, { script: 'announce' }> {
   const blank = { role: 'follower', height: 0, version: '', url: '', pid: 0, configDigest: '' } as const;
   const facts: OrderFacts = { token, by };
-  return { script: 'announce', presence: presenceRecord({ ...blank, id, facts }), ttlMs: ORDER_TTL_MS };
+  return { script: 'announce', presence: presenceRecord({ ...blank, id, facts }), ttlMs: HOST_TIMES.orderKeptMs };
 }
 
 /** The order that `quorum` nodes show. A record on fewer nodes is no order. */

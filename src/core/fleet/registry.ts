@@ -20,6 +20,7 @@ import {
   type Lanes,
 } from './entries.js';
 import { orderCall, REREAD } from './processes.js';
+import { HOST_TIMES } from '../base/times.js';
 
 export interface RegistryNodes {
   /** The members, as far as they are known. */
@@ -57,8 +58,6 @@ type Reply = NodeReply<CallResult['read_lanes']>;
 
 /** Entries that one call carries (lua/note_lanes.lua). */
 const BATCH = 128;
-/** These calls run in the background, and get a long limit: a registry of 10,000 lanes is about 1 MB. */
-const LARGE_LIMIT_MS = 1000;
 /** A member that was just found may know a later configuration. */
 const MEMBER_ROUNDS = 3;
 const ATTEMPTS = 3;
@@ -98,7 +97,7 @@ async function ask(
   ports: readonly NodePort[],
   asked: Map<string, { port: NodePort; reply: Reply }>,
 ): Promise<void> {
-  const limit = Math.max(limitMs, LARGE_LIMIT_MS);
+  const limit = Math.max(limitMs, HOST_TIMES.registryLimitMs);
   const replies = await askAll(ports, (port) => port.call({ script: 'read_lanes' }, limit), { limitMs: limit, clock });
   ports.forEach((port, i) => asked.set(port.id, { port, reply: replies[i]! }));
 }
@@ -202,7 +201,7 @@ export async function noteOn(
   const texts = entries
     .filter(({ state }) => state !== 'newer')
     .map((entry) => ({ name: entry.name, text: entryText(entry) }));
-  const limit = Math.max(limitMs, LARGE_LIMIT_MS);
+  const limit = Math.max(limitMs, HOST_TIMES.registryLimitMs);
   for (let at = 0; at < texts.length || (at === 0 && fills !== undefined); at += BATCH) {
     const fill: { fills?: LanesFill } =
       fills === undefined ? {} : { fills: { incarnation: fills, marks: at + BATCH >= texts.length } };

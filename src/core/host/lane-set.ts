@@ -1,6 +1,6 @@
 // The lanes that one host runs: starts those that are wanted, and stops those that are not any more. A lane that fails
 // ends alone and is started again after a pause that grows, unless its error ends the host.
-import { backoffMs } from '../base/backoff.js';
+import { backoffMs } from '../protocol/backoff.js';
 import type { SeqError } from '../base/errors.js';
 import type { StopCode } from '../base/events.js';
 import type { Clock } from '../base/ports.js';

@@ -1,6 +1,6 @@
 // Runs the election. It carries out the effects of the pure reducer (protocol/election.ts) and decides nothing itself.
 // However a leadership ends, the sequencer is a warm follower again at once, without a restart.
-import { backoffMs } from '../base/backoff.js';
+import { backoffMs } from '../protocol/backoff.js';
 import { admittedViews, stateOf, type ProbeResult } from '../nodes/probe.js';
 import {
   elect,

@@ -15,8 +15,7 @@ import type { Membership } from './lead/membership.js';
 import { carryOutOrder } from './lead/repair-order.js';
 import { admitPlan, answerRequest, changeOfRequest, nodeOfPlan, standsOn, urlOfPlan } from '../nodes/requests.js';
 import type { TermDriver } from './lead/term-driver.js';
-
-const TRY_ADDRESS_MS = 1000;
+import { TIMES } from '../base/times.js';
 
 export interface LeaderRequestsOptions {
   id: string;
@@ -159,7 +158,7 @@ export class LeaderRequests {
     const node = url === null ? undefined : nodes.find(({ id }) => id === nodeOfPlan(plan));
     if (url === null || !node?.elsewhere) return 'refused: the request names no node and address';
     // The limit covers a new connection.
-    const limitMs = Math.max(TRY_ADDRESS_MS, timing.nodeTimeoutMs);
+    const limitMs = Math.max(TIMES.tryAddressMs, timing.nodeTimeoutMs);
     try {
       const port = node.elsewhere(url);
       const reply = await bounded<NodeView>(port.call({ script: 'inspect' }, limitMs), limitMs, clock);

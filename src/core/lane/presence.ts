@@ -2,7 +2,7 @@
 // when there is news, and again when the schedule says so.
 import { presenceRecord, type Announcement, type SequencerFacts } from '../format/presence.js';
 import { tellAll } from '../nodes/ask-all.js';
-import { backoffMs } from '../base/backoff.js';
+import { backoffMs } from '../protocol/backoff.js';
 import type { Timing } from '../base/config.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import type { Clock, NodePort } from '../base/ports.js';

@@ -1,6 +1,7 @@
 // One lease of `seq lock`: wait for it, take it, renew it, give it back (docs/PROTOCOL.md section 13). Taking has the
 // two steps of a promotion. `take` wins a quorum and reads its fences. `confirm` records the new fence on nodes that
 // still show the lease, so every later holder reads it (I15).
+import { backoffMs } from '../protocol/backoff.js';
 import type { Clock, Random } from '../base/ports.js';
 import { levelOf, requireLevel } from '../format/level.js';
 import { pause } from '../nodes/pause.js';
@@ -48,10 +49,8 @@ export async function acquire(options: LeaseOptions, { waitMs, signal, isFinal }
   const { name, nodes, clock, random } = options;
   const giveUpAt = clock.now() + waitMs;
   let woken = new AbortController();
-  // A release is missed until the subscription stands, so the first polls come sooner.
-  let pollMs = RETRY_MS;
   try {
-    for (let undecided = 0; ;) {
+    for (let undecided = 0, polls = 1; ; polls++) {
       signal.throwIfAborted();
       woken = new AbortController();
       let found = await probe(name, nodes);
@@ -65,10 +64,11 @@ export async function acquire(options: LeaseOptions, { waitMs, signal, isFinal }
       nodes.listen(() => woken.abort());
       undecided = isDecided ? 0 : undecided + 1;
       // Contenders that act on the same hint would split the vote again, so they draw lots.
-      const lotMs = random.unit() * Math.min(POLL_MS, 2 ** (undecided + 2));
+      const lotMs = random.unit() * backoffMs({ firstMs: 8, mostMs: POLL_MS }, undecided);
+      // A release is missed until the subscription stands, so the first polls come sooner.
+      const pollMs = backoffMs({ firstMs: RETRY_MS, mostMs: POLL_MS }, polls);
       if (!isDecided) await pause(clock, Math.min(leftMs, lotMs, inMsOf(obstacle)), signal);
       else await pause(clock, Math.min(leftMs, pollMs, inMsOf(obstacle) + 1), AbortSignal.any([signal, woken.signal]));
-      pollMs = Math.min(POLL_MS, 1.5 * pollMs);
     }
   } finally {
     nodes.listen(null);

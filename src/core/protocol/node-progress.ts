@@ -1,6 +1,7 @@
 // What one term knows of one node: what the node has promised, what it holds, what it was asked, and when it is asked
 // again. The handlers of a term decide what happens. Only the functions of this file change a progress, so that the
 // invariants beside the fields hold. For all other code the fields are read-only. docs/PROTOCOL.md sections 5, 6 and 8.
+import { backoffMs } from './backoff.js';
 import type { Configuration } from './configuration.js';
 import type { FillChase } from './fill-chase.js';
 import type { Epoch, Hash, HeadFacts, Height, Incarnation } from './types.js';
@@ -308,7 +309,7 @@ export function retryAt(p: Progress, at: number): void {
  */
 export function backOff(p: Progress, timing: { retryMs: number; nodeTimeoutMs: number }, now: number): void {
   p.failures++;
-  p.retryAt = now + Math.min(timing.retryMs * 2 ** Math.min(p.failures - 1, 10), timing.nodeTimeoutMs * 10);
+  p.retryAt = now + backoffMs({ firstMs: timing.retryMs, mostMs: timing.nodeTimeoutMs * 10 }, p.failures);
 }
 
 // What the node holds

@@ -1,6 +1,6 @@
 // Asks the application's state a query, at any sequencer that can answer it (docs/APPLICATIONS.md). A query changes
 // nothing, so it is repeated freely, except after the error that says that a child has failed at it.
-import { backoffMs, jittered } from '../base/backoff.js';
+import { backoffMs, jittered } from '../protocol/backoff.js';
 import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';

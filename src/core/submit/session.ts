@@ -6,7 +6,7 @@
 // A call fails alone: for an item that is refused, by its signal, or after `giveUpMs` without progress.
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { backoffMs, jittered } from '../base/backoff.js';
+import { backoffMs, jittered } from '../protocol/backoff.js';
 import type { HttpAnswer } from '../base/http-call.js';
 import { pause } from '../nodes/pause.js';
 import { LANE_ADDRESS, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';

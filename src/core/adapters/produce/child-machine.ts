@@ -2,7 +2,7 @@
 // that the state is warm on every sequencer. This file takes the child's results and answers, and decides when it has
 // failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never the
 // chain. The lane is opened again with back-off (child-host.ts says in which child).
-import { backoffMs } from '../../base/backoff.js';
+import { backoffMs } from '../../protocol/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';

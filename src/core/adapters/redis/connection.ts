@@ -4,7 +4,7 @@
 // would pile up in the buffers of a silent server, and all would run when it wakes.
 import { isIP } from 'node:net';
 import { Redis, type RedisOptions } from 'ioredis';
-import { backoffMs, type Backoff } from '../../base/backoff.js';
+import { backoffMs, type Backoff } from '../../protocol/backoff.js';
 import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
 import { fairDeadline, idleDeadline } from './deadline.js';
 import { parseErrorReply } from './error-replies.js';

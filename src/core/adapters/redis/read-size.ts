@@ -2,7 +2,7 @@
 // that was cut off or got no answer is retried with half as many entries. A slow read is followed by a smaller one, and
 // a fast read by a larger one.
 
-import { backoffMs } from '../../base/backoff.js';
+import { backoffMs } from '../../protocol/backoff.js';
 
 /** A read is sized to take about this long. A follower applies what has come once a read is complete. */
 const TARGET_MS = 500;

@@ -19,6 +19,7 @@ import {
 } from '../../fleet/processes.js';
 import { askProcessLane, processViews, requireProcess, requireProcessViews, type SteerOptions } from './fleet-state.js';
 import { claimDeparture, isOrdered, lanesOf, requireSuccessors, stuckLanes, type StuckLane } from './successors.js';
+import { HOST_TIMES } from '../../base/times.js';
 
 export interface DrainOptions extends SteerOptions {
   id: string;
@@ -42,8 +43,6 @@ export interface Drained {
 }
 
 const POLL_MS = 200;
-/** When nothing has left the process for this long, the lanes that hold it up are named. */
-const STUCK_MS = 2000;
 
 /** Throws NO_SUCCESSOR when a lane would be left without a process. */
 export async function drainProcess(options: DrainOptions): Promise<Drained> {
@@ -145,7 +144,7 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
     const { remaining } = now;
     if (wait && remainingText(remaining) !== told) {
       progress(`remaining: ${remainingText(remaining)}`);
-      stuckAt = clock.now() + STUCK_MS;
+      stuckAt = clock.now() + HOST_TIMES.drainStuckMs;
     }
     told = remainingText(remaining);
     if (now.record.role === 'stopping') return { state: 'ended', remaining };

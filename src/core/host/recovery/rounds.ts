@@ -2,7 +2,7 @@
 // the one with the lowest identity calls a round. Each store stops the lanes, gives their generation up on its disk,
 // and posts its heads. With all answers, the store that has the highest head of a lane runs the plan of
 // `seq cluster recover` for it. Nothing here is remembered across a restart but what was given up.
-import { backoffMs } from '../../base/backoff.js';
+import { backoffMs } from '../../protocol/backoff.js';
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { findLane, memberViews, type FoundLane } from '../../change/members/find-lane.js';

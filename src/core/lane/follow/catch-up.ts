@@ -11,8 +11,7 @@ import type { Hash, Height } from '../../protocol/types.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
 import { askStatus } from '../../nodes/sequencer-client.js';
-
-const STATUS_LIMIT_MS = 5000;
+import { TIMES } from '../../base/times.js';
 
 export interface CatchUpOptions {
   head(): { height: Height; hash: Hash };
@@ -97,7 +96,7 @@ function sourcesOf({ peers, backup, token, tls, signal }: CatchUpOptions): Sourc
     const feed: ReadBlocks = (from, to) =>
       fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, ...access });
     const begins: Source['begins'] = async () => {
-      const answer = await askStatus(url, access, STATUS_LIMIT_MS, signal);
+      const answer = await askStatus(url, access, TIMES.peerStatusMs, signal);
       if (!answer.answered) throw new Error(answer.why);
       const { firstHeight = 1, keysFrom = 1 } = answer.status;
       return { stored: firstHeight, needed: keysFrom };

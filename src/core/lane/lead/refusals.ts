@@ -3,9 +3,8 @@
 // as a gap between nonces, so it is forgotten after a while. Refusals are in no block: only their leader knows them.
 import type { Clock, Item } from '../../base/ports.js';
 import { itemDigest } from '../../format/items.js';
+import { TIMES } from '../../base/times.js';
 
-/** As long as a client goes on without progress, and twice as long as it waits for one answer. */
-const KEPT_MS = 60_000;
 const MOST_BYTES = 4 * 1024 * 1024;
 /** What an entry costs beside its key and its reason. */
 const ENTRY_BYTES = 200;
@@ -20,7 +19,7 @@ export class Refusals {
   keep({ key, data }: Item, why: string): void {
     if (key === undefined) return;
     this.forget(key);
-    this.byKey.set(key, { digest: itemDigest(data), why, until: this.clock.now() + KEPT_MS });
+    this.byKey.set(key, { digest: itemDigest(data), why, until: this.clock.now() + TIMES.refusalKeptMs });
     this.bytes += ENTRY_BYTES + key.length + why.length;
   }
 

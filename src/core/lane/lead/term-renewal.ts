@@ -1,7 +1,7 @@
 // Bookkeeping for renewed terms (docs/PROTOCOL.md section 6.7). It remembers for which nodes a term was renewed, so
 // that a node that never comes back does not cause one renewal after another. It also finds the epoch that must be
 // raised before the next term can reach a node.
-import { backoffMs } from '../../base/backoff.js';
+import { backoffMs } from '../../protocol/backoff.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import { memoryNamed, type Configuration } from '../../protocol/configuration.js';

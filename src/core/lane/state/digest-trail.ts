@@ -2,9 +2,8 @@
 // for a block, so the heights can have gaps.
 import { PRINT_LENGTH, printOf, type PrintRun } from '../../format/state-record.js';
 import type { Height } from '../../protocol/types.js';
+import { TIMES } from '../../base/times.js';
 
-/** Longer than any living sequencer takes to read a record and to answer it. */
-const KEPT_MS = 30_000;
 const MOST_KEPT = 65_536;
 /** A record has at most this many prints of new blocks, and as many from below a difference. */
 const MOST_SHOWN = 1024;
@@ -42,7 +41,10 @@ export class DigestTrail {
     marks.push({ height, digest, print: printOf(digest), at: now });
     // A quarter goes at once, so that the list is seldom moved.
     const surplus = marks.length >> 2;
-    if (marks.length - surplus > leastKept && (marks.length > MOST_KEPT || marks[surplus]!.at < now - KEPT_MS))
+    if (
+      marks.length - surplus > leastKept &&
+      (marks.length > MOST_KEPT || marks[surplus]!.at < now - TIMES.digestKeptMs)
+    )
       this.marks = marks.slice(surplus);
   }
 

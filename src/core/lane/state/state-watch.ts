@@ -1,7 +1,7 @@
 // Finds out whether this sequencer's child has the state that the others have, and acts on the verdict (docs/EXEC.md,
 // "Divergence"). It decides when the presence records are read: a leader and a resting follower would not read them by
 // themselves. A child that gives no digests costs nothing here.
-import { backoffMs } from '../../base/backoff.js';
+import { backoffMs } from '../../protocol/backoff.js';
 import type { Cancel } from '../../base/schedule.js';
 import { TIMES } from '../../base/times.js';
 import { factOf } from '../../format/presence.js';
