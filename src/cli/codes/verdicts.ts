@@ -290,6 +290,7 @@ export const VERDICTS = {
       '--peer URL names one that does not announce itself',
       'if the peers have trimmed them, too: restart it with the --backup that holds them',
       'without such a backup: save its blocks with seq backup create TARGET --store DIR, then restart it with --keep',
+      'if you give it an empty store under automatic recovery, take the old one off the roster: seq store forget',
     ],
   },
   ITEM_FOUND: {

@@ -77,7 +77,9 @@ export async function switchAutoRecover(
         ...absent.map(
           (one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`,
         ),
-        '  any other store is taken for gone, and joins anew when it returns',
+        ...(isKept
+          ? []
+          : ['  any other store is taken for gone: delete it, because it can fork if it meets empty servers']),
       ]
     : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
   const shown = (result: Result): Result => ({ ...result, text: effect.map((line) => line.trim()).join('\n') });
@@ -132,7 +134,12 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       message: `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not joined the roster`,
       why: 'the lanes have the setting, but a recovery must know every store that may lead',
       changed: 'some',
-      next: [seq('status'), advice('then run the same command again')],
+      next: [
+        seq('status'),
+        advice("a sequencer whose Redis user is confined to one lane cannot join: it needs the default lane's rule"),
+        advice('then run the same command again; until then only the stores that have joined may lead'),
+        advice('seq cluster set --auto-recover off takes the setting back'),
+      ],
       retryable: true,
     });
   }

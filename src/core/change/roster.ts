@@ -192,5 +192,7 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
     absent.map(({ id }) => id),
     { known: roster, members },
   ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
-  return absent.map(({ text }) => `${text} is off the roster: if it comes back, it joins anew`);
+  return absent.map(
+    ({ text }) => `${text} is off the roster: delete it, because it can fork if it meets empty servers`,
+  );
 }

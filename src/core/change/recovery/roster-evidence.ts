@@ -76,7 +76,10 @@ export function rosterDoubts(
   const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
   const lacksBlocks = least !== undefined && least.height > plan.top;
   return [
-    ...unasked.map(({ text }) => `${text} was not asked: it may hold acknowledged blocks; give it by --store`),
+    ...unasked.map(
+      ({ text }) =>
+        `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
+    ),
     lacksBlocks && `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
     isVouched && !plan.configuration.settings.autoRecover && 'automatic recovery is not agreed in this lane',
     isVouched && !isAgreed && 'the nodes know other members than the stores',
