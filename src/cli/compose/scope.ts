@@ -1,5 +1,6 @@
 // The lanes that a command surveys: those of `--lanes`, or the lane of its settings. The default lane is OK or WARN
-// only if every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that here.
+// only if every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that
+// here.
 import { seq } from '../../core/base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';

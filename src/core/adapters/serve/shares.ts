@@ -1,6 +1,7 @@
-// Divides a bounded resource of the server (body memory, feeds, connections) among its lanes, so that a busy lane cannot lock the
-// others out. The pool is twice the limit of one lane, and a lane never holds more than it leaves free. So a lane alone
-// gets exactly its limit, n busy lanes get 1/(n+1) of the pool each, and room is left for a lane that holds nothing.
+// Divides a bounded resource of the server (body memory, feeds, connections) among its lanes, so that a busy lane
+// cannot lock the others out. The pool is twice the limit of one lane, and a lane never holds more than it leaves free.
+// So a lane alone gets exactly its limit, n busy lanes get 1/(n+1) of the pool each, and room is left for a lane that
+// holds nothing.
 export class Shares {
   readonly #held = new Map<string, number>();
   #total = 0;
