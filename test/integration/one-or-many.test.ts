@@ -112,11 +112,11 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
 
 test('the steps after cluster init keep the settings that it was given', () =>
   onStage(async (stage) => {
-    const { ask, follow } = operatorOn(stage);
-    const planned = await ask('cluster init --producer exec --dedup-window 168h --dry-run');
-    expect(planned.next[0]).toContain('--producer exec --dedup-window 168h');
-    const made = await follow(planned.next[0]!.replace(' --json', ''));
-    expect(made).toMatchObject({ next: [], advice: [expect.stringMatching(/^seq run .*--producer exec.* -- CMD$/)] });
+    const flags = ['--producer', 'exec', '--dedup-window', '168h', ...PATIENT, ...stage.nodeFlags];
+    const planned = await stage.succeed(TODAY, ['cluster', 'init', '--dry-run', ...flags]);
+    expect(planned).toContain(`seq cluster init ${flags.join(' ')}\n`);
+    const made = await stage.succeed(TODAY, ['cluster', 'init', ...flags]);
+    expect(made).toMatch(/advice\W+seq run .*--producer exec.* -- CMD\n/);
   }));
 
 test('a restarted node that one lane has not admitted again → no restart is safe, whichever lane is named', () =>
