@@ -16,18 +16,18 @@ export interface BlockFeedOptions {
 }
 
 export class BlockFeed {
-  private watchers: (() => void)[] = [];
+  private readonly watchers = new Set<() => void>();
 
   constructor(private readonly options: BlockFeedOptions) {}
 
   /** A reader waits for the next block. */
   get isFollowed(): boolean {
-    return this.watchers.length > 0;
+    return this.watchers.size > 0;
   }
 
   /** Call it when there is a new block, or when no more blocks will come. */
   wake(): void {
-    for (const wake of this.watchers.splice(0)) wake();
+    for (const wake of [...this.watchers]) wake();
   }
 
   block(height: Height): CommittedBlock | undefined {
@@ -60,10 +60,11 @@ export class BlockFeed {
         await new Promise<void>((resolve) => {
           const done = () => {
             signal.removeEventListener('abort', done);
+            this.watchers.delete(done);
             resolve();
           };
           signal.addEventListener('abort', done, { once: true });
-          this.watchers.push(done);
+          this.watchers.add(done);
         });
       }
     }
