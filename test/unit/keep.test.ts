@@ -7,11 +7,14 @@ import type { HostFacts } from '../../src/core/format/presence.js';
 import { planCuts } from '../../src/core/host/keep-plan.js';
 import { Keeper } from '../../src/core/host/keeper.js';
 import { NeededBlocks } from '../../src/core/host/needed-blocks.js';
+import { limitOf } from '../../src/core/host/store-growth.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';
 import { configurationText, DEFAULT_AGREED } from '../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
+
+const MIB = 2 ** 20;
 
 /** Block h is made at `fromMs` + h seconds. */
 async function storeOf(count: number, { keepItems = 1, fromMs = 0, bytes = 0 } = {}): Promise<MemoryStore> {
@@ -45,12 +48,22 @@ describe('the plan', () => {
     ['20', 80, 100, 80, true, false],
     ['20', 50, 100, 50, true, true],
     ['20s', 100, 100, 80, false, false],
-    ['20s', 50, 100, 50, true, true],
+    ['20s', 50, 100, 50, true, false],
     ['200s', 100, 100, 1, false, false],
     ['20s', 95, 9000, 95, true, false],
   ])('keep %s of 100 blocks, needed from %i, at %i s → first %i', async (bound, from, now, first, isHeld, isOver) => {
     const chain = { store: await storeOf(100), neededFrom: () => from, nowMs: 1000 * now };
     expect(planCuts(parseBound(bound), [chain], () => 0)).toEqual([{ first, isHeld, isOver }]);
+  });
+
+  test.each([
+    // MiB a block  of the store  over
+    [1, 100, true],
+    [1, 1000, false],
+    [0.125, 13, false],
+  ])('keep an age: 50 old blocks of %f MiB must stay in a store of %i MiB → over: %s', async (size, used, isOver) => {
+    const chain = { store: await storeOf(100, { bytes: size * MIB }), neededFrom: () => 50, nowMs: 100_000 };
+    expect(planCuts(parseBound('20s'), [chain], () => used * MIB)).toEqual([{ first: 50, isHeld: true, isOver }]);
   });
 
   const BLOCK = 2 ** 15;
@@ -67,6 +80,21 @@ describe('the plan', () => {
     const cuts = planCuts(parseBound('4MiB'), chains, () => 200 * (BLOCK + 150));
     expect([cuts.map(({ first }) => first), cuts[0]!.isOver]).toEqual([firsts, isOver]);
   });
+});
+
+test.each([
+  // The store holds 1,000 bytes in 100 blocks of 99 s.
+  // bound  grown in 10 s  limit
+  ['198s', 100, 2000],
+  ['198s', 1000, 19_800],
+  ['99s', 0, 1000],
+  ['99s', 1000, 10_900],
+  ['200', 100, 2000],
+  ['100', 10, 1000],
+  ['100', 500, undefined],
+])('keep %s, grown by %i bytes → the store stops at %s', async (bound, grownBytes, limit) => {
+  const growth = { bytes: 1000, grownBytes, perMs: grownBytes / 10_000 };
+  expect(limitOf(parseBound(bound), [await storeOf(100)], growth)).toBe(limit);
 });
 
 describe('the keeper', () => {

@@ -42,7 +42,24 @@ const TURN_SHARE = 0.01;
 export function planCuts(bound: Bound, chains: readonly ChainToCut[], usedBytes: () => number): Cut[] {
   const step = Math.min(STEP[bound.unit], Math.ceil(bound.amount * STEP.share));
   if (bound.unit === 'bytes') return cutToSize(bound.amount, step, chains, usedBytes());
-  return chains.map((chain) => (bound.unit === 'ms' ? cutToAge : cutToCount)(bound.amount, step, chain));
+  if (bound.unit === 'blocks') return chains.map((chain) => cutToCount(bound.amount, step, chain));
+  const cuts = chains.map((chain) => cutToAge(bound.amount, step, chain));
+  // The nodes retain the few blocks of a quiet lane for years. That is no reason to warn.
+  const overBytes = cuts.reduce((sum, cut, at) => sum + (cut.isOver ? bytesFrom(chains[at]!, cut.first) : 0), 0);
+  const matters = overBytes > STEP.bytes && overBytes > usedBytes() * (TOLERANCE - 1);
+  return matters ? cuts : cuts.map((cut) => ({ ...cut, isOver: false }));
+}
+
+/** An estimate from three blocks. */
+function bytesFrom({ store }: ChainToCut, first: Height): number {
+  const { height } = store.head();
+  const sizes = [first, Math.floor((first + height) / 2), height].map((at) => store.header(at)?.size ?? 0);
+  return (height - first + 1) * (Math.max(...sizes) + BLOCK_BYTES);
+}
+
+/** The share of a count or an age by which a lane grows between two trims. */
+export function stepShare({ unit, amount }: Bound): number {
+  return Math.min(STEP[unit] / amount, STEP.share);
 }
 
 const uncut = ({ store }: ChainToCut): Cut => ({ first: store.first(), isHeld: false, isOver: false });

@@ -3,7 +3,7 @@
 import type { ChainStore, Clock, SequencerStatus } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
 import type { HostFacts } from '../format/presence.js';
-import type { Bound } from './keep-plan.js';
+import { stepShare, type Bound } from './keep-plan.js';
 
 export interface GrowthOptions {
   bound: Bound | undefined;
@@ -37,7 +37,7 @@ export function watchGrowth(options: GrowthOptions): () => void {
     facts.storeLimitBytes = limitOf(
       options.bound,
       lanes.map(({ store }) => store),
-      bytes,
+      { bytes, grownBytes: bytes - oldest.bytes, perMs: perMs ?? 0 },
     );
     cancel = clock.after(HOST_TIMES.growth.everyMs, measure);
   };
@@ -45,8 +45,19 @@ export function watchGrowth(options: GrowthOptions): () => void {
   return () => cancel();
 }
 
-/** The size at which the store stops growing. For blocks and for an age, it assumes that lanes go on as they have. */
-function limitOf(bound: Bound | undefined, stores: readonly ChainStore[], bytes: number): number | undefined {
+interface Growth {
+  bytes: number;
+  /** Since the oldest sample. */
+  grownBytes: number;
+  perMs: number;
+}
+
+/** The size at which the store stops growing, if the lanes go on as in the last hour. Undefined: it is not known. */
+export function limitOf(
+  bound: Bound | undefined,
+  stores: readonly Pick<ChainStore, 'head' | 'first' | 'header'>[],
+  { bytes, grownBytes, perMs }: Growth,
+): number | undefined {
   if (bound === undefined || bound.unit === 'bytes') return bound?.amount;
   const spans = stores.map((store) => {
     const [head, first] = [store.head(), store.first()];
@@ -54,5 +65,11 @@ function limitOf(bound: Bound | undefined, stores: readonly ChainStore[], bytes:
     return head.timestamp - (store.header(first)?.timestamp ?? head.timestamp);
   });
   const held = Math.max(0, ...spans);
-  return held === 0 ? undefined : Math.round(bytes * Math.max(1, bound.amount / held));
+  if (held === 0) return undefined;
+  const scaled = bytes * Math.max(1, bound.amount / held);
+  const steps = 2 * stepShare(bound);
+  const isTrimming = held >= bound.amount * (1 - steps);
+  // While old blocks go, the store grows by what the new ones are larger, until all of them are new.
+  if (bound.unit === 'ms') return Math.round(Math.max(scaled, (isTrimming ? bytes : 0) + perMs * bound.amount));
+  return isTrimming && grownBytes > bytes * steps ? undefined : Math.round(scaled);
 }

@@ -38,7 +38,9 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
       ? 'give that disk room, or move the store (--store) while the sequencer is stopped; its flag --keep bounds it'
       : stops
         ? 'nothing: the disk has room for that'
-        : 'to bound the store, start the sequencer with --keep (docs/DISK.md)',
+        : keep !== undefined
+          ? `--keep ${keep} may not stop it in time; a size such as --keep 10GiB holds for the whole store`
+          : 'to bound the store, start the sequencer with --keep (docs/DISK.md)',
   );
   return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];
 }
