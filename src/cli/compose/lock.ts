@@ -100,7 +100,7 @@ function deadlinesOf({ deadlines: { stopAt, killAt } }: Lease): Deadlines {
 async function finish(nodes: LockNodes, signal: AbortSignal): Promise<void> {
   const settled = new AbortController();
   void nodes.settled().then(() => settled.abort());
-  await pause(systemClock, FINISH_MS, AbortSignal.any([signal, settled.signal]));
+  await pause(systemClock, FINISH_MS, signal, settled.signal);
 }
 
 function lockNodesOf(cluster: Cluster, { name, ttlMs, operator, note }: LockRequest): LockNodes {

@@ -27,7 +27,7 @@ export class RegistryTurns {
   async next(ms: number, whole: boolean, signal: AbortSignal): Promise<void> {
     const again = !whole && this.quick > 0;
     if (again) this.quick -= 1;
-    await pause(this.clock, again ? HOST_TIMES.registryRetryMs : ms, AbortSignal.any([signal, this.waker.signal]));
+    await pause(this.clock, again ? HOST_TIMES.registryRetryMs : ms, signal, this.waker.signal);
     if (!this.waker.signal.aborted) return;
     this.waker = new AbortController();
     this.quick = QUICK_TURNS;

@@ -68,7 +68,7 @@ export async function acquire(options: LeaseOptions, { waitMs, signal, isFinal }
       // A release is missed until the subscription stands, so the first polls come sooner.
       const pollMs = backoffMs({ firstMs: RETRY_MS, mostMs: POLL_MS }, polls);
       if (!isDecided) await pause(clock, Math.min(leftMs, lotMs, inMsOf(obstacle)), signal);
-      else await pause(clock, Math.min(leftMs, pollMs, inMsOf(obstacle) + 1), AbortSignal.any([signal, woken.signal]));
+      else await pause(clock, Math.min(leftMs, pollMs, inMsOf(obstacle) + 1), signal, woken.signal);
     }
   } finally {
     nodes.listen(null);

@@ -1,17 +1,20 @@
 // The one way to wait for a while. It uses the clock of the port, so that the simulator decides how long it takes.
 import type { Clock } from '../base/ports.js';
 
-/** Resolves after `ms`, or as soon as `signal` is aborted. It never rejects: the caller checks the signal. */
-export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+/**
+ * Resolves after `ms`, or as soon as one of the signals is aborted. It never rejects: the caller checks the signals.
+ * A loop passes them one by one, because on Node 20 each `AbortSignal.any` stays in its signals while they live.
+ */
+export function pause(clock: Clock, ms: number, ...signals: (AbortSignal | undefined)[]): Promise<void> {
   return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
+    if (signals.some((signal) => signal?.aborted)) return resolve();
     const done = (): void => {
       cancel();
-      signal?.removeEventListener('abort', done);
+      for (const signal of signals) signal?.removeEventListener('abort', done);
       resolve();
     };
     const cancel = clock.after(ms, done);
-    signal?.addEventListener('abort', done, { once: true });
+    for (const signal of signals) signal?.addEventListener('abort', done, { once: true });
   });
 }
 
