@@ -3,9 +3,9 @@
 -- The common passages that only define functions go to the line `-- its definitions`, so that they are made once. So
 -- does a passage that begins with `-- for all lanes`.
 -- KEYS the keys of each call, one call after the other
--- ARGV 1 keys of one call · then for each call the number of its arguments, and these
--- The reply is one JSON list, with the reply of each call or {"err": …}. A call that fails does not stop the others.
--- docs/PROTOCOL.md section 4.
+-- ARGV 1 tag · 2 keys of one call · then for each call the number of its arguments, and these
+-- The reply is one JSON list: the tag, then the reply of each call or {"err": …}. A call that fails does not stop the
+-- others. docs/PROTOCOL.md section 4.
 local redis, string, type, unpack, sections = redis, string, type, unpack, {}
 
 -- INFO costs more than all other checks together. What names the server's memory cannot change within one script. The
@@ -37,7 +37,7 @@ local function for_lane(KEYS, ARGV)
 -- the script
 end
 
-local replies, key_count, at = {}, tonumber(ARGV[1]), 2
+local replies, key_count, at = { ARGV[1] }, tonumber(ARGV[2]), 3
 for first_key = 1, #KEYS, key_count do
   local last = at + tonumber(ARGV[at])
   local ran, reply = pcall(for_lane, { unpack(KEYS, first_key, first_key + key_count - 1) }, { unpack(ARGV, at + 1, last) })

@@ -1,4 +1,5 @@
-// A bit that flips on the link must not pass for damage on the server: a leader empties a damaged node.
+// A bit that flips on the link must not pass for damage on the server, for which a leader empties the node. Nor may it
+// give a lane the answer of another one.
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -7,7 +8,7 @@ import type { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
 import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { A, LIMIT, nodeOf, plainClient } from './fixture.js';
+import { A, IDENTITY, LIMIT, must, nodeOf, plainClient } from './fixture.js';
 
 const PAYLOAD = 'the payload';
 const BLOCK = makeBlock({ height: 1, parent: genesisHash('test', ''), timestamp: 1000, data: Buffer.from(PAYLOAD) });
@@ -26,16 +27,20 @@ async function store(data: string): Promise<void> {
 }
 
 /** Each answer with the payload takes the next of `flips`: the byte of the payload in which a bit flips. */
-async function linkThatFlips(flips: number[]): Promise<string> {
+function linkThatFlips(flips: number[]): Promise<string> {
+  return linkThat((chunk) => {
+    const at = chunk.indexOf(PAYLOAD);
+    if (at >= 0 && flips.length > 0) chunk[at + flips.shift()!]! ^= 1;
+    return chunk;
+  });
+}
+
+async function linkThat(changes: (answer: Buffer) => Buffer): Promise<string> {
   const link = createServer((client) => {
     const upstream = connect(Number(new URL(server.url).port), '127.0.0.1');
     client.on('error', () => {}).on('close', () => upstream.destroy());
     client.pipe(upstream).on('error', () => client.destroy());
-    upstream.on('data', (chunk: Buffer) => {
-      const at = chunk.indexOf(PAYLOAD);
-      if (at >= 0 && flips.length > 0) chunk[at + flips.shift()!]! ^= 1;
-      client.write(chunk);
-    });
+    upstream.on('data', (chunk: Buffer) => client.write(changes(chunk)));
   }).listen(0, '127.0.0.1');
   await once(link, 'listening');
   onTestFinished(() => void link.close());
@@ -63,4 +68,22 @@ test.each(READS.flatMap((read) => CASES.map((one) => ({ ...read, ...one }))))('$
   const node = nodeOf({ url: await linkThatFlips([...row.flips]), ...(row.isShared && { pool }) });
   onTestFinished(() => node.close().then(() => pool.close()));
   expect([await row.read(node), await row.read(node)]).toMatchObject(row.replies);
+});
+
+test('the answers of a shared connection are shifted → a lane gets unknown, never the record of another', async () => {
+  await store(PAYLOAD);
+  let [last, isShifted]: [Buffer | undefined, boolean] = [undefined, false];
+  const url = await linkThat((answer) => (isShifted ? ((isShifted = false), last!) : (last = answer)));
+  const pool = new LinePool();
+  onTestFinished(() => pool.close());
+  const [a, b] = ['a', 'b'].map((lane) => nodeOf({ url, identity: { ...IDENTITY, lane }, pool })) as [
+    RedisNode,
+    RedisNode,
+  ];
+  await must(a, { script: 'bootstrap_prepare', nonce: 'n' });
+  await must(b, { script: 'inspect', brief: true });
+  expect((await must(a, { script: 'inspect', brief: true })).value.admission).toBe('bootstrap');
+  isShifted = true;
+  expect(await b.call({ script: 'inspect', brief: true }, LIMIT)).toMatchObject({ outcome: 'unknown' });
+  expect((await must(b, { script: 'inspect', brief: true })).value.admission).toBe('pristine');
 });

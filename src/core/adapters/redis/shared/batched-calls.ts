@@ -24,6 +24,7 @@ export class BatchedCalls {
   /** Each batch has its own. A map that is cleared and filled again keeps all it held until a full collection. */
   private gathered: { scripts: Map<ScriptName, Call[]>; lanes: Set<string> } | null = null;
   private due = false;
+  private batches = 0;
 
   constructor(private readonly line: Connection) {}
 
@@ -67,13 +68,16 @@ export class BatchedCalls {
   }
 
   private async sendTogether(script: ScriptName, calls: Call[]): Promise<void> {
-    const all: ScriptParts = { keys: [], args: [String(calls[0]!.keys.length)] };
+    const tag = `batch ${(this.batches += 1)}`;
+    const all: ScriptParts = { keys: [], args: [tag, String(calls[0]!.keys.length)] };
     for (const { keys, args } of calls) {
       all.keys.push(...keys);
       all.args.push(String(args.length), ...args);
     }
     const limitMs = Math.max(...calls.map((call) => call.limitMs));
-    const answer = await this.line.run(limitMs, (client, at) => runScript(client, at, eachLaneText(script), all));
+    const answer = await this.line.run(limitMs, async (client, at) =>
+      tagged(await runScript(client, at, eachLaneText(script), all), tag),
+    );
     const read = answer.answered ? repliesIn(answer.value, calls.length) : answer.reply;
     calls.forEach((call, i) => {
       if (read.outcome === 'accepted') call.resolve(read.value[i]!);
@@ -84,9 +88,19 @@ export class BatchedCalls {
   }
 }
 
-function repliesIn(raw: unknown, count: number) {
+/**
+ * RESP matches answers to calls by their order alone, and one flipped bit in a count shifts it. A lane would then take
+ * the configuration of another for its own, and keep it. The error ends the connection, and with it the shift.
+ */
+function tagged(raw: unknown, tag: string): string {
+  const json = text(raw);
+  if (!json.startsWith(`["${tag}",`)) throw new Error('the answer is that of another call');
+  return json;
+}
+
+function repliesIn(json: string, count: number) {
   return readOrUnknown(() => {
-    const replies = list(JSON.parse(text(raw)));
+    const replies = list(JSON.parse(json)).slice(1);
     if (replies.length !== count) throw new UnreadableReply(`${replies.length} replies to ${count} calls`);
     return { outcome: 'accepted', incarnation: '', value: replies.map(answerOf) };
   });
