@@ -50,7 +50,7 @@ async function save({
   bend = (one: BackupSource) => one,
 } = {}) {
   const source = bend(await storeSource(at(dir), onClose));
-  return (await writer.save(target(), source, watcher).finally(closeAll))[0]!.addedBlocks;
+  return (await writer.save(target(), source, watcher).finally(closeAll)).lanes[0]!.addedBlocks;
 }
 
 async function verified() {
@@ -120,6 +120,20 @@ test('backup: a trimmed store that forked at the head of the backup → BACKUP_F
   await save();
   await hold(11, 20, { dir: 'b', forksAt: 10 });
   await expect(save({ dir: 'b' })).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+});
+
+test('backup: a new history was saved above a gap → nobody joins it to the abandoned blocks below', async () => {
+  await hold(1, 10);
+  await save();
+  await hold(21, 30, { dir: 'late', forksAt: 9 });
+  await save({ dir: 'late' });
+  await hold(1, 30, { dir: 'b', forksAt: 9 });
+  const before = segments();
+  await expect(save({ dir: 'b' })).rejects.toMatchObject({
+    code: 'BACKUP_FOREIGN',
+    why: expect.stringContaining('block 10 '),
+  });
+  expect(segments()).toEqual(before);
 });
 
 test('backup: the store is trimmed while it is read → the backup begins at the new first block', async () => {

@@ -1,16 +1,31 @@
 // Backups of real stores in a directory. backup-s3.test.ts has the bucket, and backup-run.test.ts the sequencers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import fs, {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackupWriter } from '../../src/core/adapters/backup/save.js';
+import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
+import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
+import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { heightKey } from '../../src/core/adapters/store/records.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { CONTAINER, mayContain } from '../support/namespaces.js';
@@ -38,15 +53,34 @@ async function grow(store: string, heights: Record<string, number>, { cluster = 
   await stores.close();
 }
 
-async function save(store: string, { writer = new BackupWriter({ wall: Date.now }), into = 'backup' } = {}) {
+const newWriter = (): BackupWriter => new BackupWriter({ wall: Date.now });
+
+async function round(
+  store: string,
+  {
+    writer = newWriter(),
+    into = 'backup',
+    target = folderTarget(at(into)),
+    bend = (one: BackupSource) => one,
+  }: Saving = {},
+) {
   const closers: (() => unknown)[] = [];
   try {
-    const source = await storeSource(at(store), (close) => closers.push(close));
-    return (await writer.save(folderTarget(at(into)), source, watcher)).map(({ addedBlocks }) => addedBlocks);
+    return await writer.save(target, bend(await storeSource(at(store), (close) => closers.push(close))), watcher);
   } finally {
     for (const close of closers) await close();
   }
 }
+
+interface Saving {
+  writer?: BackupWriter;
+  into?: string;
+  target?: BackupTarget;
+  bend?: (source: BackupSource) => BackupSource;
+}
+
+const save = async (store: string, how?: Saving) =>
+  (await round(store, how)).lanes.map(({ addedBlocks }) => addedBlocks);
 
 const restore = (more = {}) =>
   restoreBackup({
@@ -90,7 +124,7 @@ test('backup: many lanes, saved again and again → only what is new is added, a
   expect(await save('a')).toEqual([0, 0, 0]);
   await grow('a', { 't-1': 12 });
   expect(await save('a')).toEqual([0, 4, 0]);
-  expect([files('.gz').length, files('.json').length, await damages()]).toEqual([3, 3, []]);
+  expect([files('.gz').length, files('.json').length, await damages()]).toEqual([3, 6, []]);
   expect((await restore()).map(({ chain, height }) => [chain.lane, height])).toEqual([
     ['', 5],
     ['t-1', 12],
@@ -142,17 +176,17 @@ test.each([
   ['a bit of its gzip header that no checksum covers', '.gz', (path: string) => flip(path, () => 5), MIDDLE],
   ['a segment cut short', '.gz', cut, MIDDLE],
   ['a segment removed', '.gz', (path: string) => rmSync(path), MIDDLE],
-  ['a bit of a note', '.json', (path: string) => flip(path, (size) => size - 4), null],
-  ['a note cut short', '.json', cut, null],
-  ['a note removed', '.json', (path: string) => rmSync(path), null],
+  ['a bit of a note and of its twin', '.json', (path: string) => flip(path, (size) => size - 4), null],
+  ['both notes cut short', '.json', cut, null],
+  ['both notes removed', '.json', (path: string) => rmSync(path), null],
 ])('backup: %s → named, no store is made, and a new run mends it', async (_name, kind, spoil, range) => {
   await threeSegments();
-  const path = files(kind)[kind === '.gz' ? 1 : 0]!;
-  spoil(path);
+  const paths = kind === '.gz' ? [files(kind)[1]!] : files(kind);
+  for (const path of paths) spoil(path);
   expect((await damages())[0]).toMatchObject({ lane: '', range });
   await expect(restore()).rejects.toMatchObject({ code: 'BACKUP_DAMAGED', changed: 'nothing' });
   expect(existsSync(at('restored')) ? readdirSync(at('restored')) : []).toEqual([]);
-  rmSync(path, { force: true });
+  for (const path of paths) rmSync(path, { force: true });
   await save('a');
   expect(await damages()).toEqual([]);
   await restore();
@@ -171,12 +205,198 @@ test.each([
   expect(files('')).toEqual(before);
 });
 
+test.each([0, 1])(
+  'backup: a bit of note %d → it is named, its twin serves, and a new run replaces it',
+  async (index) => {
+    await threeSegments();
+    const path = files('.json')[index]!;
+    flip(path, (size) => size - 4);
+    expect((await damages()).map(({ file }) => at('backup', file!))).toEqual([path]);
+    await restore();
+    await expectRestored('', 30);
+    rmSync(path);
+    await save('a');
+    expect([files('.json').length, await damages()]).toEqual([2, []]);
+  },
+);
+
+/** As a flipped bit in its key does. */
+async function loseRecord(store: string, lane: string, table: 'headers' | 'blocks', height: number): Promise<void> {
+  const environment = openEnvironment(at(store), lanesPath(at(store)), {});
+  await laneFile(environment, lane)[table].remove(heightKey(height));
+  await environment.root.close();
+}
+
+test.each(['headers', 'blocks'] as const)(
+  'backup and tail: the store lacks one of its %s → STORE_DAMAGED',
+  async (table) => {
+    await grow('a', { '': 10 });
+    await loseRecord('a', '', table, 4);
+    const damaged = { code: 'STORE_DAMAGED', message: expect.stringContaining('block 4 in the store') };
+    await expect(save('a')).rejects.toMatchObject(damaged);
+    const tail = readOffline({ lane: '', store: at('a'), onClose: onTestFinished, from: 3, to: undefined });
+    expect((await tail.next()).value).toMatchObject({ height: 3 });
+    await expect(tail.next()).rejects.toMatchObject(damaged);
+  },
+);
+
+test('backup: the source ends below its head → that is an error, and the next round writes the rest', async () => {
+  await grow('a', { '': 10 });
+  const writer = newWriter();
+  const bend = ({ chains: [chain] }: BackupSource): BackupSource => ({
+    registry: undefined,
+    chains: [{ ...chain!, read: (from) => chain!.read(from, 6) }],
+  });
+  await expect(save('a', { writer, bend })).rejects.toMatchObject({ message: expect.stringContaining('block 7') });
+  expect([await save('a', { writer }), await damages()]).toEqual([[4], []]);
+});
+
+test('backup: a sequencer commits while the first pages of its store are read → the store is not taken for cut', async () => {
+  const store = await openStore({ dir: at('a'), cluster: 'c1', lane: '' });
+  const early = readFileSync(lanesPath(at('a')));
+  await store.append(new ChainMaker().block([{ key: 'big', data: new Uint8Array(2 * 1024 ** 2) }]));
+  await store.close();
+  const late = readFileSync(lanesPath(at('a')));
+  writeFileSync(lanesPath(at('a')), early);
+  const { readSync } = fs;
+  const reading = vi.spyOn(fs, 'readSync').mockImplementationOnce((...args) => {
+    writeFileSync(lanesPath(at('a')), late);
+    return readSync(...args);
+  });
+  syncBuiltinESMExports();
+  try {
+    await openEnvironment(at('a'), lanesPath(at('a')), { readOnly: true }).root.close();
+    expect(reading).toHaveBeenCalled();
+  } finally {
+    reading.mockRestore();
+    syncBuiltinESMExports();
+  }
+  expect(await save('a')).toEqual([1]);
+});
+
+test.each([
+  ['has grown', { '': 20 }],
+  ['rests', {}],
+  ['has a new lane', { new: 3 }],
+])('backup: the target vanishes, and the store %s → nothing is written until it is begun anew', async (_name, more) => {
+  const writer = newWriter();
+  await grow('a', { '': 10 });
+  await save('a', { writer });
+  rmSync(at('backup'), { recursive: true });
+  await grow('a', more);
+  for (const _ of [1, 2]) await expect(save('a', { writer })).rejects.toMatchObject({ code: 'BACKUP_UNREACHABLE' });
+  expect(existsSync(at('backup'))).toBe(false);
+  await save('a');
+  expect((await round('a', { writer })).losses).toEqual([expect.stringContaining('disappeared')]);
+  expect((await round('a', { writer })).losses).toEqual([]);
+});
+
+test('backup: the target vanishes between two files of a round → it is not made again', async () => {
+  const target = folderTarget(at('backup'));
+  await target.write('top/one', Buffer.of(1));
+  rmSync(at('backup'), { recursive: true });
+  await expect(target.write('top/two', Buffer.of(2))).rejects.toMatchObject({ code: 'BACKUP_UNREACHABLE' });
+  expect(existsSync(at('backup'))).toBe(false);
+});
+
+test('backup: a running writer gains lanes that the backup has → it adds only what is new, and to no other chain', async () => {
+  const writer = newWriter();
+  await grow('a', { '': 5 });
+  await save('a', { writer });
+  await grow('b', { same: 8, forked: 8 });
+  await save('b');
+  await grow('a', { same: 10 });
+  await grow('a', { forked: 10 }, { forksAt: 7 });
+  expect(await round('a', { writer })).toMatchObject({
+    lanes: [{ lane: '' }, { lane: 'same', addedBlocks: 2 }],
+    failures: [{ lane: 'forked', error: { code: 'BACKUP_FOREIGN' } }],
+  });
+});
+
+test('backup: one lane is foreign and one is damaged → the others are saved, and the command names both', async () => {
+  await grow('b', { forked: 8 }, { forksAt: 7 });
+  await save('b');
+  await grow('a', { damaged: 10, forked: 10, sound: 10 });
+  await loseRecord('a', 'damaged', 'blocks', 4);
+  const { code, stdout } = await runSeq(['backup', 'create', at('backup'), '--store', at('a'), '-o', 'json']);
+  expect([code, schemaProblems(JSON.parse(stdout))]).toEqual([1, []]);
+  expect(JSON.parse(stdout).data).toMatchObject({
+    verdict: 'CRIT',
+    lanes: [{ lane: 'sound', height: '10' }],
+    failures: [
+      { lane: 'forked', code: 'BACKUP_FOREIGN' },
+      { lane: 'damaged', code: 'STORE_DAMAGED' },
+    ],
+  });
+});
+
+test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {
+  await grow('a', { t: 5, 't-1': 5 });
+  await save('a');
+  const [plain, listed] = [folderTarget(at('backup')), [] as string[]];
+  const target: BackupTarget = {
+    ...plain,
+    async *list(prefix, after) {
+      for await (const file of plain.list(prefix, after)) {
+        listed.push(file.name);
+        yield file;
+      }
+    },
+  };
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const lane = new BackupReader(async () => target).lane({ cluster: 'c1.2', lane: 't' });
+  const listedAfter = async (ms: number): Promise<number> => {
+    vi.advanceTimersByTime(ms);
+    expect(await lane.firstBelow(5)).toBe(1);
+    return listed.length;
+  };
+  for (const [ms, count] of [
+    [0, 3],
+    [20_000, 3],
+    [20_000, 3],
+    [40_000, 6],
+  ] as const)
+    expect(await listedAfter(ms)).toBe(count);
+  expect((await requireCatalog(target, 't')).chains).toMatchObject([{ lane: 't' }]);
+  expect(listed.filter((name) => !name.includes('/t.'))).toEqual([]);
+  await expect(requireCatalog(target, 'u')).rejects.toMatchObject({ message: expect.stringContaining('lacks lane u') });
+});
+
+const entry = (name: string, version: number, state: string) => ({ name, text: `${version} ${state} ab at=1 by=me` });
+const [REMOVED, OPEN, OTHER] = [entry('x', 2, 'removed'), entry('x', 1, 'open'), entry('y', 1, 'open')];
+
+test.each([
+  ['missed a removal', 'c1.2', [REMOVED, OTHER]],
+  ['missed a recovery', 'c1.1', [REMOVED]],
+  ['has seen a later recovery', 'c1.3', [OPEN, OTHER]],
+])('backup: the store that is saved last %s → the newest list of lanes counts', async (_name, cluster, entries) => {
+  await grow('a', { '': 1 });
+  for (const registry of [
+    { cluster: 'c1.2', entries: [REMOVED] },
+    { cluster, entries: [OPEN, OTHER] },
+  ])
+    await save('a', { bend: (source) => ({ ...source, registry }) });
+  expect((await requireCatalog(folderTarget(at('backup')), '')).registry?.entries).toEqual(entries);
+});
+
+test.each([
+  ['c1', 0],
+  ['c1_anew_00000000', 9],
+])('backup: the abandoned chain %s is saved after the new one → the new one is restored', async (old, height) => {
+  // The timestamp of a block grows with its height.
+  await grow('new', { x: height }, { cluster: 'c1_anew_11111111' });
+  await grow('old', { x: 5 }, { cluster: old });
+  for (const store of ['new', 'old']) await save(store);
+  expect(await restore()).toMatchObject([{ chain: { note: { cluster: 'c1_anew_11111111' } }, height }]);
+});
+
 test('backup: of a later format → refused by name for writing and for reading', async () => {
   await threeSegments();
   mkdirSync(at('backup', 'seq-backup-2'));
   writeFileSync(at('backup', 'seq-backup-2', 'anything'), '');
   await expect(save('a')).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
-  await expect(restore()).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
+  for (const lane of [undefined, '']) await expect(restore({ lane })).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
 });
 
 test('backup: the commands, with no cluster → answers that fit their schemas', async () => {

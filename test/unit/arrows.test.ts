@@ -49,7 +49,7 @@ const ARROWS: Record<string, string> = {
   'core/adapters/log': '',
   'core/adapters/lock': '',
   'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',
-  'core/adapters/backup': 'core/adapters/snapshot core/nodes core/read',
+  'core/adapters/backup': 'core/adapters/snapshot core/fleet core/nodes core/read',
 
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
   'cli/codes': 'core/fuel core/inspect/view',

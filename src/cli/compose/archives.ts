@@ -53,7 +53,6 @@ async function localArchives(options: Local): Promise<LocalArchive[]> {
       head: () => reader.head().height,
       async *read(from, to) {
         yield* reader.range(from, to);
-        if (from <= reader.head().height && reader.get(from) === undefined) throw new Error(`it has no block ${from}`);
       },
     });
   }

@@ -1,19 +1,13 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import {
-  currentChains,
-  firstOf,
-  headOf,
-  keysWholeAt,
-  requireCatalog,
-  type NotedChain,
-} from '../../core/adapters/backup/catalog.js';
+import { firstOf, headOf, keysWholeAt, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
 import { backupNotFound, keysMissing } from '../../core/adapters/backup/errors.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
-import { mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
-import type { BackupSource } from '../../core/adapters/backup/save.js';
+import { currentChains, mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
+import type { BackupSource, SourceChain } from '../../core/adapters/backup/save.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import type { Watcher } from '../../core/adapters/backup/verify.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
+import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Height } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
@@ -45,12 +39,24 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
     const chain = folder.chainOf(name)!;
     const { cluster, lane, generation, config } = chain;
     const [note, snapshots] = [{ cluster, lane, generation, config }, snapshotFolder(dir, { cluster, lane })];
-    const [first, head] = [chain.first(), chain.head().height];
+    const { first, head, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
-    return { note, first, head, keysWholeAt, read: chain.range, snapshots };
+    return { note, first, head, keysWholeAt, read: chain.range, snapshots, ...failure };
   });
   return { chains, registry: folder.registry };
+}
+
+function rangeOf(chain: {
+  first(): Height;
+  head(): { height: Height };
+}): Pick<SourceChain, 'first' | 'head' | 'unreadable'> {
+  try {
+    return { first: chain.first(), head: chain.head().height };
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    return { first: 1, head: 0, unreadable: error };
+  }
 }
 
 export interface Restore extends Watcher {
@@ -77,7 +83,7 @@ interface RestoredLane {
 export async function restoreBackup(request: Restore): Promise<RestoredLane[]> {
   const { target, toHeight, signal } = request;
   const catalog = await requireCatalog(target, request.lane);
-  const chains = currentChains(catalog, target.name);
+  const chains = await currentChains(target, catalog);
   if (toHeight !== undefined && chains.length > 1)
     throw usageError(`--to-height needs --lane: the backup has ${chains.length} lanes, each with its own heights`, []);
   const wanted: RestoredLane[] = [];
@@ -128,7 +134,7 @@ export async function backupChain(
   target: BackupTarget,
   lane: string,
 ): Promise<{ first: Height; head: Height; read(from: Height, to: Height): AsyncIterable<CommittedBlock> }> {
-  const [chain] = currentChains(await requireCatalog(target, lane), target.name);
+  const [chain] = await currentChains(target, await requireCatalog(target, lane));
   return {
     first: firstOf(chain!),
     head: headOf(chain!),

@@ -18,6 +18,8 @@ const NICENESS = 10;
 const BEHIND = { rounds: 3, leastMs: 10_000 };
 /** By then the host has opened its first lanes. */
 const FIRST_ROUND_MS = 2000;
+/** A child that has ended is started again with the next round, or after this time. The child paces its own rounds. */
+const MOST_RESTART_MS = 3_600_000;
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
 
@@ -28,7 +30,11 @@ export interface BackupSettings {
 
 /** One line of the child: the envelope of a round. */
 interface Round {
-  data?: { asOf: string; lanes: { lane: string; height: string }[] } | null;
+  data?: {
+    asOf: string;
+    lanes: { lane: string; height: string }[];
+    failures?: { lane: string; code: string; why: string }[];
+  } | null;
   warnings?: string[];
   error?: { code: string; message: string; why: string } | null;
 }
@@ -56,7 +62,7 @@ export class RunningBackup {
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
       setTimeout(() => this.start(), FIRST_ROUND_MS),
-      setInterval(() => this.start(), Math.max(FIRST_ROUND_MS, settings.everyMs)),
+      setInterval(() => this.start(), Math.min(Math.max(FIRST_ROUND_MS, settings.everyMs), MOST_RESTART_MS)),
     ];
   }
 
@@ -96,7 +102,11 @@ export class RunningBackup {
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
+    const [failure] = data.failures ?? [];
+    if (failure) this.failed(failure.code, failure.why);
     for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
+    // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
+    if (failure) return;
     if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });
     [this.asOfMs, this.failure] = [Date.parse(data.asOf), ''];
     this.noteLag();

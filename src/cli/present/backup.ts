@@ -8,7 +8,7 @@ import {
   type NotedChain,
 } from '../../core/adapters/backup/catalog.js';
 import { describeDamage, describeShortOfKeys, laneName, type Damage } from '../../core/adapters/backup/errors.js';
-import type { SavedChain } from '../../core/adapters/backup/save.js';
+import type { SavedRound } from '../../core/adapters/backup/save.js';
 import type { BackedSnapshot, SavedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -22,17 +22,30 @@ const sum = (numbers: number[]): number => numbers.reduce((all, one) => all + on
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 const ok = (reason: string): Result['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
-/** `asOfMs`: the backup has every block that the source had then. */
-export function presentSaved(target: string, lanes: SavedChain[], asOfMs: number, saved: SavedSnapshots): Result {
-  const { added: snapshots, warnings } = saved;
+/** `asOfMs`: the backup has every block that the source had then, except in the lanes that failed. */
+export function presentSaved(target: string, round: SavedRound, asOfMs: number, saved: SavedSnapshots): Result {
+  const [{ lanes, losses }, snapshots] = [round, saved.added];
+  const failures = round.failures.map(({ lane, error }) => ({
+    lane,
+    code: error.code,
+    why: `${laneName(lane)} is not saved: ${error.message}: ${error.why}`,
+  }));
   const blocks = count(sum(lanes.map(({ addedBlocks }) => addedBlocks)), 'block');
   const added = snapshots.length === 0 ? blocks : `${blocks} and ${count(snapshots.length, 'snapshot')}`;
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
-  return {
-    data: { target, asOf: new Date(asOfMs), lanes, snapshots },
-    warnings,
-    verdict: ok(`${target} holds ${count(lanes.length, 'lane')} of the source; ${added} added`),
+  const held = `${target} holds ${count(lanes.length, 'lane')} of the source; ${added} added`;
+  const result = {
+    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures },
+    warnings: [...losses, ...failures.slice(1).map(({ why }) => why), ...saved.warnings],
+    verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
+  };
+  if (failures[0] === undefined) return result;
+  return {
+    ...result,
+    verdict: { verdict: 'CRIT', reason: `${failures[0].why}; ${held}`, reasonCode: failures[0].code },
+    next: [...round.failures[0]!.error.steps],
+    exit: EXIT.no,
   };
 }
 

@@ -34,7 +34,7 @@ export default class BackupCreate extends BackupCommand {
   };
   protected readonly kind = 'backup.create';
   private readonly writer = new BackupWriter(systemClock);
-  private readonly snapshots = new SnapshotWriter();
+  private snapshots = new SnapshotWriter();
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupCreate);
@@ -49,7 +49,9 @@ export default class BackupCreate extends BackupCommand {
     this.step('writing the backup');
     this.changing();
     const saved = await this.writer.save(target, { ...source, chains }, this.watcher('saved', 'blocks'));
-    const snapshots = await this.snapshots.save(target, chains, this.watcher('saved', 'bytes of a snapshot'));
+    if (saved.losses.length > 0) this.snapshots = new SnapshotWriter();
+    const sound = chains.filter(({ note }) => !saved.failures.some(({ lane }) => lane === note.lane));
+    const snapshots = await this.snapshots.save(target, sound, this.watcher('saved', 'bytes of a snapshot'));
     return presentSaved(args.target, saved, asOfMs, snapshots);
   }
 }

@@ -4,20 +4,21 @@ import type { ClusterIdentity } from '../../base/ports.js';
 import type { BackedBlocks } from '../../base/trimmed.js';
 import { familyOf } from '../../format/generation.js';
 import type { Height } from '../../protocol/types.js';
-import { firstOf, gapsIn, headOf, readCatalog, type Catalog, type NotedChain } from './catalog.js';
+import { firstOf, gapsIn, headOf, readCatalog, type NotedChain } from './catalog.js';
 import { chainFolder } from './files.js';
 import { readBackup, windowFrom } from './read.js';
 import type { BackupTarget } from './target.js';
 
-/** The list of files is large, so it is kept only while somebody reads. */
+/** A lane's list of files is large, so it is kept only while somebody reads. */
 const KEEP_CATALOG_MS = 30_000;
 
 export class BackupReader {
   private opened: Promise<BackupTarget> | undefined;
-  private catalog: Catalog | undefined;
-  private listing: Promise<Catalog> | undefined;
+  /** By folder. */
+  private readonly kept = new Map<string, { chain: NotedChain; forget: NodeJS.Timeout }>();
+  private readonly listings = new Map<string, Promise<NotedChain | undefined>>();
+  private lastListing: Promise<unknown> = Promise.resolve();
   private queue: Promise<unknown> = Promise.resolve();
-  private readonly forget = setTimeout(() => (this.catalog = undefined), KEEP_CATALOG_MS).unref();
 
   constructor(private readonly open: () => Promise<BackupTarget>) {}
 
@@ -43,16 +44,28 @@ export class BackupReader {
 
   /** The files are listed again when the known ones end below `height`. */
   private async chain(folder: string, height: Height): Promise<NotedChain | undefined> {
-    const find = (catalog: Catalog | undefined): NotedChain | undefined =>
-      catalog?.chains.find((one): one is NotedChain => one.folder === folder && !!one.note && headOf(one) > 0);
-    const known = find(this.catalog);
-    if (known !== undefined && headOf(known) >= height) return known;
-    this.listing ??= this.target()
-      .then(readCatalog)
-      .finally(() => (this.listing = undefined));
-    this.catalog = await this.listing;
-    this.forget.refresh();
-    return find(this.catalog);
+    const kept = this.kept.get(folder);
+    kept?.forget.refresh();
+    if (kept !== undefined && headOf(kept.chain) >= height) return kept.chain;
+    if (!this.listings.has(folder)) {
+      const listing = this.lastListing.then(() => this.list(folder)).finally(() => this.listings.delete(folder));
+      this.listings.set(folder, listing);
+      this.lastListing = listing.then(
+        () => undefined,
+        () => undefined,
+      );
+    }
+    return this.listings.get(folder);
+  }
+
+  private async list(folder: string): Promise<NotedChain | undefined> {
+    const { chains } = await readCatalog(await this.target(), [`${folder}/`]);
+    const chain = chains.find((one): one is NotedChain => !!one.note && headOf(one) > 0);
+    clearTimeout(this.kept.get(folder)?.forget);
+    const forget = (): void => void this.kept.delete(folder);
+    if (chain === undefined) forget();
+    else this.kept.set(folder, { chain, forget: setTimeout(forget, KEEP_CATALOG_MS).unref() });
+    return chain;
   }
 
   private async target(): Promise<BackupTarget> {

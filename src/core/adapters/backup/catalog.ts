@@ -3,24 +3,29 @@ import {
   BACKUP_FORMAT,
   MOST_FILE_BYTES,
   REGISTRY_FOLDER,
+  ROOT,
   ROOT_PREFIX,
   chainFolder,
+  contentOfNote,
   decodeChainNote,
   decodeRegistryNote,
   fileOf,
   laneOfFolder,
+  lanePrefix,
   matchesName,
   timeOfNote,
   type ChainNote,
   type NoteFile,
   type SegmentFile,
 } from './files.js';
+import { entriesOf, missingFrom } from '../../fleet/entries.js';
+import { generationOf } from '../../format/generation.js';
 import { formatNewer } from '../../format/newer.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { compareVersions, parseConfiguration } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
-import { backupDamaged, backupNotFound, laneName, type Damage } from './errors.js';
-import type { BackupTarget } from './target.js';
+import { backupNotFound, laneName, type Damage } from './errors.js';
+import { holdsAny, type BackupTarget } from './target.js';
 
 export interface BackedChain {
   folder: string;
@@ -36,25 +41,40 @@ export interface BackedChain {
 }
 
 export interface Catalog {
-  /** By lane. A lane that was made anew has several, the newest last. */
+  /** By lane. A lane that was made anew has several, in the order in which they were first saved. */
   chains: BackedChain[];
   registry: RegistryCopy | undefined;
-  damagedNotes: Damage[];
+  /** `hasTwin`: a sound note has the bytes that this one had. */
+  damagedNotes: (Damage & { hasTwin: boolean })[];
+  /** The names of sound notes whose twin is missing. */
+  loneNotes: string[];
 }
 
-/** Throws FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). A target without a backup has no chains. */
-export async function readCatalog(target: BackupTarget): Promise<Catalog> {
-  const chains = new Map<string, BackedChain>();
-  const catalog: Catalog = { chains: [], registry: undefined, damagedNotes: [] };
-  for await (const listed of target.list(ROOT_PREFIX)) {
-    const format = Number.parseInt(listed.name.slice(ROOT_PREFIX.length), 10);
+async function* filesIn(target: BackupTarget, prefixes: string[]): ReturnType<BackupTarget['list']> {
+  // The folders of later formats sort behind this one's.
+  for await (const { name } of target.list(ROOT_PREFIX, `${ROOT}0`)) {
+    const format = Number.parseInt(name.slice(ROOT_PREFIX.length), 10);
     if (format > BACKUP_FORMAT)
       throw formatNewer(`the backup in ${target.name} has format ${format}; this version knows ${BACKUP_FORMAT}`);
+  }
+  for (const prefix of prefixes) yield* target.list(prefix);
+}
+
+/**
+ * Only files with these prefixes are listed. Throws FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). A target without a
+ * backup has no chains.
+ */
+export async function readCatalog(target: BackupTarget, prefixes: string[] = [`${ROOT}/`]): Promise<Catalog> {
+  const chains = new Map<string, BackedChain>();
+  let registry: RegistryCopy | undefined;
+  const damaged: (Damage & { file: string })[] = [];
+  const twins = new Map<string, { names: string[]; isSound: boolean }>();
+  for await (const listed of filesIn(target, prefixes)) {
     const file = fileOf(listed);
     if (file === undefined) continue;
     const { folder } = file;
     if (folder === REGISTRY_FOLDER) {
-      if (file.kind === 'note') catalog.registry = (await readNote(file, '', decodeRegistryNote)) ?? catalog.registry;
+      if (file.kind === 'note') registry = mergeRegistries(registry, await readNote(file, '', decodeRegistryNote));
       continue;
     }
     const lane = laneOfFolder(folder);
@@ -70,14 +90,20 @@ export async function readCatalog(target: BackupTarget): Promise<Catalog> {
       if (!isBehind(note, chain.note)) chain.note = rest;
     }
   }
-  catalog.chains = [...chains.values()].sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs);
-  return catalog;
+  return {
+    chains: [...chains.values()].sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs),
+    registry,
+    damagedNotes: damaged.map((one) => ({ ...one, hasTwin: twins.get(contentOfNote(one.file))!.isSound })),
+    loneNotes: [...twins.values()].flatMap(({ names, isSound }) => (isSound && names.length === 1 ? names : [])),
+  };
 
   async function readNote<T>(file: NoteFile, lane: string, decode: (bytes: Buffer) => T): Promise<T | undefined> {
     const bytes = file.bytes > MOST_FILE_BYTES ? undefined : await target.read(file.name);
     const note = bytes !== undefined && (await matchesName(file.name, bytes)) ? decode(bytes) : undefined;
     if (note === undefined)
-      catalog.damagedNotes.push({ lane, range: null, file: file.name, why: 'its bytes do not match its name' });
+      damaged.push({ lane, range: null, file: file.name, why: 'its bytes do not match its name' });
+    const { names = [], isSound = false } = twins.get(contentOfNote(file.name)) ?? {};
+    twins.set(contentOfNote(file.name), { names: [...names, file.name], isSound: isSound || note !== undefined });
     return note;
   }
 }
@@ -92,25 +118,33 @@ export function isBehind(note: ChainNote, other: ChainNote | undefined): boolean
   return theirs ? !own || compareVersions(own.version, theirs.version) < 0 : false;
 }
 
+/**
+ * A store that lags may write an older list of lanes later, so the newest entry of each lane counts. A recovery
+ * replaces the whole list. `held` itself is returned when `other` adds nothing to it.
+ */
+export function mergeRegistries(
+  held: RegistryCopy | undefined,
+  other: RegistryCopy | undefined,
+): RegistryCopy | undefined {
+  if (held === undefined || other === undefined) return held ?? other;
+  if (held.cluster !== other.cluster) return generationOf(other.cluster) < generationOf(held.cluster) ? held : other;
+  const ahead = new Set(missingFrom(entriesOf(held.entries), entriesOf(other.entries)).map(({ name }) => name));
+  if (ahead.size === 0) return held;
+  const kept = held.entries.filter(({ name }) => !ahead.has(name));
+  return { cluster: held.cluster, entries: [...kept, ...other.entries.filter(({ name }) => ahead.has(name))] };
+}
+
 /** As `readCatalog`, for callers that require the backup, or one lane of it, to exist. Throws BACKUP_NOT_FOUND (66). */
 export async function requireCatalog(target: BackupTarget, only?: string): Promise<Catalog> {
-  const { chains, registry, damagedNotes } = await readCatalog(target);
-  if (chains.length === 0) throw backupNotFound(target.name);
-  const wanted = ({ lane }: { lane: string }): boolean => only === undefined || lane === only;
-  if (!chains.some(wanted)) throw backupNotFound(target.name, laneName(only!));
-  return { chains: chains.filter(wanted), registry, damagedNotes: damagedNotes.filter(wanted) };
+  const catalog = await readCatalog(target, only === undefined ? undefined : [`${REGISTRY_FOLDER}/`, lanePrefix(only)]);
+  if (catalog.chains.length === 0) {
+    const hasOthers = only !== undefined && (await holdsAny(target, `${ROOT}/`));
+    throw backupNotFound(target.name, hasOthers ? laneName(only) : undefined);
+  }
+  return { ...catalog, damagedNotes: catalog.damagedNotes.filter(({ lane }) => only === undefined || lane === only) };
 }
 
 export type NotedChain = BackedChain & { note: ChainNote };
-
-/** The newest chain of each lane. Throws BACKUP_DAMAGED (65). */
-export function currentChains({ chains, damagedNotes }: Catalog, target: string): NotedChain[] {
-  if (damagedNotes[0]) throw backupDamaged(target, damagedNotes[0]);
-  const newest = [...new Map(chains.map((chain) => [chain.lane, chain])).values()];
-  const unnoted = newest.find(({ note }) => note === undefined);
-  if (unnoted) throw backupDamaged(target, noteMissing(unnoted));
-  return newest as NotedChain[];
-}
 
 export function noteMissing({ lane }: BackedChain): Damage {
   return { lane, range: null, file: null, why: 'no sound note says whose chain this is' };

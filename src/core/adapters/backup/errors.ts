@@ -43,6 +43,31 @@ export function backupForeign(target: string, why: string): SeqError {
   });
 }
 
+export function backupVanished(target: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_UNREACHABLE',
+    message: `the backup in ${target} is gone`,
+    why: 'nothing is left of what was saved there: mount its disk again, or begin anew with seq backup create',
+    changed: 'nothing',
+    retryable: true,
+    next: [
+      advice('bring the target back, and the next round goes on; or begin a new backup there with the next command'),
+      seq('backup create', target, { store: blank('DIR') }),
+    ],
+  });
+}
+
+export function sourceEnded(lane: string, height: Height): SeqError {
+  return new SeqError({
+    code: 'STORE_DAMAGED',
+    message: `the source did not give block ${height} of ${laneName(lane)}`,
+    why: 'it names a higher block as its head',
+    changed: 'unknown',
+    retryable: true,
+    next: [advice('run the same command against another sequencer: it adds only what the backup lacks')],
+  });
+}
+
 /** A restored range whose de-duplication window may reach below its first block. */
 export interface ShortOfKeys {
   lane: string;

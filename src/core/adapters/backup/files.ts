@@ -11,7 +11,7 @@ import type { Hash, Height } from '../../protocol/types.js';
 export const BACKUP_FORMAT = 1;
 /** Followed by the format, it names the one folder that a backup makes in its target. */
 export const ROOT_PREFIX = 'seq-backup-';
-const ROOT = `${ROOT_PREFIX}${BACKUP_FORMAT}`;
+export const ROOT = `${ROOT_PREFIX}${BACKUP_FORMAT}`;
 export const REGISTRY_FOLDER = `${ROOT}/_registry`;
 
 /** A segment ends with the block that reaches this size. */
@@ -58,9 +58,12 @@ export interface NoteFile {
 const digits = (value: number, count: number): string => String(value).padStart(count, '0');
 export const shortHash = (hash: Hash): string => hash.slice(0, 16);
 
+/** Begins the folder of every chain that the lane has had. */
+export const lanePrefix = (lane: string): string => `${ROOT}/${lane || '_default'}.`;
+
 /** A lane that is made anew has another cluster id, and so a folder of its own. */
 export function chainFolder({ lane, cluster }: Pick<ChainNote, 'lane' | 'cluster'>): string {
-  return `${ROOT}/${lane || '_default'}.${createHash('sha256').update(cluster).digest('hex').slice(0, 8)}`;
+  return lanePrefix(lane) + createHash('sha256').update(cluster).digest('hex').slice(0, 8);
 }
 
 export function laneOfFolder(folder: string): string {
@@ -103,6 +106,12 @@ export async function encodeNote(folder: string, note: ChainNote | RegistryCopy,
 }
 
 export const timeOfNote = (name: string): number => Number(/note-(\d+)-/.exec(name)?.[1]);
+
+/** A note is stored twice, because no restore can do without it. Its twin is dated a millisecond later. */
+export const twinOf = (name: string): string => name.replace(/note-\d+-/, `note-${digits(timeOfNote(name) + 1, 15)}-`);
+
+/** The same for all notes of a folder that were written with the same bytes. */
+export const contentOfNote = (name: string): string => name.replace(/note-\d+-/, '');
 
 export function decodeChainNote(bytes: Buffer): ChainNote | undefined {
   const { cluster, lane, generation, config, begins, keysWholeAt } = parseObject(bytes) ?? {};

@@ -6,17 +6,28 @@ import { targetFailed, type BackupTarget } from './target.js';
 
 export function folderTarget(root: string): BackupTarget {
   const failed = (doing: 'read' | 'written') => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
+  /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
+  let seen: string | undefined;
+  const see = (name: string): void => void (seen ??= join(root, name.split('/')[0]!));
+  const write = async (name: string, bytes: Buffer): Promise<void> => {
+    if (seen !== undefined) await stat(seen);
+    await writeWhole(resolve(root, name), bytes);
+    see(name);
+  };
   return {
     name: root,
     async *list(prefix, after = '') {
       try {
-        yield* walk(root, '', { prefix, after });
+        for await (const file of walk(root, '', { prefix, after })) {
+          see(file.name);
+          yield file;
+        }
       } catch (error) {
         throw targetFailed(root, 'read', error);
       }
     },
     read: (name) => readFile(join(root, name)).catch(failed('read')),
-    write: (name, bytes) => writeWhole(resolve(root, name), bytes).catch(failed('written')),
+    write: (name, bytes) => write(name, bytes).catch(failed('written')),
     close: () => undefined,
   };
 }

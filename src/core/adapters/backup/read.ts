@@ -2,13 +2,15 @@
 import { genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
+import { clusterIdOf } from '../../format/generation.js';
 import { keyNamesOf } from '../../format/items.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { workingSettings } from '../../protocol/open-settings.js';
 import { MOST_FILE_BYTES, decodeSegment, type SegmentFile } from './files.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { firstOf, gapsIn, headOf, neverSaved, type NotedChain } from './catalog.js';
+import { firstOf, gapsIn, headOf, neverSaved, noteMissing } from './catalog.js';
+import type { BackedChain, Catalog, NotedChain } from './catalog.js';
 import { backupDamaged, type Damage } from './errors.js';
 import type { BackupTarget } from './target.js';
 
@@ -26,6 +28,39 @@ export async function readSegment(target: BackupTarget, file: SegmentFile): Prom
 
 export function damageOf(lane: string, { name, from, to }: SegmentFile, why: string): Damage {
   return { lane, range: { from, to }, file: name, why };
+}
+
+/** The newest chain of each lane. Throws BACKUP_DAMAGED (65). */
+export async function currentChains(target: BackupTarget, { chains, damagedNotes }: Catalog): Promise<NotedChain[]> {
+  const lost = damagedNotes.find(({ hasTwin }) => !hasTwin);
+  if (lost) throw backupDamaged(target.name, lost);
+  const newest = new Map<string, BackedChain>();
+  for (const chain of chains) {
+    const other = newest.get(chain.lane);
+    if (other === undefined || !(await isAbandoned(target, chain, other))) newest.set(chain.lane, chain);
+  }
+  const unnoted = [...newest.values()].find(({ note }) => note === undefined);
+  if (unnoted) throw backupDamaged(target.name, noteMissing(unnoted));
+  return [...newest.values()] as NotedChain[];
+}
+
+/**
+ * An old store may bring a lane's abandoned chain into the backup after the one that was made anew. The chain with the
+ * newer last block counts. Without two such blocks, a chain that was made anew counts before the lane's first one.
+ */
+async function isAbandoned(target: BackupTarget, chain: BackedChain, savedEarlier: BackedChain): Promise<boolean> {
+  const [own, other] = [await lastBlockMs(target, chain), await lastBlockMs(target, savedEarlier)];
+  if (own !== undefined && other !== undefined) return own < other;
+  const isAnew = ({ note }: BackedChain): boolean =>
+    note === undefined || clusterIdOf(`${note.cluster}.1`) !== note.cluster;
+  return !isAnew(chain) && isAnew(savedEarlier);
+}
+
+async function lastBlockMs(target: BackupTarget, chain: BackedChain): Promise<number | undefined> {
+  const head = headOf(chain);
+  const file = chain.segments.find(({ to }) => to === head);
+  const blocks = file && (await readSegment(target, file));
+  return Array.isArray(blocks) ? blocks.at(-1)!.timestamp : undefined;
 }
 
 /** Throws BACKUP_DAMAGED (65) when files are missing, or BLOCK_TRIMMED (66), before anything is read. */

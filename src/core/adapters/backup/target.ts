@@ -13,6 +13,11 @@ export interface BackupTarget {
   close(): void;
 }
 
+export async function holdsAny(target: BackupTarget, prefix: string): Promise<boolean> {
+  for await (const { name } of target.list(prefix)) if (name) return true;
+  return false;
+}
+
 /** Every method of a target fails with this. */
 export function targetFailed(target: string, doing: 'read' | 'written', cause: unknown): SeqError {
   return new SeqError({

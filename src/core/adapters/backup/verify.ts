@@ -16,7 +16,7 @@ export interface Watcher {
 export async function verifyBackup(target: BackupTarget, catalog: Catalog, watcher: Watcher): Promise<Damage[]> {
   const total = catalog.chains.reduce((sum, { segments }) => sum + segments.length, 0);
   let done = 0;
-  const damages = [...catalog.damagedNotes];
+  const damages: Damage[] = [...catalog.damagedNotes];
   for (const chain of catalog.chains) {
     const read = (): void => {
       watcher.signal.throwIfAborted();

@@ -42,7 +42,7 @@ export interface StoreReader {
   get(height: Height): CommittedBlock | undefined;
   /**
    * Blocks from…to (inclusive; the default is the present head), in order. They are read one by one. Throws
-   * BLOCK_TRIMMED at a block below the first.
+   * BLOCK_TRIMMED at a block below the first, and STORE_DAMAGED at one that is wrong or missing.
    */
   range(from: Height, to?: Height): IterableIterator<CommittedBlock>;
   close(): Promise<void>;
@@ -184,9 +184,12 @@ function reader(
     head,
     get,
     *range(from, to = head().height) {
+      // The head is read before the blocks and the first height after them, because both may rise meanwhile.
+      const held = fresh(() => lastHeight(file));
       for (let height = Math.max(1, from); height <= to; height++) {
         const block = get(height);
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
+        if (block === undefined && height <= held) throw damagedBlock(height, dir, 'its record is missing');
         if (block === undefined) return;
         afterRead?.(block.data.length);
         yield block;

@@ -51,9 +51,10 @@ export function checkPages(dir: string, path: string, { readOnly, mostPages }: P
   if (existsSync(`${path}-lock`)) mustBeWritable(`${path}-lock`, dir);
   const fd = openFor(path, readOnly ? 'r' : 'r+', dir);
   try {
-    const size = fstatSync(fd).size;
-    if (size === 0 && !readOnly) return;
+    if (!readOnly && fstatSync(fd).size === 0) return;
     const metas = readMetas(fd, dir, path);
+    // A running writer adds pages before it names them. An earlier size would make its file look cut short.
+    const size = fstatSync(fd).size;
     const needed = Math.max(...metas.map(({ lastPage, pageSize }) => Number(lastPage + 1n) * pageSize));
     // A read beyond the end of a mapped file is a bus error. Zeros are harmless where the pages are free (LMDB itself
     // may leave free pages off). Where the pages are in use, LMDB reports an error.

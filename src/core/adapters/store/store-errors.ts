@@ -49,11 +49,11 @@ export function noAddressSpace(dir: string, { needed, left }: { needed: number; 
 }
 
 /** For readers of one block. The rest of the store is good. */
-export function damagedBlock(height: number, dir: string): SeqError {
+export function damagedBlock(height: number, dir: string, why = 'its bytes do not match its hash'): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
     message: `block ${height} in the store in ${dir} is damaged`,
-    why: 'its bytes do not match its hash, so it is given to nobody; the sequencer of the store repairs it by itself',
+    why: `${why}, so it is given to nobody; the sequencer of the store repairs it by itself`,
     changed: 'nothing',
     next: [advice('ask another sequencer, or try again: seq status names what is not repaired yet')],
     retryable: true,

@@ -225,10 +225,19 @@ function neededByLaggards(store: StoreAtHand, head: number, { reported = [], ret
   const wanted = heads.filter((height) => height >= lowest && height < head);
   let [floor, bytes] = [head, 0];
   for (const lowestWanted = Math.min(...wanted); floor > lowestWanted; floor--) {
-    const [block] = store.range(floor);
-    if (block === undefined || (bytes += block.data.byteLength) > retention.retainBytes) break;
+    if ((bytes += bytesAt(store, floor)) > retention.retainBytes) break;
   }
   return Math.min(...wanted.filter((height) => height >= floor)) + 1;
+}
+
+/** Infinity for a block that cannot be read: it cannot help a laggard, and the blocks above it still count. */
+function bytesAt(store: StoreAtHand, height: number): number {
+  try {
+    const [block] = store.range(height);
+    return block?.data.byteLength ?? Infinity;
+  } catch {
+    return Infinity;
+  }
 }
 
 function evidenceAtHand(
