@@ -27,6 +27,11 @@ const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged
 interface Share {
   call: Call;
   answer: Answer;
+  /**
+   * The answer is posted only while its call is, and always whole. A caller that was merely slow would take an answer
+   * without heads for that of an empty store.
+   */
+  isCalled: boolean;
   /** Of all stores, once they are there. */
   answers: Map<string, Answer> | null;
   retryAt: number;
@@ -62,12 +67,16 @@ export class Rounds {
   ) {}
 
   get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts'> {
-    return { lost: this.lost, call: this.call, answer: this.share?.answer, doubts: this.doubts };
+    return { lost: this.lost, call: this.call, answer: this.answered, doubts: this.doubts };
+  }
+
+  private get answered(): Answer | undefined {
+    return this.share?.isCalled ? this.share.answer : undefined;
   }
 
   /** A recovery is near or under way, so the stores should hear of each other quickly. */
   get isUrgent(): boolean {
-    return this.call !== undefined || this.share?.answer.done === false || (this.lost.length > 0 && this.told === '');
+    return this.call !== undefined || this.answered?.done === false || (this.lost.length > 0 && this.told === '');
   }
 
   /** Resolves when no recovery of this process writes any more. */
@@ -125,7 +134,7 @@ export class Rounds {
     await this.host.stopGivenUp();
     const answer = { call: call.id, joined: next.joined, heads: headsOf(store.folder(), call.lanes), done: false };
     const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
-    this.share = { call, answer: { ...answer, registry }, answers: null, retryAt: 0 };
+    this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
     const text = `it has given up ${lanesText(call.lanes)} below generation ${call.round}`;
     this.host.ports.log.line('warn', `a quorum of nodes has lost its memory: ${text}`, { event: 'recovery' });
@@ -135,9 +144,8 @@ export class Rounds {
   private work(share: Share, call: Call | undefined, live: readonly Post[], over: AbortSignal): void {
     const { own, store, home, cluster } = this.parts;
     const { settings, ports } = this.host;
-    const isCalled = call?.id === share.call.id;
-    if (!isCalled) share.answer = { ...share.answer, heads: new Map(), registry: [], done: true };
-    if (isCalled) share.answers ??= answersTo(share.call, live);
+    share.isCalled = call?.id === share.call.id;
+    if (share.isCalled) share.answers ??= answersTo(share.call, live);
     const { answers } = share;
     if (answers === null || (share.answer.done && (this.doubts.size === 0 || ports.clock.now() < share.retryAt)))
       return;
