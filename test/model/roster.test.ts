@@ -67,6 +67,7 @@ const MUTANTS: Record<string, Partial<Rules>> = {
       ),
   },
   'the blocks of a store that has left are not asked for': { keepsLeast: false },
+  'a store follows before it has joined': { followsAsMember: false },
   'a generation is begun twice, on other servers': { recoversOnce: false },
 };
 

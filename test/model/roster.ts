@@ -17,11 +17,13 @@ export type Rules = Pick<
   returnIsJoining: boolean;
   keepsLeast: boolean;
   recoversOnce: boolean;
+  followsAsMember: boolean;
 };
 
 export const RULES: Rules = {
   ...shipped,
   ...{ syncsAnswer: true, copyIsNew: true, returnIsJoining: true, keepsLeast: true, recoversOnce: true },
+  followsAsMember: true,
 };
 
 const LANES = ['a', 'b'];
@@ -104,8 +106,11 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
 
   function lead(store: Store, lane: string): void {
     const there = store.at.lanes.get(lane);
-    if (there === undefined || !rules.mayLead(store.own, lane, there.generation)) return;
-    const chain = [...there.chain, `${count++}`];
+    if (there === undefined) return;
+    const isMember = rules.mayLead(store.own, lane, there.generation);
+    if (!isMember && (rules.followsAsMember || !begins(there.chain, acknowledged.get(lane)!))) return;
+    // A follower acknowledges what the nodes have. For a member, leading includes that.
+    const chain = isMember ? [...there.chain, `${count++}`] : there.chain;
     store.at.lanes.set(lane, { ...there, chain });
     // A block may reach the nodes and never the store.
     if (prng.chance(0.2)) return;

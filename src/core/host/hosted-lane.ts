@@ -16,6 +16,7 @@ import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
 import { NeededBlocks } from './needed-blocks.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
+import type { RosterKeeper } from './recovery/roster-keeper.js';
 
 const INBOX_ITEMS = 200_000;
 const INBOX_BYTES = 64 * MIB;
@@ -46,7 +47,7 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
-  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings): string } | undefined;
+  roster?: Pick<RosterKeeper, 'whyBarred' | 'mayFollow'> | undefined;
 }
 
 export class HostedLane implements RunningLane {
@@ -74,6 +75,7 @@ export class HostedLane implements RunningLane {
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
+    this.parts.mayFollow = roster && ((settings) => roster.mayFollow(this.name, this.generation, settings));
     try {
       this.sequencer = new Sequencer(this.parts);
     } catch (error) {

@@ -163,6 +163,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
       parts.child.obstacle ||
       (store.keysInDoubt === true ? KEYS_IN_DOUBT : '') ||
       parts.leader.barred,
+    whyNotFollowing: () => (mayFollow(options, membership) ? '' : parts.leader.barred),
     height: () => store.head().height,
     pace: (seen) =>
       linkPace(
@@ -187,6 +188,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     isRead: () => commits.feed.isFollowed,
     counts: (node, incarnation) => membership.counts(nodes[node]!.id, incarnation),
     head: () => store.head(),
+    mayApply: () => mayFollow(options, membership),
     apply: (block, epoch) => {
       parts.contradictions.clear();
       return commits.follow(block, epoch);
@@ -282,4 +284,8 @@ function makeLeadership(options: SequencerOptions, parts: Parts): Leadership {
       parts.eligibility.ended(reason);
     },
   });
+}
+
+function mayFollow(options: SequencerOptions, { configuration }: Membership): boolean {
+  return configuration === null || (options.mayFollow?.(configuration.settings) ?? true);
 }

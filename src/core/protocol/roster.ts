@@ -1,7 +1,7 @@
 // The roster: the stores of all sequencers that may have led (docs/PROTOCOL.md section 8, "Recovery without a person").
-// Nothing is acknowledged before the leader's store has it. So when every store of the roster has given up a generation
-// and then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two
-// rosters are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
+// Nothing is acknowledged before one of them has it. So when every store of the roster has given up a generation and
+// then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two rosters
+// are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
 import type { Hash, Height, LaneText } from './types.js';
 
 /** Where a store is. Only for people. */
@@ -180,6 +180,7 @@ export function leaving({ id, round, roster }: Membership, heads: Roster['least'
   return { id, joined: false, round, roster: merged(roster, { gone: new Set([id]), least }) };
 }
 
+/** Also whether it may follow: a follower's store may be the only one with a block that it has acknowledged. */
 export function mayLead({ id, joined, roster }: Membership, lane: string, generation: number): boolean {
   return joined && !roster.gone.has(id) && !isGivenUp(roster, lane, generation);
 }

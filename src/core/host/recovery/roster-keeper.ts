@@ -77,6 +77,14 @@ export class RosterKeeper {
     return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
   }
 
+  /**
+   * Whether this store may take blocks from the nodes. A follower gives out receipts and blocks, too, perhaps before
+   * the leader's disk has them. So every recovery must ask it.
+   */
+  mayFollow(lane: string, generation: number, { autoRecover }: AgreedSettings): boolean {
+    return !autoRecover || mayLead(this.own.now, lane, generation);
+  }
+
   async stop(): Promise<void> {
     this.over.abort();
     await this.turning;

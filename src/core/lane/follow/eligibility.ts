@@ -22,6 +22,8 @@ export interface EligibilityOptions {
   emit: EmitEvent;
   /** What is wrong with its disk, its store or its child's state; '' while nothing is. */
   trouble(): string;
+  /** Why its store takes no blocks from the nodes; '' while it does. */
+  whyNotFollowing(): string;
   /** Its store's head. */
   height(): Height;
   /** Only a peer has what it needs next. */
@@ -84,7 +86,7 @@ export class Eligibility {
         (this.stranded || 'it needs a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
-      this.reason = this.lag(heads.head - head, this.options.pace(seen));
+      this.reason = this.options.whyNotFollowing() || this.lag(heads.head - head, this.options.pace(seen));
       this.options.isBehind();
     } else if (missing !== '') {
       this.reason = missing;

@@ -40,6 +40,8 @@ export interface FollowerOptions {
   counts(node: number, incarnation: string): boolean;
   /** The local store's head. */
   head(): { height: Height; hash: Hash };
+  /** False while the store must not take blocks. The next probe asks again. */
+  mayApply(): boolean;
   /** Takes the next committed block; resolves when more may come (back-pressure). */
   apply(block: Block, epoch: Epoch): Promise<void> | undefined;
   /**
@@ -482,7 +484,7 @@ export class Follower {
       const { nodes, head, membership } = this.options;
       for (const view of this.views) this.forget(view);
       if (this.source.caughtUp()) for (const view of this.views) view.changed();
-      if (this.views.every(({ entries }) => entries.size === 0)) return;
+      if (this.views.every(({ entries }) => entries.size === 0) || !this.options.mayApply()) return;
       const members = nodes.filter((_, i) => membership.asks(i)).length;
       const followed = this.views.map(({ admitted, incarnation, configuration, shownEpoch, entries }, i) => ({
         id: nodes[i]!.id,
