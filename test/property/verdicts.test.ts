@@ -172,6 +172,7 @@ async function readyz(ports: readonly NodePort[], id: string): Promise<boolean> 
     backoff: () => '',
     emit: () => undefined,
     trouble: () => '',
+    whyNotFollowing: () => '',
     height: () => 9,
     needsPeer: () => undefined,
     pace: () => ({ text: '', tooSlow: false }) as never,

@@ -149,7 +149,8 @@ function restart(lanes: readonly SimLane[], at: number, prng: Prng): End {
 function powerCut(fleet: SimFleet, { node: weakest, process, store }: FleetFault, prng: Prng): End {
   const all = [fleet.shared, ...fleet.lanes];
   // What only a store has that never returns would be lost by the operator's word. The checkers allow no loss.
-  const lasting = fleet.processes.filter((_, at) => at !== process || (store?.returns ?? true));
+  const lost = fleet.plan.faults.find((fault) => fault.store?.returns === false);
+  const lasting = fleet.processes.filter((_, at) => at !== lost?.process);
   const losesAll = prng.chance(0.5) && fleet.lanes.every((_, at) => isStored(fleet, lasting, at));
   const losesOne = prng.chance(0.5) && fleet.lanes.every((lane) => survives(lane, weakest));
   fleet.note(`${losesAll ? 'every server' : losesOne ? 'one server' : 'no server'} loses its data`);

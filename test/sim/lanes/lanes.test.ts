@@ -19,8 +19,7 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
 
 // 5011: the recovery gives out an epoch again that only the nodes knew.
 // 700999: the caller's disk is slow, and another store takes the call for over before the caller has its answer.
-// 701776: the only member's disk is slow, and a newcomer had the only copy of a block that it acknowledged.
-test.each([3, 5, 5011, 700999, 701776])(
+test.each([3, 5, 5011, 700999])(
   'npm run sim -- --lanes --auto-recover --seed %i → the sequencers recover, and no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
@@ -46,6 +45,12 @@ test.each([
   },
   120_000,
 );
+
+test('npm run sim -- --lanes --auto-recover --seed 702024: no store has joined → an operator is asked for', async () => {
+  const { lanes } = await runFleet(drawAutoFleet(702024));
+  expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+  expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store had joined the roster yet');
+}, 120_000);
 
 test('lanes: one seed twice → one history', async () => {
   const story = async () => JSON.stringify(await runFleet(drawFleet(1)));

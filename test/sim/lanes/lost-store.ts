@@ -43,3 +43,15 @@ function checkWaiting(fleet: SimFleet, { id, round }: Membership): boolean {
   else fleet.trouble(id, 'nobody says that the recovery waits for this store');
   return true;
 }
+
+/** The power was cut before any store had joined. The sequencers must ask for an operator, who then recovers. */
+export function helpWithoutMember(fleet: SimFleet): void {
+  const { entries } = fleet.lanes[0]!.wire.history;
+  const hasNote = (text: string): boolean => entries.some((entry) => entry.is === 'fault' && entry.text.includes(text));
+  const help = (): void => {
+    if (hasNote('is on the roster as')) return;
+    if (hasNote('no store had joined')) void recoverFleet(fleet);
+    else fleet.clock.after(500, help);
+  };
+  help();
+}

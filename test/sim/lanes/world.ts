@@ -10,6 +10,7 @@ import { SimClock } from '../sim-clock.js';
 import { finalState, missing, textOf } from '../world.js';
 import { list, startFault } from './faults.js';
 import { makeLane } from './lane.js';
+import { helpWithoutMember } from './lost-store.js';
 import { moves } from './moves.js';
 import type { FleetPlan } from './plan.js';
 import { FleetHost, type SimFleet } from './process.js';
@@ -37,6 +38,7 @@ export async function runFleet(plan: FleetPlan): Promise<FleetResult> {
     await clock.runUntil(plan.healAt);
     fleet.note('everything is healed');
     for (const client of clients.flat()) client.stopped = true;
+    if (plan.autoRecover) helpWithoutMember(fleet);
     const steadyAt = await settle(fleet, clients);
     await clock.runUntil(clock.now() + plan.calmMs);
     await new Promise((resolve) => setImmediate(resolve)); // unhandled rejections are reported now

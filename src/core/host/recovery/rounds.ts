@@ -23,6 +23,8 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
+const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
+
 /** This store's part in the last call that it has answered. */
 interface Share {
   call: Call;
@@ -240,7 +242,9 @@ export class Rounds {
     const { id, roster } = this.parts.own.now;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const isLate = this.host.ports.clock.now() > this.lostAt + HOST_TIMES.recovery.tellMs;
-    const reasons = !isOn(roster) ? ['it is turned off'] : [...absent.map(seatText), ...this.doubts.values()];
+    const hasMember = absent.length > 0 || seen.posts.some((post) => post.joined && roster.stores.has(post.id));
+    const obstacle = !isOn(roster) ? 'it is turned off' : hasMember ? '' : NO_MEMBER;
+    const reasons = obstacle !== '' ? [obstacle] : [...absent.map(seatText), ...this.doubts.values()];
     const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';
     if (why !== '' && why !== this.told)
       this.host.ports.log.line('warn', `the recovery of ${lanesText(this.lost)} waits: ${why}`, {
