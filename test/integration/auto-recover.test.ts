@@ -155,13 +155,14 @@ test(
 );
 
 test(
-  'a newcomer while the only member is away → it does not lead until an operator says that the member is gone',
+  'a newcomer while the only member is away → it neither leads nor follows until an operator says that it is gone',
   () =>
     withLab({ ...AUTO, sequencers: 1 }, async (lab) => {
-      await lab.waitForLeader();
+      await lab.waitForHeight(await lab.waitForLeader(), 3);
       await lab.wipe('seq-a');
       await statusWith(lab, /not on the roster yet.*seq store forget/);
       expect(await lab.leader()).toBeNull();
+      expect(await lab.status('seq-a')).toMatchObject({ height: 0 });
       expect((await seq(lab, 'store', 'forget', 'seq-x', '--yes')).error.code).toBe('STORE_NOT_FOUND');
       expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
       await lab.waitForLeader();
