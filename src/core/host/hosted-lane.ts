@@ -8,15 +8,13 @@ import { largestItem } from '../adapters/produce/batch.js';
 import type { SequencerFacts } from '../format/presence.js';
 import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
-import { HOST_TIMES, TIMES } from '../base/times.js';
+import { TIMES } from '../base/times.js';
 import { generationOf } from '../format/generation.js';
-import { pause } from '../nodes/pause.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
 import { NeededBlocks } from './needed-blocks.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
-import type { RosterKeeper } from './recovery/roster-keeper.js';
 
 const INBOX_ITEMS = 200_000;
 const INBOX_BYTES = 64 * MIB;
@@ -47,7 +45,7 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
-  roster?: Pick<RosterKeeper, 'whyBarred' | 'mayFollow'> | undefined;
+  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings): string } | undefined;
 }
 
 export class HostedLane implements RunningLane {
@@ -62,7 +60,6 @@ export class HostedLane implements RunningLane {
   isGivenUp = false;
   private readonly parts: SequencerOptions;
   private started = false;
-  private isReleased = false;
   private cancelPrepare = (): void => undefined;
 
   constructor(private readonly options: HostedLaneOptions) {
@@ -75,7 +72,6 @@ export class HostedLane implements RunningLane {
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
-    this.parts.mayFollow = roster && ((settings) => roster.mayFollow(this.name, this.generation, settings));
     try {
       this.sequencer = new Sequencer(this.parts);
     } catch (error) {
@@ -109,17 +105,14 @@ export class HostedLane implements RunningLane {
 
   /** Resolves when every block that it has taken is synced. It takes no other one. */
   async giveUp(): Promise<void> {
-    const { store, clock } = this.parts;
     this.isGivenUp = true;
     await this.stop('STOPPED', `generation ${this.generation} is given up for a recovery`);
     // A stop does not wait for a disk that hangs.
-    while (this.sequencer.status().height < store.head().height && !this.isReleased)
-      await pause(clock, HOST_TIMES.recovery.urgentMs);
+    await this.sequencer.synced();
   }
 
   /** Closes all but the chain. A process that ends closes its store once, within a time limit. */
   async release(): Promise<void> {
-    this.isReleased = true;
     await this.parts.producer.close();
     await Promise.all(this.parts.nodes.map((node) => node.close()));
   }

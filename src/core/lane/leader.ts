@@ -46,7 +46,7 @@ export class Leader {
     private readonly parts: LeaderParts,
   ) {}
 
-  /** Why the host does not let this sequencer lead under its known configuration; '' when it may. */
+  /** Why the host does not let this sequencer lead or follow under its known configuration; '' when it may. */
   get barred(): string {
     const { configuration } = this.parts.membership;
     return (configuration && this.options.whyBarred?.(configuration.settings)) ?? '';

@@ -31,10 +31,8 @@ export interface SequencerOptions {
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
   chosen?: ChosenSettings;
-  /** Why its store must not lead a lane with these settings; '' when it may. It is called with every configuration. */
+  /** Why its store must not lead or follow with these settings; '' when it may. It is called with every configuration. */
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
-  /** Whether its store may take blocks from the nodes. When it may not, `whyBarred` says why. */
-  mayFollow?: ((settings: AgreedSettings) => boolean) | undefined;
   /** The agreed setting of this name, as it was at the start. */
   lossless?: string | undefined;
   /** The settings that it was started with, for a manual recovery when the nodes show no settings. */

@@ -163,7 +163,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
       parts.child.obstacle ||
       (store.keysInDoubt === true ? KEYS_IN_DOUBT : '') ||
       parts.leader.barred,
-    whyNotFollowing: () => (mayFollow(options, membership) ? '' : parts.leader.barred),
+    whyNotFollowing: () => parts.leader.barred,
     height: () => store.head().height,
     pace: (seen) =>
       linkPace(
@@ -188,7 +188,7 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     isRead: () => commits.feed.isFollowed,
     counts: (node, incarnation) => membership.counts(nodes[node]!.id, incarnation),
     head: () => store.head(),
-    mayApply: () => mayFollow(options, membership),
+    mayApply: () => parts.leader.barred === '',
     apply: (block, epoch) => {
       parts.contradictions.clear();
       return commits.follow(block, epoch);
@@ -284,8 +284,4 @@ function makeLeadership(options: SequencerOptions, parts: Parts): Leadership {
       parts.eligibility.ended(reason);
     },
   });
-}
-
-function mayFollow(options: SequencerOptions, { configuration }: Membership): boolean {
-  return configuration === null || (options.mayFollow?.(configuration.settings) ?? true);
 }

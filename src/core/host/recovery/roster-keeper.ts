@@ -67,7 +67,10 @@ export class RosterKeeper {
     this.generation = Math.max(this.generation, generation);
   }
 
-  /** Why this store must not lead a lane with these settings; '' when it may. */
+  /**
+   * Why this store must neither lead nor follow a lane with these settings; '' when it may. A follower gives out
+   * receipts and blocks, too, perhaps before the leader's disk has them.
+   */
   whyBarred(lane: string, generation: number, { autoRecover }: AgreedSettings): string {
     if (!autoRecover) return '';
     this.activate();
@@ -75,14 +78,6 @@ export class RosterKeeper {
     if (this.unread !== '') return `it has not read the roster of stores: ${this.unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
-  }
-
-  /**
-   * Whether this store may take blocks from the nodes. A follower gives out receipts and blocks, too, perhaps before
-   * the leader's disk has them. So every recovery must ask it.
-   */
-  mayFollow(lane: string, generation: number, { autoRecover }: AgreedSettings): boolean {
-    return !autoRecover || mayLead(this.own.now, lane, generation);
   }
 
   async stop(): Promise<void> {
@@ -186,9 +181,11 @@ export class RosterKeeper {
     const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
     if (this.seen === null || others(this.seen).length === 0) return;
     const folder = this.store.folder();
-    const least = [...headsOf(folder, folder.lanes)].map(
-      ([lane, { cluster, height }]) => [lane, { generation: generationOf(cluster), height }] as const,
-    );
+    const least = [...headsOf(folder, folder.lanes)].map(([lane, { cluster, height }]) => {
+      // A slow disk may still sync blocks, whose receipts then leave.
+      const taken = this.host.lanes.get(lane)?.store.head().height ?? 0;
+      return [lane, { generation: generationOf(cluster), height: Math.max(height, taken) }] as const;
+    });
     await this.own.keep(leaving(this.own.now, new Map(least)));
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
       const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
