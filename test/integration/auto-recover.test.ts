@@ -3,6 +3,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
+import { lastHeight } from '../../src/core/adapters/store/chain-file.js';
+import { laneFile, openEnvironment } from '../../src/core/adapters/store/environment.js';
+import { heightKey } from '../../src/core/adapters/store/records.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/live-sequencers.js';
@@ -222,6 +225,30 @@ test(
       await lab.startProcess('seq-b');
       await lab.waitForLog('seq-b', /is on the roster/, { timeoutMs: 120_000, from });
       await load.stopAndCheck();
+    }),
+  LONG_MS,
+);
+
+test(
+  'the only store has lost the newest header of one lane → that lane waits and says why, and the other one recovers',
+  () =>
+    withLab({ ...AUTO, lanes: 2, sequencers: 1 }, async (lab) => {
+      const [intact, damaged] = laneNames(2) as [string, string];
+      const loads = [new LaneLoad(lab, intact), new LaneLoad(lab, damaged)] as const;
+      await Promise.all([allOnRoster(lab), ...loads.map((load) => load.goesOn())]);
+      await loads[1].stopAndCheck();
+      await cutPower(lab);
+      const dir = lab.dataDirectory('seq-a');
+      const environment = openEnvironment(dir, `${dir}/lanes.mdb`, { afterCrash: false });
+      const file = laneFile(environment, damaged);
+      await file.headers.remove(heightKey(lastHeight(file)));
+      await environment.root.close();
+      await powerOn(lab);
+      await lab.waitForLog('seq-a', new RegExp(`recovery of ${damaged} waits: .*cannot be read`), {
+        timeoutMs: 120_000,
+      });
+      await loads[0].goesOn();
+      await loads[0].stopAndCheck();
     }),
   LONG_MS,
 );

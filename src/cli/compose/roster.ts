@@ -1,4 +1,5 @@
 // Joins the roster of stores (core/change/roster.ts) to the nodes of a cluster and to the operator.
+import { factOf } from '../../core/format/presence.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
 import { findLane, memberViews, openFound, type LaneAccess } from '../../core/change/members/find-lane.js';
@@ -86,7 +87,7 @@ export async function switchAutoRecover(
   if (request.dryRun) return shown(await inLanes());
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
   await request.confirm({ level: 'disruptive', what: `turn automatic recovery ${on ? 'on' : 'off'}`, effect });
-  if (!on) await changeRoster(at, switching(false));
+  if (!on) requireOffInStore(await changeRoster(at, switching(false)));
   else if (!isKept)
     await forgetStores(
       at,
@@ -101,11 +102,34 @@ export async function switchAutoRecover(
   return shown(result);
 }
 
+/** A member whose disk hangs is not waited for. It would recover alone, without the stores that lead later. */
+export function requireOffInStore({ posts, roster }: Posts): void {
+  const members = posts.filter((post) => isMember(post, roster));
+  if (members.length === 0 || members.some((post) => !isOn(post.roster))) return;
+  throw new SeqError({
+    code: 'OUTCOME_UNKNOWN',
+    exit: EXIT.outcomeUnknown,
+    message: 'no store of the roster has synced that automatic recovery is off',
+    why: 'their sequencers do not run, or their disks hang; the lanes keep the setting until one has',
+    changed: 'unknown',
+    next: [seq('status'), advice('then run the same command again')],
+    retryable: true,
+  });
+}
+
+/** The ids that more processes have than stores have joined under. */
+export function notJoined(running: readonly string[], joined: readonly (string | undefined)[]): string[] {
+  const count = (ids: typeof joined, id: string): number => ids.filter((one) => one === id).length;
+  return [...new Set(running)].filter((id) => count(joined, id) < count(running, id));
+}
+
+/** One id for each process. Processes of different lanes may have the same. */
 async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
   const found = await inTurns(['', ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
   const own = found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
   const records = own.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
-  return [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' ? [] : id)))].sort();
+  const running = records.filter(({ role }) => role !== 'stopping');
+  return [...new Map(running.map((one) => [`${one.id} ${factOf(one, 'instance')}`, one.id])).values()].sort();
 }
 
 /**
@@ -119,7 +143,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
     const seen = await readRoster(at);
     const joined = membersIn(seen).map(({ id }) => seen.roster.stores.get(id)?.name);
     const running = await runningSequencers(at);
-    const awaited = running.filter((name) => !joined.includes(name));
+    const awaited = notJoined(running, joined);
     // A store that was on a roster before brings the stores of that time. Some of them run, and will post soon.
     const posting = seen.posts.flatMap(({ id, isLive }) => (isLive && seen.roster.stores.get(id)?.name) || []);
     const isGone = (name: string): boolean => isFirst && (!running.includes(name) || posting.includes(name));

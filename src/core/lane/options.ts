@@ -31,7 +31,7 @@ export interface SequencerOptions {
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
   chosen?: ChosenSettings;
-  /** Why its store must not lead or follow with these settings; '' when it may. It is called with every configuration. */
+  /** Why its store must not lead or follow with these settings; '' when it may. Every configuration is passed. */
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
   /** The agreed setting of this name, as it was at the start. */
   lossless?: string | undefined;

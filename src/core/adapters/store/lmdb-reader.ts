@@ -168,6 +168,8 @@ function reader(
   const head = (): { height: Height; hash: Hash } =>
     fresh(() => {
       const height = lastHeight(file);
+      const recorded = Number(file.meta.get(META.head)?.toString());
+      if (recorded > height) throw unreadable(dir, `its head says ${recorded}, but its headers end at ${height}`);
       if (height === 0) return { height, hash: genesisHash(about.cluster, about.lane) };
       const header = readHeader(file, height);
       if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);

@@ -9,13 +9,13 @@ import { familyOf, generationOf } from '../../format/generation.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { seatText } from '../../nodes/roster-posts.js';
 import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
-import { recoveryExpectation } from '../../protocol/types.js';
+import { MAX_NUMBER, recoveryExpectation } from '../../protocol/types.js';
 import { openFound, type FoundLane, type LaneAccess } from '../members/find-lane.js';
 import { genesisHash } from '../../format/block.js';
 import type { StoreEvidence } from './plan.js';
 import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
-import type { Retention } from './gather.js';
+import type { Retention, StoreAtHand } from './gather.js';
 import type { FolderAtHand } from './witnesses.js';
 
 const COMMAND = 'seq cluster recover';
@@ -53,9 +53,19 @@ export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<str
   return new Map(
     lanes.flatMap((lane) => {
       const chain = folder.chainOf(lane);
-      return chain ? [[lane, { cluster: chain.cluster, ...chain.head(), config: chain.config ?? '' }] as const] : [];
+      return chain ? [[lane, { cluster: chain.cluster, ...headOf(chain), config: chain.config ?? '' }] as const] : [];
     }),
   );
+}
+
+/** A damaged chain may end anywhere. As the highest it is left to its own store, whose plan names the damage. */
+function headOf(chain: StoreAtHand): Pick<Head, 'height' | 'hash'> {
+  try {
+    return chain.head();
+  } catch (error) {
+    if (!(error instanceof SeqError) || error.code !== 'STORE_UNREADABLE') throw error;
+    return { height: MAX_NUMBER, hash: '' };
+  }
 }
 
 export async function recoverVouched(options: VouchedOptions): Promise<VouchedDone> {

@@ -148,6 +148,9 @@ export class Rounds {
     const { settings, ports } = this.host;
     share.isCalled = call?.id === share.call.id;
     if (share.isCalled) share.answers ??= answersTo(share.call, live);
+    // A store that has joined since may have what the plan lacked. Without doubts the lanes are called again.
+    const isNew = (id: string): boolean => !share.call.stores.includes(id);
+    if (share.answer.done && [...own.now.roster.stores.keys()].some(isNew)) this.doubts = new Map();
     const { answers } = share;
     if (answers === null || (share.answer.done && (this.doubts.size === 0 || ports.clock.now() < share.retryAt)))
       return;
