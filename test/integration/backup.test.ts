@@ -17,6 +17,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { RunningBackup } from '../../src/cli/compose/run-backup.js';
+import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
@@ -330,6 +332,23 @@ test('backup: one lane is foreign and one is damaged → the others are saved, a
   });
 });
 
+test('run --backup: one lane is damaged → only the others may be trimmed, and the backup is behind', async () => {
+  await grow('a', { damaged: 10, sound: 10 });
+  await loseRecord('a', 'damaged', 'blocks', 4);
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const facts = {} as HostFacts;
+  const { backup } = await new Promise<{ backup: RunningBackup }>((logged) => {
+    const log = { line: () => logged({ backup: running }) };
+    const running = new RunningBackup({ target: at('backup'), everyMs: 60_000 }, { dir: at('a'), facts, log });
+    onTestFinished(() => running.stop());
+    vi.advanceTimersByTime(2000);
+  });
+  expect(['damaged', 'sound'].map((lane) => backup.blocksOf({ cluster: 'c1.2', lane }).savedTo())).toEqual([0, 10]);
+  vi.advanceTimersByTime(180_000);
+  expect(facts.backupBehind).toContain('lane damaged is not saved');
+});
+
 test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {
   await grow('a', { t: 5, 't-1': 5 });
   await save('a');
@@ -363,21 +382,22 @@ test('backup: one lane is asked for → no file of another is listed, and a list
   await expect(requireCatalog(target, 'u')).rejects.toMatchObject({ message: expect.stringContaining('lacks lane u') });
 });
 
-const entry = (name: string, version: number, state: string) => ({ name, text: `${version} ${state} ab at=1 by=me` });
-const [REMOVED, OPEN, OTHER] = [entry('x', 2, 'removed'), entry('x', 1, 'open'), entry('y', 1, 'open')];
+const entry = (name: string, change: string, hour = 1) => ({ name, text: `${change} ab at=${hour * 3_600_000} by=me` });
+const [OPEN, REMOVED, ANEW] = [entry('x', '1 open'), entry('x', '2 removed'), entry('x', '1 open', 2)];
+const OTHER = entry('y', '1 open');
 
 test.each([
-  ['missed a removal', 'c1.2', [REMOVED, OTHER]],
-  ['missed a recovery', 'c1.1', [REMOVED]],
-  ['has seen a later recovery', 'c1.3', [OPEN, OTHER]],
-])('backup: the store that is saved last %s → the newest list of lanes counts', async (_name, cluster, entries) => {
+  ['a removal', [REMOVED], [OPEN, OTHER], [REMOVED, OTHER]],
+  ['a new lane', [OTHER, OPEN], [REMOVED], [OTHER, REMOVED]],
+  ['a lane that was made anew after the list was lost', [ANEW], [REMOVED], [ANEW]],
+])('backup: one store has missed %s → the newest entries count, in any order', async (_name, one, other, newest) => {
   await grow('a', { '': 1 });
-  for (const registry of [
-    { cluster: 'c1.2', entries: [REMOVED] },
-    { cluster, entries: [OPEN, OTHER] },
-  ])
-    await save('a', { bend: (source) => ({ ...source, registry }) });
-  expect((await requireCatalog(folderTarget(at('backup')), '')).registry?.entries).toEqual(entries);
+  for (const [into, lists] of Object.entries({ forth: [one, other], back: [other, one] })) {
+    for (const entries of lists)
+      await save('a', { into, bend: (source) => ({ ...source, registry: { cluster: 'c1.2', entries } }) });
+    const { registry } = await requireCatalog(folderTarget(at(into)), '');
+    expect(new Set(registry?.entries)).toEqual(new Set(newest));
+  }
 });
 
 test.each([

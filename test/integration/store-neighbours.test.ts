@@ -1,12 +1,13 @@
 // What other processes and limits do to a store: readers that die or stand still, a shared pid, little address space.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
+import { compileProgram } from '../support/compile.js';
 import { openStore } from '../support/open-store.js';
 import { PROGRAM, seqEnvironment } from '../support/run-seq.js';
 import { inflateStore } from '../support/sparse-store.js';
@@ -69,4 +70,15 @@ test.each([
   const { status, answer } = seq(['sh', '-c', `ulimit -v ${32 * 1024 ** 2}; exec "$@"`, 'sh'], 'store', 'downgrade');
   expect(status).toBe(exit);
   expect(answer['error']?.['why'] ?? '').toMatch(why);
+});
+
+test('store: it outgrows what ulimit -v leaves while it is written → a sentence and 78, no signal', async () => {
+  const writer = [process.execPath, compileProgram('test/support/store-writer.ts'), dir, 'c1'];
+  child = spawn('sh', ['-c', `ulimit -v ${32 * 1024 ** 2}; exec "$@"`, 'sh', ...writer]);
+  let said = '';
+  child.stderr!.on('data', (text) => (said += text));
+  const closed = once(child, 'close');
+  await once(child.stdout!, 'data');
+  truncateSync(join(dir, 'lanes.mdb'), 16 * 1024 ** 3);
+  expect([(await closed)[1], said]).toEqual([null, expect.stringMatching(/cannot grow any further[^]*exit: 78/)]);
 });

@@ -218,8 +218,19 @@ function tlsOfEnv(env: NodeJS.ProcessEnv): TlsEntry | undefined {
   return Object.keys(tls).length > 0 ? tls : undefined;
 }
 
+/** The calls to nodes use plain timers, and Node fires one of more than 24.8 days at once. */
+const MOST_NODE_TIMEOUT_MS = 24 * 86_400_000;
+
 function nodeTimeout(sources: Sources): number {
   const { value, from } = setting(sources, 'node-timeout', asDuration, DEFAULT_TIMING.nodeTimeoutMs);
+  if (value > MOST_NODE_TIMEOUT_MS)
+    throw new SeqError({
+      code: 'BAD_CONFIG',
+      message: `${from}: a node timeout of more than 24d cannot be kept`,
+      why: 'no timer runs that long',
+      changed: 'nothing',
+      next: [advice('give it at most 24d (100ms is the default)')],
+    });
   if (value >= 1) return value;
   throw new SeqError({
     code: 'BAD_CONFIG',

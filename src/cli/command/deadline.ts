@@ -1,6 +1,7 @@
 // When does a command end before its work is done? On Ctrl-C (SIGTERM, SIGHUP), on --timeout, and when nobody reads its
 // output any more. All three are one AbortSignal. After the abort the work has a grace time to end by itself.
 import { SeqError } from '../../core/base/errors.js';
+import { systemClock } from '../../core/nodes/system-clock.js';
 import { DeadlinePassed, interrupted } from '../support/interrupt.js';
 import { onOutputFailure, ReaderGone } from '../support/output.js';
 import { watchReader } from '../support/reader.js';
@@ -39,8 +40,7 @@ export class Deadline {
   }
 
   limit(timeoutMs: number): void {
-    const timer = setTimeout(() => this.cancel.abort(new DeadlinePassed(timeoutMs)), timeoutMs);
-    this.stops.push(() => clearTimeout(timer));
+    this.stops.push(systemClock.after(timeoutMs, () => this.cancel.abort(new DeadlinePassed(timeoutMs))));
   }
 
   /** Stops listening. */
@@ -57,8 +57,7 @@ export class Deadline {
     const cancelled = new Promise<never>((_, reject) => {
       const onAbort = () => {
         const graceMs = this.readerGone ? Math.min(this.graceMs(), GRACE_MS) : this.graceMs();
-        const timer = setTimeout(() => reject(signal.reason as Error), graceMs);
-        stop = () => clearTimeout(timer);
+        stop = systemClock.after(graceMs, () => reject(signal.reason as Error));
       };
       if (signal.aborted) return onAbort();
       signal.addEventListener('abort', onAbort, { once: true });

@@ -5,11 +5,19 @@ import type { Clock, Random } from '../base/ports.js';
 /** Length of the last part of a wait for a moment. In this part, every turn of the event loop checks the time. */
 const TURNS_MS = 2;
 
+/** Node fires a longer timer at once, so a longer wait is made of several. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
 export const systemClock: Clock = {
   now: () => performance.now(),
   wall: () => Date.now(),
   after(ms, run) {
-    const timer = setTimeout(run, Math.max(0, ms));
+    let timer: NodeJS.Timeout;
+    const wait = (left: number): void => {
+      if (left > LONGEST_TIMER_MS) timer = setTimeout(wait, LONGEST_TIMER_MS, left - LONGEST_TIMER_MS);
+      else timer = setTimeout(run, Math.max(0, left));
+    };
+    wait(ms);
     return () => clearTimeout(timer);
   },
   /**
@@ -22,7 +30,7 @@ export const systemClock: Clock = {
     const wait = (): void => {
       const left = time - performance.now();
       if (left <= 0) run();
-      else if (left > TURNS_MS) timer = setTimeout(wait, left - TURNS_MS);
+      else if (left > TURNS_MS) timer = setTimeout(wait, Math.min(left - TURNS_MS, LONGEST_TIMER_MS));
       else turn = setImmediate(wait);
     };
     turn = setImmediate(wait);

@@ -18,7 +18,7 @@ import {
   type NoteFile,
   type SegmentFile,
 } from './files.js';
-import { entriesOf, missingFrom } from '../../fleet/entries.js';
+import { entriesOf, missingFrom, type LaneEntry } from '../../fleet/entries.js';
 import { generationOf } from '../../format/generation.js';
 import { formatNewer } from '../../format/newer.js';
 import type { RegistryCopy } from '../../base/ports.js';
@@ -118,20 +118,31 @@ export function isBehind(note: ChainNote, other: ChainNote | undefined): boolean
   return theirs ? !own || compareVersions(own.version, theirs.version) < 0 : false;
 }
 
+/** Operators' clocks are trusted only for changes that lie further apart than this. */
+const CLOCKS_DIFFER_MS = 600_000;
+
 /**
- * A store that lags may write an older list of lanes later, so the newest entry of each lane counts. A recovery
- * replaces the whole list. `held` itself is returned when `other` adds nothing to it.
+ * A store that lags may write an older list of lanes later, so the newest entry of each lane counts. That is the one
+ * with the higher version, unless it is clearly older: versions begin again after a list was lost. `held` itself is
+ * returned when `other` adds nothing to it.
  */
 export function mergeRegistries(
   held: RegistryCopy | undefined,
   other: RegistryCopy | undefined,
 ): RegistryCopy | undefined {
   if (held === undefined || other === undefined) return held ?? other;
-  if (held.cluster !== other.cluster) return generationOf(other.cluster) < generationOf(held.cluster) ? held : other;
-  const ahead = new Set(missingFrom(entriesOf(held.entries), entriesOf(other.entries)).map(({ name }) => name));
-  if (ahead.size === 0) return held;
+  const [before, after] = [entriesOf(held.entries), entriesOf(other.entries)];
+  const higher = new Set(missingFrom(before, after));
+  const isAhead = (entry: LaneEntry): boolean => {
+    const atMs = before.get(entry.name)?.atMs;
+    const laterMs = atMs && entry.atMs ? entry.atMs - atMs : 0;
+    return Math.abs(laterMs) > CLOCKS_DIFFER_MS ? laterMs > 0 : higher.has(entry);
+  };
+  const ahead = new Set([...after.values()].filter(isAhead).map(({ name }) => name));
+  const cluster = generationOf(other.cluster) > generationOf(held.cluster) ? other.cluster : held.cluster;
+  if (ahead.size === 0 && cluster === held.cluster) return held;
   const kept = held.entries.filter(({ name }) => !ahead.has(name));
-  return { cluster: held.cluster, entries: [...kept, ...other.entries.filter(({ name }) => ahead.has(name))] };
+  return { cluster, entries: [...kept, ...other.entries.filter(({ name }) => ahead.has(name))] };
 }
 
 /** As `readCatalog`, for callers that require the backup, or one lane of it, to exist. Throws BACKUP_NOT_FOUND (66). */

@@ -46,6 +46,8 @@ export interface ChainFile {
   blocks: Table;
   /** Item key → receipt record. */
   keys: Table;
+  /** See `MapRoom.reserve`. */
+  reserve(bytes: number): () => void;
 }
 
 export interface About {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
 import type { ChainFile, Table } from './chain-file.js';
-import { mapBytes } from './map-size.js';
+import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { lmdbSays, unreadable } from './store-errors.js';
 import { MOST_PAGES } from './tree-pages.js';
@@ -19,6 +19,7 @@ interface Tables {
   headers: Plain;
   blocks: Plain;
   keys: Plain;
+  room: MapRoom;
 }
 
 export interface Environment extends Tables {
@@ -65,13 +66,15 @@ export function openEnvironment(dir: string, path: string, { readOnly = false, a
 
 function openTables(dir: string, path: string, readOnly: boolean): Tables {
   try {
+    const room = new MapRoom(dir, path, mapBytes(dir, path));
     const root = open<Buffer, Buffer>({
-      ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: mapBytes(dir, path) },
+      ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: room.bytes },
       ...BINARY,
     });
     try {
       const table = (name: string): Plain => root.openDB<Buffer, Buffer>(name, BINARY);
-      return { root, meta: table('meta'), headers: table('headers'), blocks: table('blocks'), keys: table('keys') };
+      const [meta, headers, blocks, keys] = [table('meta'), table('headers'), table('blocks'), table('keys')];
+      return { root, room, meta, headers, blocks, keys };
     } catch (error) {
       void root.close();
       throw error;
@@ -122,6 +125,7 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
     get root() {
       return environment.root;
     },
+    reserve: (bytes) => environment.room.reserve(bytes),
     meta: tableUnder(() => environment.meta, prefix),
     headers: tableUnder(() => environment.headers, prefix),
     blocks: tableUnder(() => environment.blocks, prefix),

@@ -502,6 +502,7 @@ export class LmdbStore implements ChainStore {
     const last = batch[batch.length - 1]!;
     const added = batch.reduce((sum, pending) => sum + pending.receipts.size, 0);
     const gone = this.expired(last.window.from, 2 * added + PRUNE_KEYS);
+    const release = this.file.reserve(batch.reduce((sum, { header }) => sum + header.size, 0));
     try {
       await root.batch(() => {
         // Removals go first: a key that left the window may come again in this very batch.
@@ -518,6 +519,8 @@ export class LmdbStore implements ChainStore {
       });
     } catch (error) {
       throw await commitReason(error);
+    } finally {
+      release();
     }
     this.prunedTo = gone.to;
   }

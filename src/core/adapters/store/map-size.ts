@@ -2,7 +2,7 @@
 // process with a segmentation fault when the map is refused.
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { noAddressSpace } from './store-errors.js';
+import { mapIsFull, noAddressSpace } from './store-errors.js';
 import { readProc } from '../../base/processes.js';
 
 export const LEAST_MAP_BYTES: number = 64 * 1024 ** 3;
@@ -21,6 +21,35 @@ export function mapBytes(dir: string, path: string): number {
   if (left < size + 2 * SPARE_BYTES) throw noAddressSpace(dir, { needed: size + 2 * SPARE_BYTES, left });
   const bytes = Math.min(wanted, Math.max(left / 2, size + SPARE_BYTES));
   return bytes - (bytes % 65_536);
+}
+
+/** For the pages of trees and keys that a write touches besides its own bytes. */
+const MARGIN_BYTES = SPARE_BYTES / 2;
+
+/**
+ * LMDB makes a second map of twice the size when a file outgrows its map, and crashes when a limit refuses that. So
+ * under a limit, a writer asks here before it adds blocks.
+ */
+export class MapRoom {
+  private readonly isLimited = addressSpaceLeft() !== Infinity;
+  /** Of writes that are under way. The file does not show them yet. */
+  private reserved = 0;
+
+  constructor(
+    private readonly dir: string,
+    private readonly path: string,
+    readonly bytes: number,
+  ) {}
+
+  /** Throws STORE_WRITE_FAILED (78). Call the result when the write has ended. */
+  reserve(bytes: number): () => void {
+    if (this.isLimited) {
+      const size = statSync(this.path, { throwIfNoEntry: false })?.size ?? 0;
+      if (size + this.reserved + bytes + MARGIN_BYTES > this.bytes) throw mapIsFull(this.dir, this.bytes);
+    }
+    this.reserved += bytes;
+    return () => void (this.reserved -= bytes);
+  }
 }
 
 function freeBeside(path: string): number {

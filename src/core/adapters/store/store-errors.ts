@@ -1,7 +1,7 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
+import { EXIT, SeqError } from '../../base/errors.js';
 
 /** Without a `cause`, a check of this program has found the damage. */
 export function unreadable(dir: string, why: string, cause?: unknown): SeqError {
@@ -46,6 +46,19 @@ export function noAddressSpace(dir: string, { needed, left }: { needed: number; 
     `it needs ${mib(needed)} of address space, and the limit of this process leaves ${mib(left)}`,
     [advice('raise the limit of address space (ulimit -v, or LimitAS in a unit), then run the same command again')],
   );
+}
+
+export function mapIsFull(dir: string, mapBytes: number): SeqError {
+  return new SeqError({
+    code: 'STORE_WRITE_FAILED',
+    exit: EXIT.config,
+    message: `the store in ${dir} cannot grow any further`,
+    why: `the limit of address space of this process leaves ${mib(mapBytes)} for it; what was acknowledged is safe`,
+    changed: 'nothing',
+    next: [
+      advice('raise the limit of address space (ulimit -v, or LimitAS in a unit), then run the same command again'),
+    ],
+  });
 }
 
 /** For readers of one block. The rest of the store is good. */
@@ -260,6 +273,7 @@ export function absent(dir: string): SeqError {
 }
 
 export function writeFailed(dir: string, cause: unknown): SeqError {
+  if (cause instanceof SeqError && cause.code === 'STORE_WRITE_FAILED') return cause;
   return new SeqError({
     code: 'STORE_WRITE_FAILED',
     message: `the store in ${dir} could not be written`,
