@@ -78,7 +78,11 @@ export const DATA = {
   },
   BACKUP_UNREACHABLE: {
     meaning: 'The directory or bucket of a backup could not be read or written.',
-    causes: ['permissions or credentials', 'a full disk', 'a bucket that does not exist, or an unreachable server'],
+    causes: [
+      'permissions or credentials',
+      'a full or unmounted disk',
+      'a bucket that does not exist, or an unreachable server',
+    ],
     todo: ['remove the cause and run the command again: the files that are there stay valid'],
   },
   STORE_NO_ROOM: {
@@ -103,8 +107,8 @@ export const DATA = {
   },
   STORE_WRITE_FAILED: {
     meaning: 'A committed block could not be written to the store; no receipt was given for it.',
-    causes: ['the disk is full or read-only'],
-    todo: ['repair the disk and start the sequencer again'],
+    causes: ['the disk is full or read-only', 'the store has outgrown the limit of address space (ulimit -v)'],
+    todo: ['repair the disk or raise the limit, and start the sequencer again'],
   },
   STORE_CLOSED: {
     meaning: 'The store was closed while a command still needed it.',
