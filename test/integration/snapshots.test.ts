@@ -106,7 +106,8 @@ test('snapshots: a producing child that writes for longer than the lease → it 
   expect((await taken).data.verdict).toBe('OK');
   await replicas.submit(a, 'after');
   expect(await replicas.state(a)).toMatchObject({ items: items + 1, openedAt: 0 });
-  expect(a.log.join('\n')).toContain('busy with a snapshot');
+  // Whether the term misses the child's answer or its own lease first depends on where the snapshot strikes.
+  expect(a.log.join('\n')).toMatch(/leader → follower.*"taken".*promoting → leader/s);
 });
 
 test('divergence: an outvoted replica is named, refuses, stays out after a restart, and is back once it is fixed', async () => {

@@ -76,7 +76,8 @@ test('store damaged: below the nodes’ range → refused by name and told, unti
   await lab.waitFor('the block to be repaired', 30_000, () => Promise.resolve(stored('seq-a', 'repaired', trimmed)[0]));
   const repaired = await block('seq-a', trimmed);
   expect(repaired.status).toBe(200);
-  expect(repaired.body).toEqual((await block('seq-b', trimmed)).body);
+  // A follower that proved the block by its successor does not know its epoch.
+  expect(repaired.body).toEqual({ ...(await block('seq-b', trimmed)).body, epoch: expect.any(Number) });
   await lab.waitFor('status to be quiet again', 10_000, async () =>
     (await findings()).length === 0 ? true : undefined,
   );
