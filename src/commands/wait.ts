@@ -9,6 +9,7 @@ import { LANES_FLAG } from '../cli/support/flags.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 import { parseCondition, waitFor, type Condition, type Round, readRound } from '../core/inspect/report/wait.js';
+import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT } from '../core/base/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
@@ -94,7 +95,9 @@ async function readScope(scope: Scope, home: Scope | null, condition: Condition)
   const own = await readRound(scope.lanes('as shown', { expectedCluster: scope.cluster.settings.cluster }), condition);
   const others = own.met ? await home?.others() : null;
   if (!home || !others) return own;
-  const ofDefault = home === scope && scope.listed === null ? own : await readRound(home.ownLane(), condition);
+  // Lanes that each have a process of their own go on without the default lane.
+  const isLeftOut = (home === scope && scope.listed === null) || (await readLane(home.options())).view.leader === null;
+  const ofDefault = isLeftOut ? own : await readRound(home.ownLane(), condition);
   if (ofDefault.met) return { ...own, ...(await readRound(others.lanes('as shown'), condition)) };
   const next = ofDefault.next.map((step) => (isSeq(step) ? { lane: '', ...step } : step));
   return { ...own, met: false, now: `the default lane: ${ofDefault.now}`, next };

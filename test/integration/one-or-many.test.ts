@@ -108,6 +108,19 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
     const warned = await verdicts('NO_LEADER');
     expect(warned.told.slice(0, 4)).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met']);
     expect(warned.status).toMatchObject({ findings: [{ code: 'NO_LEADER' }, { code: 'EVICTION' }] });
+
+    stage.servers[2]!.pause();
+    const hanging = await stage.run(TODAY, [
+      'check',
+      'all',
+      '--node-timeout',
+      '1s',
+      '--timeout',
+      '1m',
+      ...stage.nodeFlags,
+    ]);
+    stage.servers[2]!.unpause();
+    expect([hanging.code, hanging.stdout]).toEqual([2, expect.stringContaining('t-1')]);
   }));
 
 test('the steps after cluster init keep the settings that it was given', () =>

@@ -1,10 +1,11 @@
-// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. The default lane is OK or WARN
-// only if every other lane can commit, too. `status`, `check all`, `doctor` and `wait --for healthy` all learn that
-// here.
+// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
+// decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
 import { seq } from '../../core/base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
+import { isLate } from '../../core/inspect/view/inspect.js';
+import { aborted } from '../../core/nodes/pause.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import type { Cluster } from './open-cluster.js';
 import type { Fleet, Listing } from './listed-lanes.js';
@@ -62,7 +63,7 @@ export class Scope {
   }
 
   /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
-  async others(signal = this.signal): Promise<Fleet | null> {
+  async others(signal = this.signal, { skipsSilent = false } = {}): Promise<Fleet | null> {
     const { identity, nodes, nodeTimeoutMs, quorum, views } = this.cluster;
     // A bundle holds one lane.
     if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
@@ -74,6 +75,10 @@ export class Scope {
     const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
     if (counts.every((count) => count === 0)) return null;
     const fleet = await (await import('./listed-lanes.js')).Fleet.open(this.cluster, '*', signal);
+    for (const { id, url } of skipsSilent ? nodes : []) {
+      const view = views.get(id);
+      if (view?.outcome === 'unknown' && isLate(view)) fleet.reader.hanging.assume(url, view);
+    }
     const { entries, doubt } = await fleet.reader.list();
     const mayHaveLanes = doubt !== null && counts.some(Boolean);
     return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
@@ -84,27 +89,34 @@ export class Scope {
     if (isWorse({ verdict: own }, { verdict: 'WARN' })) return null;
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
-    const state = own === 'OK' ? 'is in order' : 'commits';
-    try {
-      const reader = (await this.others(AbortSignal.any([this.signal, late])))?.reader;
-      if (reader === undefined) return null;
-      const { overviewOf } = await import('../../core/inspect/survey/overview.js');
-      const survey = await overviewOf(reader.over(() => reader.list()));
-      const { verdict, reasonCode, reason, next } = survey.whole;
-      // A lane with a warning commits.
-      const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';
-      if (isSlight || !isWorse({ verdict }, { verdict: own })) return { survey, finding: null };
-      const why = `the default lane ${state}; the other lanes are ${verdict} (${reason})`;
-      return { survey, finding: { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] } };
-    } catch (error) {
+    const notRead = { survey: null, finding: own === 'OK' ? NOT_READ : null };
+    const reading = this.readOthers(own, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
       if (error !== late.reason) throw error;
-      return { survey: null, finding: own === 'OK' ? NOT_READ : null };
-    }
+      return notRead;
+    });
+    // A call to a node is not interrupted.
+    return Promise.race([reading, aborted(late).then(() => notRead)]);
+  }
+
+  private async readOthers(own: Verdict, signal: AbortSignal): Promise<OtherLanes | null> {
+    const reader = (await this.others(signal, { skipsSilent: own !== 'OK' }))?.reader;
+    if (reader === undefined) return null;
+    const { overviewOf } = await import('../../core/inspect/survey/overview.js');
+    const survey = await overviewOf(reader.over(() => reader.list()));
+    const { verdict, reasonCode, reason, next } = survey.whole;
+    // A lane with a warning commits.
+    const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';
+    if (isSlight || !isWorse({ verdict }, { verdict: own })) return { survey, finding: null };
+    const state = own === 'OK' ? 'is in order' : 'commits';
+    const why = `the default lane ${state}; the other lanes are ${verdict} (${reason})`;
+    return { survey, finding: { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] } };
   }
 }
 
 /** For `check all` and `doctor`, which look deeper into the default lane than into the others. */
 export function onlyDefaultLane(outside: Outside | null): string[] {
   if (outside === null || outside.finding !== null) return [];
+  if ('survey' in outside && outside.survey === null)
+    return ["the other lanes of this cluster were not read in time; --lanes '*' judges them"];
   return ["only the default lane was judged in full; --lanes '*' judges the other lanes of this cluster"];
 }

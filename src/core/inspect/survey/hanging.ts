@@ -1,7 +1,7 @@
 // Tracks the servers that hang, so that a reader of a thousand lanes does not wait for a timeout in each lane. After
 // two timeouts in a row, a server is not waited for until it answers again.
 import type { Clock, NodePort } from '../../base/ports.js';
-import type { NodeCall, NodeReply } from '../../protocol/types.js';
+import type { NodeCall, NodeReply, Unknown } from '../../protocol/types.js';
 import { isLate } from '../view/inspect.js';
 
 interface Silence {
@@ -16,6 +16,11 @@ export class HangingServers {
   private readonly silences = new Map<string, Silence>();
 
   constructor(private readonly clock: Clock) {}
+
+  /** The caller has waited for this server in vain already. */
+  assume(url: string, reply: Unknown): void {
+    this.silences.set(url, { reply: { ...reply, cause: 'no answer, twice' }, twice: true, asking: false });
+  }
 
   /** Changes the port: while its server hangs, `call` repeats the last outcome at once. For calls that only read. */
   readonly guard = (port: NodePort): NodePort => {

@@ -46,7 +46,7 @@ const AT_ONCE = 128;
 const HAND_OVER_MS = 200;
 
 export class LaneReader {
-  private readonly hanging: HangingServers;
+  readonly hanging: HangingServers;
   private readonly access: LaneAccess;
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
