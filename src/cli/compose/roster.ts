@@ -161,7 +161,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       next: [
         seq('status'),
         advice("a sequencer whose Redis user is confined to one lane cannot join: it needs the default lane's rule"),
-        advice('then run the same command again; until then only the stores that have joined may lead'),
+        advice('then run the same command again; until then only the stores that have joined may lead or follow'),
         advice('seq cluster set --auto-recover off takes the setting back'),
       ],
       retryable: true,

@@ -47,7 +47,7 @@ export interface BackupSource {
   registry: RegistryCopy | undefined;
 }
 
-export interface SavedChain {
+interface SavedChain {
   lane: string;
   /** The backup has the source's chain up to here. */
   height: Height;

@@ -86,8 +86,9 @@ export class Eligibility {
         (this.stranded || 'it needs a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
-      this.reason = this.options.whyNotFollowing() || this.lag(heads.head - head, this.options.pace(seen));
-      this.options.isBehind();
+      const barred = this.options.whyNotFollowing();
+      this.reason = barred || this.lag(heads.head - head, this.options.pace(seen));
+      if (barred === '') this.options.isBehind();
     } else if (missing !== '') {
       this.reason = missing;
     } else if (!this.options.knowsMembers()) {
