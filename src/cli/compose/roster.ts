@@ -162,7 +162,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
         seq('status'),
         advice("a sequencer whose Redis user is confined to one lane cannot join: it needs the default lane's rule"),
         advice('then run the same command again; until then only the stores that have joined may lead or follow'),
-        advice('seq cluster set --auto-recover off takes the setting back'),
+        advice('to take the setting back, run it with --auto-recover off'),
       ],
       retryable: true,
     });
