@@ -19,7 +19,8 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
 
 // 5011: the recovery gives out an epoch again that only the nodes knew.
 // 700999: the caller's disk is slow, and another store takes the call for over before the caller has its answer.
-test.each([3, 5, 5011, 700999])(
+// 703022: the stores have opened the default lane, and have neither a block nor the settings of it.
+test.each([3, 5, 5011, 700999, 703022])(
   'npm run sim -- --lanes --auto-recover --seed %i → the sequencers recover, and no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));

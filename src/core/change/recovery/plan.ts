@@ -130,6 +130,8 @@ export interface RecoveryPlan {
   knowsSettings: boolean;
   /** Set when the lane begins at its genesis. */
   emptyChain?: Evidence['emptyChain'];
+  /** The empty chain of the evidence. Its settings also count for a store's chain that has none. */
+  assumed?: Evidence['emptyChain'];
   digest: string;
 }
 
@@ -363,6 +365,7 @@ function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPl
     configuration,
     knowsSettings: lastSettings(scene) !== null,
     emptyChain,
+    assumed: scene.emptyChain,
   };
   return { ...plan, digest: digestOf(plan) };
 }

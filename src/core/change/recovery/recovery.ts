@@ -203,7 +203,7 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
           ? null
           : withProbe(sought(found, emptyChainOf(found, others, request, witnesses)), request, planOf),
       make: (found, planned) => {
-        const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.emptyChain : undefined;
+        const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.assumed : undefined;
         return withProbe(sought(found, emptyChain), request, (probe) => recoverLane(probe, planned, request));
       },
       // The registry names a lane that could not be recovered, so the default lane need not wait for it.
