@@ -83,7 +83,7 @@ export default class Wait extends SeqCommand {
     pattern: string | undefined,
   ): Promise<{ scope: Scope; home: Scope | null }> {
     if (condition.is !== 'restart-safe') return { scope: await this.scope(pattern), home: null };
-    const namesLane = pattern === undefined && (await (await this.surroundings()).clusterSettings()).lane !== '';
+    const namesLane = pattern === undefined && (await this.surroundings()).clusterSettings().lane !== '';
     // It is opened first, because the next steps name the lane that was opened last.
     const home = namesLane ? await this.scope(undefined, { lane: '' }) : null;
     const scope = await this.scope(pattern);
