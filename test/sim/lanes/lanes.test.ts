@@ -32,6 +32,7 @@ test.each([3, 5, 5011, 700999, 703022])(
 
 test.each([
   [2, 'missing', 'nothing acknowledged is lost'],
+  [709587, 'missing', 'nothing acknowledged is lost'],
   [4, 'missing', 'was not asked'],
   [10, 'restored', 'was not asked'],
   [22, 'emptied', 'was not asked'],

@@ -39,7 +39,11 @@ function checkWaiting(fleet: SimFleet, { id, round }: Membership): boolean {
     lane.filter(({ record, runId }) => record?.pending === '' && record.run === runId);
   if (states.every((lane) => counting(lane).length >= quorum)) return false;
   const told = entries.findLast((entry) => entry.is === 'fault' && entry.text.includes(' waits: '));
-  if (told?.is === 'fault' && told.text.includes(`store ${id}`)) fleet.note(WAITED);
+  // Newcomers that have never heard of it cannot name it.
+  const isKnown = fleet.processes.some(
+    ({ rosterDisk: { text } }) => text?.includes(id) && !text.includes(`"id":"${id}"`),
+  );
+  if (told?.is === 'fault' && told.text.includes(isKnown ? `store ${id}` : 'knows no roster')) fleet.note(WAITED);
   else fleet.trouble(id, 'nobody says that the recovery waits for this store');
   return true;
 }

@@ -23,6 +23,7 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
+const NO_ROSTER = 'this store knows no roster yet: start a sequencer that has run before';
 const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
 
 /** This store's part in the last call that it has answered. */
@@ -246,7 +247,8 @@ export class Rounds {
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const isLate = this.host.ports.clock.now() > this.lostAt + HOST_TIMES.recovery.tellMs;
     const hasMember = absent.length > 0 || seen.posts.some((post) => post.joined && roster.stores.has(post.id));
-    const obstacle = !isOn(roster) ? 'it is turned off' : hasMember ? '' : NO_MEMBER;
+    const whyOff = roster.switched === 0 ? NO_ROSTER : 'it is turned off';
+    const obstacle = !isOn(roster) ? whyOff : hasMember ? '' : NO_MEMBER;
     const reasons = obstacle !== '' ? [obstacle] : [...absent.map(seatText), ...this.doubts.values()];
     const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';
     if (why !== '' && why !== this.told)
