@@ -216,6 +216,8 @@ test(
       await allOnRoster(lab);
       expect((await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error).toBeNull();
       await lab.waitForLog('seq-b', /has left the roster/, { timeoutMs: 120_000 });
+      // Until seq-a runs the default lane, the drained store may have the only copy of its blocks.
+      expect((await seq(lab, 'wait', '--for', 'leader', '--timeout', '1m')).data.result).toBe('met');
       expect((await seq(lab, 'lane', 'add', 'tile-late')).error).toBeNull();
       await cutPower(lab);
       await powerOn(lab, ['seq-b']);
