@@ -9,7 +9,8 @@ import { recoverFleet } from './recovery.js';
 
 export const WAITED = 'the recovery has waited for the lost store';
 
-export function loseStore(fleet: SimFleet, host: FleetHost, { how, returns }: LostStore): void {
+export function loseStore(fleet: SimFleet, host: FleetHost, planned: LostStore): void {
+  const { how, returns } = hasOnlyCopy(fleet, host) ? { how: 'missing', returns: true } : planned;
   const said = parsePost(host.rosterDisk.text ?? '');
   // Nobody waits for a store that has never been able to lead.
   if (said === null || said === 'newer' || !said.post.joined) return;
@@ -26,6 +27,14 @@ export function loseStore(fleet: SimFleet, host: FleetHost, { how, returns }: Lo
     const recovered = isWaiting && !returns ? recoverFleet(fleet, atHand) : Promise.resolve();
     // A store that was given up for lost comes back all the same.
     if (how === 'missing') void recovered.then(switchOn);
+  });
+}
+
+/** Of blocks that the nodes have trimmed. Nothing could bring them back, and the checkers allow no loss. */
+function hasOnlyCopy({ lanes, processes }: SimFleet, host: FleetHost): boolean {
+  return lanes.some(({ nodes }, at) => {
+    const floor = Math.max(...nodes.map(({ server }) => server.state.record?.floor ?? 0));
+    return processes.every((one) => one === host || one.seats[at]!.store.syncedHeight() < floor);
   });
 }
 
