@@ -188,17 +188,21 @@ test('run --lanes: lanes without work rest → no block for several leases, one 
   const a = start('seq-a', '--lanes', 'tile-*');
   await led([a]);
   await Promise.all(TILES.map((lane) => submit(a, lane, 'work')));
+  const extended = async (times: number): Promise<void> => {
+    let [count, last] = [0, 0];
+    await until(async () => {
+      const left = await clients[0]!.pttl('seq:tile-0:leader:lock');
+      if (left > last) count += 1;
+      last = left;
+      expect(count).toBeGreaterThan(times);
+    });
+  };
+  // A node that the term has claimed late costs one more block.
+  await extended(5);
   const before = await shown(a);
   const claimants = await Promise.all(TILES.map((lane) => clients[0]!.get(`seq:${lane}:leader:lock`)));
   // A lock of 2 s that was extended ten times, 300 ms apart, would have ended long ago.
-  let extended = 0;
-  let last = 0;
-  await until(async () => {
-    const left = await clients[0]!.pttl('seq:tile-0:leader:lock');
-    if (left > last) extended += 1;
-    last = left;
-    expect(extended).toBeGreaterThan(10);
-  });
+  await extended(10);
   expect(await Promise.all(TILES.map((lane) => clients[0]!.get(`seq:${lane}:leader:lock`)))).toEqual(claimants);
   expect((await shown(a)).lanes.map(({ lane, height }) => [lane, height])).toEqual(
     before.lanes.map(({ lane, height }) => [lane, height]),
