@@ -7,6 +7,7 @@ import { root } from './paths.mjs';
 
 export const FIRST = '6f991fa';
 export const SECOND = '39b4285';
+export const THIRD = 'c399fe75';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
 export const RELEASES = [FIRST, SECOND];
 
