@@ -9,108 +9,18 @@ local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3]
 local request_key = KEYS[5]
 local cluster, node_id, owner, writer_epoch_text, ttl_ms = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
--- common: node
--- The id in a record's field `node`. At format level 2 a notice follows it. A later level matches no id.
-local function id_in(field) return field and (string.match(field, '^(%S+) %S+ format level 2 ') or field) end
--- end common
--- common: numbers
--- A number of the protocol: digits only, no leading zero, at most 2^48; nil otherwise. No cluster counts up to 2^48. A
--- larger number was written by hand or by mistake. To count on from it would leave the range in which a double is
--- exact.
-local find, byte, tonumber = string.find, string.byte, tonumber
-local function whole(text)
-  if not text or #text > 15 or not find(text, '^%d+$') then return nil end
-  local first = byte(text)
-  if not first or (first == 48 and #text > 1) then return nil end
-  local value = tonumber(text)
-  if value > 281474976710656 then return nil end
-  return value
-end
--- end common
--- common: owners
--- <sequencer id>/<nonce>
-local function is_owner(text) return #text <= 512 and string.find(text, '/', 2, true) ~= nil and string.byte(text, -1) ~= 47 end
--- end common
--- common: refusals
-local function bad(name) return { 'refused', 'BAD_ARGUMENT', 'why', name } end
--- A read failed before anything was written. A key of another type is a refusal; Redis' own errors are passed on
--- unchanged.
-local function failed(reply, key)
-  if string.find(reply.err, 'WRONGTYPE', 1, true) then return { 'refused', 'WRONG_TYPE', 'why', key } end
-  return reply
-end
--- end common
+-- include common/node.lua
+-- include common/numbers.lua
+-- include common/owners.lua
+-- include common/refusals.lua
 
 local writer_epoch, ttl = whole(writer_epoch_text), whole(ttl_ms)
 if not is_owner(owner) then return bad('owner') end
 if not writer_epoch then return bad('epoch') end
 if not ttl or ttl == 0 then return bad('ttl_ms') end
 
--- common: run id
--- The name of this server's memory: `<run id>+<master_replid>`, the server process and the history of its data. The
--- second part changes whenever another server's data may have replaced this server's data. No value ever comes back.
--- The name is '' for a replica and for a server that does not show both ids; `nameless` is then the error to return.
--- A record of the first release has no `+`. It is compared in its own form until the next claim notes the new form.
-local nameless = { err = 'READONLY a replica has no memory of its own' }
-local function unsupported(why)
-  nameless = { err = 'UNSUPPORTED ' .. why, unsupported = true }
-  return ''
-end
-local function id_after(text, name)
-  local _, last = string.find(text, name, 1, true)
-  local id = last and string.sub(text, last + 1, last + 40) or ''
-  return #id == 40 and string.find(id, '^0*[1-9a-f][0-9a-f]*$') and id
-end
-local function run_id(server, replication, noted)
-  if type(server) ~= 'string' then return unsupported('no-info ' .. tostring(server and server.err)) end
-  if type(replication) ~= 'string' then return unsupported('no-info ' .. tostring(replication and replication.err)) end
-  if string.find(replication, 'role:slave', 1, true) then return '' end
-  local run, history = id_after(server, 'run_id:'), id_after(replication, 'master_replid:')
-  if not run then return unsupported('no-memory-id run_id') end
-  if not history then return unsupported('no-memory-id master_replid') end
-  if not string.find(replication, 'role:master', 1, true) then return unsupported('no-memory-id role:master') end
-  if not noted or string.find(noted, '+', 1, true) then return run .. '+' .. history end
-  local former = id_after(replication, 'master_replid2:')
-  if not former then return run end
-  return run .. '/' .. former .. ':' .. (string.match(replication, 'second_repl_offset:(%d+)') or '')
-end
--- end common
--- common: admission
--- First identity, then whether this server's memory is known to be intact (section 8). No payload is read: XLEN and the
--- absence of entries above the head show every cut, hole and stray entry that Redis itself can make.
-local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'run', 'incarnation', 'claimant',
-  'head', 'head_epoch', 'head_hash', 'floor', 'floor_hash', 'pending')
-if record.err then return failed(record, admission_key) end
-local texts = redis.pcall('MGET', lock_key, epoch_key)
-if texts.err then return texts end
-local lock, token = texts[1], texts[2]
-if not lock or not token then
-  -- MGET does not report a key of another type: read each key alone.
-  lock = redis.pcall('GET', lock_key)
-  if type(lock) == 'table' then return failed(lock, lock_key) end
-  token = redis.pcall('GET', epoch_key)
-  if type(token) == 'table' then return failed(token, epoch_key) end
-end
-local length = redis.pcall('XLEN', stream_key)
-if type(length) == 'table' then return failed(length, stream_key) end
-if not record[1] then return { 'refused', 'NOT_ADMITTED', 'why', 'wiped' } end
-if record[1] ~= cluster then return { 'refused', 'WRONG_CLUSTER', 'why', 'cluster', 'actual', record[1] } end
-if id_in(record[2]) ~= node_id then return { 'refused', 'WRONG_CLUSTER', 'why', 'node', 'actual', record[2] or '' } end
-if record[11] then
-  return { 'refused', 'NOT_ADMITTED', 'why', string.sub(record[11], 1, 10) == 'bootstrap:' and 'bootstrap' or 'admitting' }
-end
-local server, replication = redis.pcall('INFO', 'server'), redis.pcall('INFO', 'replication')
-local memory = run_id(server, replication, record[3])
-if memory == '' then return nameless end
-if record[3] ~= memory then return { 'refused', 'NOT_ADMITTED', 'why', 'restarted' } end
-local incarnation, claimant, head_hash, floor_hash = record[4], record[5], record[8], record[10]
-local epoch, head, head_epoch, floor = whole(token), whole(record[6]), whole(record[7]), whole(record[9])
-if not (epoch and head and head_epoch and floor and incarnation and claimant and head_hash and floor_hash)
-  or length ~= head - floor
-  or (length > 0 and #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', '1') > 0) then
-  return { 'refused', 'NOT_ADMITTED', 'why', 'damaged' }
-end
--- end common
+-- include common/run_id.lua
+-- include common/admission.lua
 
 -- I3: the lock is mine, and this node has promised my term, and no later one.
 if lock ~= owner then

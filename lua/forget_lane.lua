@@ -11,28 +11,9 @@ local hold_key, handover_key, request_key, sequencers_key = KEYS[5], KEYS[6], KE
 local sequencer_key, orphans_key, audit_key = KEYS[9], KEYS[10], KEYS[11]
 local cluster, node_id = ARGV[1], ARGV[2]
 
--- common: node
--- The id in a record's field `node`. At format level 2 a notice follows it. A later level matches no id.
-local function id_in(field) return field and (string.match(field, '^(%S+) %S+ format level 2 ') or field) end
--- end common
--- common: refusals
-local function bad(name) return { 'refused', 'BAD_ARGUMENT', 'why', name } end
--- A read failed before anything was written. A key of another type is a refusal; Redis' own errors are passed on
--- unchanged.
-local function failed(reply, key)
-  if string.find(reply.err, 'WRONGTYPE', 1, true) then return { 'refused', 'WRONG_TYPE', 'why', key } end
-  return reply
-end
--- end common
--- common: writes
--- After the first write a failure leaves the node half-changed. It must never look like a refusal of Redis, which means
--- that nothing was executed.
-local function must(...)
-  local reply = redis.pcall(...)
-  if type(reply) == 'table' and reply.err then error('half done: ' .. reply.err) end
-  return reply
-end
--- end common
+-- include common/node.lua
+-- include common/refusals.lua
+-- include common/writes.lua
 
 if cluster == '' then return bad('cluster') end
 local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'incarnation')

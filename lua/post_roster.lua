@@ -11,24 +11,8 @@
 local roster_key = KEYS[1]
 local id, digest, text, known, drop, founds = ARGV[3], ARGV[4], ARGV[5], ARGV[6], ARGV[7], ARGV[8]
 
--- common: refusals
-local function bad(name) return { 'refused', 'BAD_ARGUMENT', 'why', name } end
--- A read failed before anything was written. A key of another type is a refusal; Redis' own errors are passed on
--- unchanged.
-local function failed(reply, key)
-  if string.find(reply.err, 'WRONGTYPE', 1, true) then return { 'refused', 'WRONG_TYPE', 'why', key } end
-  return reply
-end
--- end common
--- common: writes
--- After the first write a failure leaves the node half-changed. It must never look like a refusal of Redis, which means
--- that nothing was executed.
-local function must(...)
-  local reply = redis.pcall(...)
-  if type(reply) == 'table' and reply.err then error('half done: ' .. reply.err) end
-  return reply
-end
--- end common
+-- include common/refusals.lua
+-- include common/writes.lua
 
 local FOUNDING = '+founding'
 

@@ -8,24 +8,9 @@
 local admission_key = KEYS[1]
 local cluster, node_id, level = ARGV[1], ARGV[2], ARGV[3]
 
--- common: node
--- The id in a record's field `node`. At format level 2 a notice follows it. A later level matches no id.
-local function id_in(field) return field and (string.match(field, '^(%S+) %S+ format level 2 ') or field) end
--- end common
--- common: notice
--- Format level 2 locks older releases out: their scripts compare the whole field `node`, and their messages quote it.
--- They take a node's id from that field when it has none, so it holds one byte that no UTF-8 argument can match.
-local NOTICE = ' \183 format level 2 needs seq 0.2.0 or later'
--- end common
--- common: refusals
-local function bad(name) return { 'refused', 'BAD_ARGUMENT', 'why', name } end
--- A read failed before anything was written. A key of another type is a refusal; Redis' own errors are passed on
--- unchanged.
-local function failed(reply, key)
-  if string.find(reply.err, 'WRONGTYPE', 1, true) then return { 'refused', 'WRONG_TYPE', 'why', key } end
-  return reply
-end
--- end common
+-- include common/node.lua
+-- include common/notice.lua
+-- include common/refusals.lua
 
 if level ~= '2' then return bad('level') end
 

@@ -9,19 +9,8 @@
 local admission_key = KEYS[1]
 local cluster, node_id, expect, moved_to = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
--- common: node
--- The id in a record's field `node`. At format level 2 a notice follows it. A later level matches no id.
-local function id_in(field) return field and (string.match(field, '^(%S+) %S+ format level 2 ') or field) end
--- end common
--- common: refusals
-local function bad(name) return { 'refused', 'BAD_ARGUMENT', 'why', name } end
--- A read failed before anything was written. A key of another type is a refusal; Redis' own errors are passed on
--- unchanged.
-local function failed(reply, key)
-  if string.find(reply.err, 'WRONGTYPE', 1, true) then return { 'refused', 'WRONG_TYPE', 'why', key } end
-  return reply
-end
--- end common
+-- include common/node.lua
+-- include common/refusals.lua
 
 if cluster == '' then return bad('cluster') end
 if node_id == '' then return bad('node') end

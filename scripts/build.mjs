@@ -23,6 +23,7 @@ import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { clientBundle, clientTypes } from './client-package.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
+import { wholeScripts } from './lua.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
 import { root } from './paths.mjs';
 
@@ -93,7 +94,7 @@ for (const file of sources(join(root, 'src'))) {
   }
 }
 
-/** `new URL('../../lua/x.lua', import.meta.url)` must resolve to the same file in a chunk as in its source file. */
+/** `new URL('../../schemas/x.json', import.meta.url)` must resolve to the same file in a chunk as in its source file. */
 const keepPlaces = {
   name: 'keep-places',
   setup(esbuild) {
@@ -273,7 +274,7 @@ function swap(from, to) {
 function prepareDev() {
   mkdirSync(home, { recursive: true });
   copyFileSync(join(root, 'package.json'), join(home, 'package.json'));
-  for (const name of ['lua', 'schemas', 'docs', 'node_modules'])
+  for (const name of ['schemas', 'docs', 'node_modules'])
     if (!existsSync(join(home, name))) symlinkSync(join('..', name), join(home, name));
   // Copied, not linked: the lab starts this program again, and it must find this dist/ beside it.
   mkdirSync(join(home, 'bin'), { recursive: true });
@@ -289,6 +290,7 @@ chmodSync(fresh, 0o777 & ~process.umask());
 try {
   if (!check) {
     await bundle(fresh);
+    await wholeScripts(fresh);
     if (!dev) {
       await clientBundle(fresh);
       clientTypes(fresh);

@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { condaTool } from '../../scripts/conda-tools.mjs';
 import { environment, newHome, root } from '../support/spawn-seq.js';
+import { wholeScript } from '../../src/core/adapters/redis/lua-files.js';
+
+const SCRIPTS = readdirSync(join(root, 'lua')).flatMap((file) => /^(.*)\.lua$/.exec(file)?.[1] ?? []);
 
 const npm = (args: string[], cwd: string) =>
   spawnSync('npm', args, {
@@ -33,16 +36,20 @@ function expectContents(paths: string[], size: number): void {
     ...man,
     ...Object.values(bin),
     ...Object.values(exports['.']),
-    ...readdirSync(join(root, 'lua')).map((name) => `lua/${name}`),
+    ...SCRIPTS.map((name) => `dist/lua/${name}.lua`),
     ...readdirSync(join(root, 'schemas')).map((name) => `schemas/${name}`),
     ...['oclif.manifest.json', 'package.json', 'LICENSE', 'CHANGELOG.md', 'examples/ledger.mjs', 'dist/commands.json'],
   ].map((path) => path.replace(/^\.\//, ''));
   const has = (path: string) => paths.some((one) => one === path || one.startsWith(`${path.replace(/\/$/, '')}/`));
   expect(wanted.filter((path) => !has(path))).toEqual([]);
-  const known = /^(bin|dist|docs|examples|lua|man|schemas)\/|^(package\.json|oclif\.manifest\.json|[A-Z]+(\.md)?)$/;
+  const known = /^(bin|dist|docs|examples|man|schemas)\/|^(package\.json|oclif\.manifest\.json|[A-Z]+(\.md)?)$/;
   const unwanted = /\.map$|\.test\.|\.tsx?$|^bin\/dev|(^|\/)(src|test|scripts|bench|node_modules|\.[^/]+)(\/|$)/;
   expect(paths.filter((path) => !known.test(path) || (unwanted.test(path) && !path.endsWith('.d.ts')))).toEqual([]);
 }
+
+test('package: its scripts are whole, and are those that the tests of the sources send', () => {
+  for (const name of SCRIPTS) expect(readFileSync(join(root, `dist/lua/${name}.lua`), 'utf8')).toBe(wholeScript(name));
+});
 
 test('package: what is built may be run by other users, as far as the umask says', () => {
   const forOthers = 0o055 & ~process.umask();

@@ -11,7 +11,7 @@ import type { NodeCall } from '../../src/core/protocol/types.js';
 import { hintChannelOf, keysOf } from '../../src/core/adapters/redis/keys.js';
 import { RedisNode, type RedisNodeOptions } from '../../src/core/adapters/redis/node.js';
 import { aclRule, rightsOf } from '../../src/core/adapters/redis/rights.js';
-import { luaDirectory } from '../../src/core/adapters/redis/scripts.js';
+import { luaDirectory, wholeScript } from '../../src/core/adapters/redis/lua-files.js';
 import { makeCertificates } from '../support/certificates.js';
 import { onFreePort, startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
@@ -166,7 +166,7 @@ describe('setups: an ACL user', () => {
     const granted = new Set(rightsOf(keys, channel).map(([command]) => command));
     const used = new Set<string>();
     for (const file of readdirSync(luaDirectory()).filter((name) => name.endsWith('.lua'))) {
-      const code = readFileSync(join(luaDirectory(), file), 'utf8')
+      const code = wholeScript(file.replace(/\.lua$/, ''))
         .split('\n')
         .filter((line) => !line.startsWith('--'))
         .join('\n');

@@ -1,14 +1,14 @@
-// The Lua files as texts: their headers against the typed table, and the passages they share against each other (no
-// includes in Lua).
+// The Lua files as texts: their headers against the typed table, and the passages that they share.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseReply } from '../../src/core/adapters/redis/replies.js';
-import { luaDirectory, SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
+import { luaDirectory, wholeScript } from '../../src/core/adapters/redis/lua-files.js';
+import { SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
 
 const dir = luaDirectory();
 const names = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];
-const texts = new Map(names.map((name) => [name, readFileSync(join(dir, `${name}.lua`), 'utf8')]));
+const texts = new Map(names.map((name) => [name, wholeScript(name)]));
 
 function headerList(text: string, word: 'KEYS' | 'ARGV'): string[] {
   const line = text.split('\n').find((one) => one.startsWith(`-- ${word} `));
@@ -92,18 +92,10 @@ describe.each(names)('lua: %s', (name) => {
   });
 });
 
-test('lua: passages marked as common are the same wherever they stand', () => {
-  const known = new Map<string, { text: string; in: string }>();
-  for (const [name, text] of texts) {
-    for (const [, title = '', body = ''] of text.matchAll(/^ *-- common: ([^\n]+)\n([\s\S]*?)-- end common$/gm)) {
-      const plain = body
-        .split('\n')
-        .map((line) => line.trim())
-        .join('\n');
-      const first = known.get(title);
-      if (first === undefined) known.set(title, { text: plain, in: name });
-      else expect(plain, `${title}: ${name} against ${first.in}`).toBe(first.text);
-    }
-  }
-  expect(known.size).toBeGreaterThan(6);
+test('lua: a shared passage stands once, in common/, and at least two scripts include it', () => {
+  const sources = names.map((name) => readFileSync(join(dir, `${name}.lua`), 'utf8'));
+  for (const source of sources) expect(source).not.toMatch(/-- (common:|end common)/);
+  for (const text of texts.values()) expect(text).not.toMatch(/^ *-- include/m);
+  for (const file of readdirSync(join(dir, 'common')))
+    expect(sources.filter((source) => source.includes(`-- include common/${file}\n`)).length, file).toBeGreaterThan(1);
 });

@@ -5,7 +5,7 @@ import { hasKnownSyntax, parseConfiguration, parseVersion } from '../protocol/co
 import type { Epoch } from '../protocol/types.js';
 import { FORMAT_LEVEL } from './level.js';
 
-/** As the scripts write it (lua, "common: notice"). The word after the id is one byte that is not UTF-8. */
+/** As the scripts write it (lua/common/notice.lua). The word after the id is one byte that is not UTF-8. */
 const WITH_NOTICE = /^(\S+) \S+ format level ([1-9]\d{0,5}) /;
 
 export function readNodeField(field: string): { id: string; level: number } {

@@ -15,7 +15,7 @@ const DENIED_IN_SCRIPT = /^ERR (The user executing the script can't|ACL failure 
 const CLUSTER_MODE = /^(CROSSSLOT|CLUSTERDOWN|MOVED|ASK|TRYAGAIN)\b|^ERR SELECT is not allowed in cluster mode/;
 const UNKNOWN_COMMAND = /^ERR unknown command [`']([\w|-]{1,40})[`']/;
 const UNKNOWN_IN_SCRIPT = /^ERR (Unknown (\w+ )?command called from|This \w+ command is not allowed from)/;
-/** From the scripts (lua, "common: run id"). */
+/** From the scripts (lua/common/run_id.lua). */
 const NO_MEMORY_ID = /^UNSUPPORTED no-memory-id (\S+)/;
 const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 /** In place of the server's own text, which names its remedies after 300 characters. */

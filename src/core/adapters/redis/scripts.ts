@@ -2,14 +2,11 @@
 // test compares the header of each Lua file with this table. Numbers are sent unchecked: the script refuses a number
 // that is not whole, or not below 2^53.
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { genesisHash } from '../../format/block.js';
-import { InvariantError } from '../../base/errors.js';
 import { familyOf } from '../../format/generation.js';
 import type { ClusterIdentity } from '../../base/ports.js';
 import { hintLaneOf } from '../../format/lock-names.js';
+import { wholeScript } from './lua-files.js';
 import { readNodeField, whyNewer } from '../../format/node-record.js';
 import { whyStray } from '../../protocol/configuration.js';
 import type {
@@ -554,28 +551,17 @@ export interface ScriptText {
   sha: string;
 }
 
-/** Finds the package's lua/ directory, from src/ and from dist/. */
-export function luaDirectory(): string {
-  let dir = dirname(fileURLToPath(import.meta.url));
-  for (let up = 0; up < 6; up += 1) {
-    if (existsSync(join(dir, 'lua', 'write_block.lua'))) return join(dir, 'lua');
-    dir = dirname(dir);
-  }
-  throw new InvariantError('the package is incomplete: its lua/ directory is missing');
-}
-
-let luaDir: string | undefined;
 const texts = new Map<string, ScriptText>();
 
 /** Reads the file once per process, when it is first needed. */
 export function scriptText(name: ScriptName): ScriptText {
-  return texts.get(name) ?? keep(name, luaFile(name));
+  return texts.get(name) ?? keep(name, wholeScript(name));
 }
 
 /** The script for many lanes in one call (lua/each_lane.lua). */
 export function eachLaneText(name: ScriptName): ScriptText {
   const key = `each_lane ${name}`;
-  return texts.get(key) ?? keep(key, forEachLane(luaFile(name)));
+  return texts.get(key) ?? keep(key, forEachLane(wholeScript(name)));
 }
 
 /** Passages that define what is the same for all lanes. A server would make it anew for each. */
@@ -583,14 +569,9 @@ const DEFINITIONS =
   /^-- (common: (node|notice|numbers|owners|hashes|refusals|run id|writes)|for all lanes)\n[^]*?^-- end .*\n/gm;
 
 function forEachLane(lua: string): string {
-  return luaFile('each_lane')
+  return wholeScript('each_lane')
     .replace(/^-- its definitions$/m, () => lua.match(DEFINITIONS)?.join('') ?? '')
     .replace(/^-- the script$/m, () => lua.replace(DEFINITIONS, '').replaceAll("redis.pcall('INFO', ", 'info_once('));
-}
-
-function luaFile(name: string): string {
-  luaDir ??= luaDirectory();
-  return readFileSync(join(luaDir, `${name}.lua`), 'utf8');
 }
 
 function keep(key: string, lua: string): ScriptText {
