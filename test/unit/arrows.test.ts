@@ -31,7 +31,7 @@ const ARROWS: Record<string, string> = {
   'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
   'core/host': `
     core/adapters/log core/adapters/produce core/change core/fleet core/lane core/lane/follow core/lane/lead
-    core/nodes`,
+    core/inspect/view core/nodes`,
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
   'core/change': 'core/fleet core/inspect/view core/lane/lead core/nodes core/read',
@@ -69,7 +69,7 @@ const ARROWS: Record<string, string> = {
     core/adapters/store core/change
     core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
   'cli/compose/open-cluster.ts': `
-    cli/cluster cli/config core/adapters/redis core/fuel core/inspect/view core/nodes`,
+    cli/cluster cli/config core/adapters/redis core/fuel core/host core/inspect/view core/nodes`,
   'cli/command': `
     cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support
     core/adapters/backup core/adapters/log core/change core/fleet core/fuel core/inspect core/inspect/view

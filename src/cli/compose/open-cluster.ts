@@ -3,6 +3,7 @@
 // (cluster/identity.ts).
 import { quorumOf } from '../../core/base/config.js';
 import type { FuelPort } from '../../core/fuel/types.js';
+import type { FoundCluster } from '../../core/host/start/ports.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import { continues, familyOf } from '../../core/format/generation.js';
 import { generationThatCounts } from '../../core/inspect/view/cluster-name.js';
@@ -19,27 +20,12 @@ import { findIdentity, nameNodes, type Purpose } from '../cluster/identity.js';
 import type { ClusterSettings, NodeSettings, Surroundings } from '../cluster/settings.js';
 import { addressOf, type NodeAddress } from '../cluster/address.js';
 
-export interface Cluster {
+export interface Cluster extends FoundCluster {
   settings: ClusterSettings;
-  identity: ClusterIdentity;
-  /** The members as the nodes know them. Null when no node knows. */
-  configuration: Configuration | null;
-  /** Every member of the configuration. Without a configuration: every listed node, in order. Counts are over these. */
-  nodes: NodePort[];
-  /** How each of them was listed. Null for a member that was not listed. */
-  listed: (Pick<NodeSettings, 'id' | 'url'> | null)[];
-  /** Listed nodes that are not members: shown, never counted. */
-  strangers: { port: NodePort; listed: Pick<NodeSettings, 'id' | 'url'> }[];
-  /** Listed members that are asked at the configuration's address: the listed one shows another memory, or nothing. */
-  readdressed: { id: string; from: string; to: string }[];
   /** Those of --on, else all. */
   asked: NodePort[];
   /** How many of those have given any answer so far. */
   answers(): number;
-  quorum: number;
-  nodeTimeoutMs: number;
-  /** What discovery read, by node id. Empty when nothing was asked. */
-  views: Map<string, NodeReply<NodeView>>;
   /** How to reach each node, secrets included: for opening more connections. */
   addresses: NodeAddress[];
   /** The time to which answers refer: now, or when a bundle was made. */
@@ -48,9 +34,6 @@ export interface Cluster {
   openMember(member: { id: string; url: string }): Promise<NodePort>;
   /** For many lanes on the same nodes, over connections that they share (docs/decisions/0015). */
   lanes(): Promise<LaneOpener>;
-  /** Opens every node again, as a node of that cluster (`<id>.<generation>`). The caller closes them. */
-  reopen(cluster: string): Promise<NodePort[]>;
-  close(): Promise<void>;
 }
 
 /** Closing a node of a lane leaves the shared connections open. The cluster closes them. */

@@ -1,11 +1,13 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
-// (run-preflight.ts).
+// (core/host/start).
 import { advice } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
+import { agreedBy } from '../../core/host/start/agreed-settings.js';
+import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { aborted } from '../../core/nodes/pause.js';
@@ -15,16 +17,15 @@ import { commitReason } from '../../core/adapters/store/chain-file.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
-import { agreedBy } from './agreed-settings.js';
 import { laneAccess } from './lanes.js';
 import { atAddress, openNode, type Cluster } from './open-cluster.js';
 import { reload } from './reload.js';
 import { RunningBackup } from './run-backup.js';
-import { waitForCluster } from './run-preflight.js';
 import { producersOf } from './run-producers.js';
 import { startRunServer } from './run-server.js';
 import type { RunSettings } from './run-settings.js';
 import { snapshotsOf } from './run-snapshots.js';
+import { startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from './service-manager.js';
 
@@ -44,7 +45,11 @@ export async function runHost(
   try {
     // A fleet only holds the default lane, so that lane's producer does not matter here. Each lane has its own.
     const adoptProducer = settings.adoptProducer || settings.lanes !== '';
-    const found = await waitForCluster(around, { ...settings, adoptProducer }, log, signal);
+    const found = await waitForCluster(
+      { ...settings, adoptProducer },
+      startPorts(around, settings, log, signal),
+      signal,
+    );
     if (!found) return;
     const { cluster, agreed } = found;
     // Before any child is started: no child must believe that the service manager asks it.

@@ -8,14 +8,15 @@ import { checkTiming, DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { stateHome } from '../../core/base/home.js';
 import type { SnapshotEvery } from '../../core/base/snapshots.js';
-import type { HostSettings } from '../../core/host/ports.js';
+import { chosenSettings } from '../../core/host/start/agreed-settings.js';
+import type { StartSettings } from '../../core/host/start/ports.js';
 import { targetOf } from '../../core/base/http-call.js';
 import type { LogLevel } from '../../core/adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
 import { checkAdvertised } from './advertised-url.js';
-import { agreedGiven, chosenSettings, type AgreedGiven } from './agreed-settings.js';
+import { agreedGiven } from './agreed-given.js';
 import { checkTarget } from './backups.js';
 import type { BackupSettings } from './run-backup.js';
 import { usageError } from '../support/failure.js';
@@ -34,16 +35,10 @@ import {
 } from '../config/settings.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 
-/** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
-export const FLEET_STORE = '+lanes';
-
 const BACKUP_EVERY_MS = 60_000;
 const SNAPSHOT_EVERY: SnapshotEvery = { blocks: 100_000, ms: 3_600_000 };
 
-export interface RunSettings extends HostSettings {
-  storeDir(cluster: string, lane: string): string;
-  /** The stores that this sequencer has at the usual place. [] when its store is named. */
-  formerStores(): string[];
+export interface RunSettings extends StartSettings {
   listen: Listen | null;
   /** The address for other sequencers. '' to find one. */
   advertise: string;
@@ -55,9 +50,6 @@ export interface RunSettings extends HostSettings {
   exec: { command: string; args: string[]; applies: boolean } | null;
   backup: BackupSettings | null;
   snapshotEvery: SnapshotEvery;
-  bootstrap: boolean;
-  /** Settings that the cluster fixes when it is made. */
-  agreed: AgreedGiven;
   logLevel: LogLevel;
   /** Values that no line may show. */
   secrets: string[];

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
 import type { HostPorts, RosterStore } from '../../core/host/ports.js';
+import { FLEET_STORE } from '../../core/host/start/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -11,7 +12,7 @@ import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
 import { atHand } from './recovery.js';
-import { FLEET_STORE, type RunSettings } from './run-settings.js';
+import type { RunSettings } from './run-settings.js';
 import { takeOverChain } from './take-over-chain.js';
 
 const CLOSE_LIMIT_MS = 2000;

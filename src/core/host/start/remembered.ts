@@ -1,29 +1,26 @@
 // A sequencer that starts on empty nodes. If its store is on the roster of a cluster with automatic recovery, the store
 // says which cluster that is, and who its members are.
-import { SeqError } from '../../core/base/errors.js';
-import { clusterIdOf } from '../../core/format/generation.js';
-import { parsePost } from '../../core/format/roster.js';
-import { parseConfiguration } from '../../core/protocol/configuration.js';
-import { isOn } from '../../core/protocol/roster.js';
-import type { ClusterSettings } from '../cluster/settings.js';
-import { FLEET_STORE, type RunSettings } from './run-settings.js';
-
-export interface Remembered {
-  nodes: ClusterSettings;
-  /** Of the lane that the process is opened for. */
-  config: string;
-}
+import { SeqError } from '../../base/errors.js';
+import type { StoreFolder } from '../../base/store-folder.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { parsePost } from '../../format/roster.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
+import { isOn } from '../../protocol/roster.js';
+import { FLEET_STORE, type Listing, type Remembered, type StartPorts, type StartSettings } from './ports.js';
 
 /** Null: no store of this sequencer remembers such a cluster on these nodes, or more than one does. */
-export async function rememberedCluster(listed: ClusterSettings, settings: RunSettings): Promise<Remembered | null> {
-  const { openStoreFolder } = await import('../../core/adapters/store/lmdb-reader.js');
+export async function rememberedCluster(
+  listed: Listing,
+  settings: StartSettings,
+  ports: StartPorts,
+): Promise<Remembered | null> {
   const dirOf = (id: string): string => settings.storeDir(id, settings.lanes === '' ? listed.lane : FLEET_STORE);
   const named = clusterIdOf(listed.cluster);
   const found: Remembered[] = [];
   for (const dir of new Set([dirOf(named), ...settings.formerStores()])) {
-    let folder: ReturnType<typeof openStoreFolder> | undefined;
+    let folder: StoreFolder | undefined;
     try {
-      folder = openStoreFolder(dir);
+      folder = ports.readStore(dir);
       const said = parsePost(folder.roster ?? '');
       if (said === null || said === 'newer' || !isOn(said.post.roster) || dir !== dirOf(said.cluster)) continue;
       const { home } = said.post.roster;
@@ -31,14 +28,10 @@ export async function rememberedCluster(listed: ClusterSettings, settings: RunSe
       if (members === undefined || (listed.lane !== '' && !chain) || ![said.cluster, ''].includes(named)) continue;
       // A store that nobody has named may be that of a cluster on other servers.
       if (dir !== dirOf(named) && !members.some(({ url }) => listed.nodes.some((node) => node.url === url))) continue;
-      const nodes = members.map(({ id, url, since }) => {
-        const known = listed.nodes.find((node) => node.url === url) ?? listed.nodes.find((node) => node.id === id);
-        return known ? { ...known, id, url: since === undefined ? known.url : url } : { id, url, ...listed.unlisted };
-      });
       const generation = Math.max(chain?.generation ?? 0, listed.lane === '' ? home.generation : 0);
       const cluster = `${chain?.cluster ?? said.cluster}.${generation}`;
       const config = (generation === chain?.generation && chain.config) || home.config;
-      found.push({ nodes: { ...listed, nodes, cluster }, config });
+      found.push({ cluster, members, config });
     } catch (error) {
       // What is wrong with its own store is told when that is opened.
       if (!(error instanceof SeqError)) throw error;

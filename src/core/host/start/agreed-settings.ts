@@ -1,24 +1,27 @@
 // The settings that decide what a block means: the de-duplication window, how many keys it holds, the largest block,
 // and the producer of the lane. They are part of the cluster's configuration, so that every sequencer uses the same
 // values (docs/PROTOCOL.md section 10). With two different windows an item could be sequenced twice after a hand-over.
-import { seq } from '../../core/base/steps.js';
-import { DEFAULT_LIMITS, MAX_BLOCK_BYTES } from '../../core/base/config.js';
-import { AGREED_PRODUCERS, producerText } from '../../core/protocol/producers.js';
-import { SeqError } from '../../core/base/errors.js';
-import { FORMAT_LEVEL } from '../../core/format/level.js';
-import { DEFAULT_AGREED, newest, type AgreedSettings } from '../../core/protocol/configuration.js';
-import { settingsFrom, workingSettings, type ChosenSettings } from '../../core/protocol/open-settings.js';
-import { otherProducer, otherSettings } from '../../core/lane/fatal-error.js';
-import type { NodeView } from '../../core/protocol/types.js';
-import { asChoice, asCount, asDuration, asSize, type Setting } from '../config/settings.js';
-import { formatDuration, formatSize } from '../support/units.js';
+import { formatDuration, formatSize } from '../../base/units.js';
+import { producerText } from '../../protocol/producers.js';
+import { FORMAT_LEVEL } from '../../format/level.js';
+import { newest, type AgreedSettings } from '../../protocol/configuration.js';
+import { settingsFrom, workingSettings, type ChosenSettings } from '../../protocol/open-settings.js';
+import { otherProducer, otherSettings } from '../../lane/fatal-error.js';
+import type { NodeView } from '../../protocol/types.js';
+
+interface Given<T> {
+  value: T;
+  origin: 'flag' | 'environment' | 'context' | 'config file' | 'default';
+  /** The exact origin: `--dedup-window`, `context lab`, a path. */
+  from: string;
+}
 
 export interface AgreedGiven {
-  keepMs: Setting<number>;
-  keepItems: Setting<number>;
-  maxBlockBytes: Setting<number>;
+  keepMs: Given<number>;
+  keepItems: Given<number>;
+  maxBlockBytes: Given<number>;
   /** As a lane agrees on it. '': nobody says. */
-  producer: Setting<string>;
+  producer: Given<string>;
 }
 
 const COUNTS = [
@@ -26,31 +29,6 @@ const COUNTS = [
   { name: 'dedupItems', key: 'keepItems', flag: 'dedup-items', what: 'number of remembered keys', text: String },
   { name: 'maxBlockBytes', key: 'maxBlockBytes', flag: 'max-block-bytes', what: 'largest block', text: formatSize },
 ] as const;
-
-const asProducer = asChoice(['', 'batch', 'exec'] as const);
-
-type Get = <T>(flag: string, parse: (text: string, what: string) => T, fallback: T) => Setting<T>;
-
-/** `producer`: the one that is meant when none is named. */
-export function agreedGiven(get: Get, producer: '' | 'batch' | 'exec' = ''): AgreedGiven {
-  const named = get('producer', asProducer, producer);
-  const given = {
-    keepMs: get('dedup-window', asDuration, DEFAULT_AGREED.dedupMs),
-    keepItems: get('dedup-items', asCount, DEFAULT_AGREED.dedupItems),
-    maxBlockBytes: get('max-block-bytes', asSize, DEFAULT_LIMITS.maxBlockBytes),
-    producer: { ...named, value: named.value === '' ? '' : AGREED_PRODUCERS[named.value] },
-  };
-  const { value } = given.maxBlockBytes;
-  if (value < 1024 || value > MAX_BLOCK_BYTES)
-    throw new SeqError({
-      code: 'BAD_BLOCK_SIZE',
-      message: `--max-block-bytes is ${value}; it must be between 1KiB and 16MiB`,
-      why: 'a block has to fit into one write within the node timeout',
-      changed: 'nothing',
-      next: [seq('run', { help: true })],
-    });
-  return given;
-}
 
 /** The values that were named by a flag, a variable or a file. */
 export function chosenSettings({ keepMs, keepItems, maxBlockBytes }: AgreedGiven): ChosenSettings {
@@ -109,7 +87,7 @@ function flagsOf(counts: readonly (typeof COUNTS)[number][], given: AgreedGiven)
 }
 
 /** A sequencer always has a producer, so it is compared also when nobody named one. */
-function refuseProducer({ value, from, origin }: Setting<string>, agreed: string): void {
+function refuseProducer({ value, from, origin }: Given<string>, agreed: string): void {
   if (value === '' || agreed === '' || value === agreed) return;
   throw otherProducer(
     `the producer of this lane is ${producerText(agreed)}, and ${producerText(value)} ` +

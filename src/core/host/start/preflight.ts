@@ -1,18 +1,16 @@
 // What must be true before a sequencer starts: it may use the servers, they are one cluster, and a quorum of its
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
-import { advice, seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import { familyOf, isRetired } from '../../core/format/generation.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
-import { runningStores } from '../../core/change/roster.js';
-import type { AgreedSettings } from '../../core/protocol/configuration.js';
-import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import { nodeListDigest } from '../../core/lane/own-presence.js';
-import type { Surroundings } from '../cluster/settings.js';
+import { advice, seq } from '../../base/steps.js';
+import { SeqError } from '../../base/errors.js';
+import { familyOf, isRetired } from '../../format/generation.js';
+import { pause } from '../../nodes/pause.js';
+import { refuseUnfit } from '../../change/operate/bootstrap.js';
+import { runningStores } from '../../change/roster.js';
+import type { AgreedSettings } from '../../protocol/configuration.js';
+import type { NodeReply, NodeView } from '../../protocol/types.js';
+import { nodeListDigest } from '../../lane/own-presence.js';
+import type { HostLog } from '../ports.js';
 import { adoptedDefaults, agreedBy } from './agreed-settings.js';
 import {
   deniedNodes,
@@ -23,10 +21,9 @@ import {
   type Fault,
   type Seen,
 } from './node-faults.js';
-import { openCluster, type Cluster } from './open-cluster.js';
-import { firstBootstrap } from './run-first-start.js';
-import { rememberedCluster, type Remembered } from './run-remembered.js';
-import type { RunSettings } from './run-settings.js';
+import { firstBootstrap } from './first-start.js';
+import type { FoundCluster, Remembered, StartPorts, StartSettings } from './ports.js';
+import { rememberedCluster } from './remembered.js';
 
 const RETRY_MS = 1000;
 
@@ -34,15 +31,15 @@ const RETRY_MS = 1000;
  * Opens the nodes and waits while fewer than a quorum answer. Returns the cluster and the settings from its
  * configuration. Null: the process was told to stop meanwhile.
  */
-export async function waitForCluster(
-  around: Surroundings,
-  settings: RunSettings,
-  log: SeqLog,
+export async function waitForCluster<Cluster extends FoundCluster>(
+  settings: StartSettings,
+  ports: StartPorts<Cluster>,
   signal: AbortSignal,
 ): Promise<{ cluster: Cluster; agreed: AgreedSettings } | null> {
+  const { clock, log } = ports;
   for (;;) {
     if (signal.aborted) return null;
-    const cluster = await openCluster(around, { seeksNodes: settings.seeksNodes, signal });
+    const cluster = await ports.openCluster();
     const replies = await Promise.all(
       cluster.nodes.map(async (node) => ({
         node,
@@ -50,13 +47,12 @@ export async function waitForCluster(
       })),
     );
     try {
-      const found = await usable(cluster, replies, settings, log, signal);
+      const found = await usable(cluster, replies, settings, ports, signal);
       if (typeof found === 'object') {
         await cluster.close();
-        log.line('warn', `the nodes are empty: it goes on as its store remembers cluster ${found.nodes.cluster}`, {});
-        const remembered = { ...around, clusterSettings: () => found.nodes };
+        log.line('warn', `the nodes are empty: it goes on as its store remembers cluster ${found.cluster}`, {});
         return {
-          cluster: await openCluster(remembered, { seeksNodes: settings.seeksNodes, signal }),
+          cluster: await ports.openCluster(found),
           agreed: agreedBy(settings.agreed, [found], settings.adoptProducer),
         };
       }
@@ -76,18 +72,19 @@ export async function waitForCluster(
       throw error;
     }
     await cluster.close();
-    await pause(systemClock, RETRY_MS, signal);
+    await pause(clock, RETRY_MS, signal);
   }
 }
 
 /** False: not yet; ask again. An object: the nodes are empty, and the sequencers will recover them. */
 async function usable(
-  cluster: Cluster,
+  cluster: FoundCluster,
   replies: readonly Answer[],
-  settings: RunSettings,
-  log: SeqLog,
+  settings: StartSettings,
+  ports: StartPorts,
   signal: AbortSignal,
 ): Promise<boolean | Remembered> {
+  const { log } = ports;
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
   );
@@ -102,13 +99,13 @@ async function usable(
   if (!sameCluster(seen, log)) return false;
   if (!quorumAnswers(cluster, replies, seen, log)) return false;
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
-    const remembered = await rememberedCluster(cluster.settings, settings);
+    const remembered = await rememberedCluster(cluster.settings, settings, ports);
     if (remembered !== null) return remembered;
-    if (cluster.identity.lane === '' && (await awaitsRecovery(cluster, log))) return false;
+    if (cluster.identity.lane === '' && (await awaitsRecovery(cluster, ports))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
     if (!settings.bootstrap) throw notInitialised(cluster.identity.lane);
-    await firstBootstrap(cluster, settings, log, signal);
+    await firstBootstrap(cluster, settings, ports, signal);
     return false; // opened again, under the identity it now has
   }
   tolerate(cluster, replies, [...faults, ...(await nodesWithoutRights(cluster))], log);
@@ -120,8 +117,11 @@ async function usable(
 }
 
 /** A new, emptied or restored store remembers no cluster. The posts of the other stores show that there is one. */
-async function awaitsRecovery({ nodes, nodeTimeoutMs: limitMs }: Cluster, log: SeqLog): Promise<boolean> {
-  const names = (await runningStores({ nodes, limitMs, clock: systemClock })).map(({ name }) => name).sort();
+async function awaitsRecovery(
+  { nodes, nodeTimeoutMs: limitMs }: FoundCluster,
+  { clock, log }: StartPorts,
+): Promise<boolean> {
+  const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
     `the nodes have lost their memory, and its store is not on the roster: it waits until the cluster of ` +
@@ -134,7 +134,7 @@ async function awaitsRecovery({ nodes, nodeTimeoutMs: limitMs }: Cluster, log: S
  * Throws when the list names a server that answers and that is no member: the operator counts on more nodes than there
  * are.
  */
-function refuseStrangers(cluster: Cluster, log: SeqLog): void {
+function refuseStrangers(cluster: FoundCluster, log: HostLog): void {
   const { configuration } = cluster;
   if (configuration === null) return;
   const members = configuration.members.map(({ id }) => id).join(', ');
@@ -180,7 +180,7 @@ function refuseStrangers(cluster: Cluster, log: SeqLog): void {
  * What a quorum tolerates while the sequencer runs, it tolerates at start: the node is named, and the others go on.
  * Throws the first fault when too few nodes are left, even if every silent one came back.
  */
-function tolerate(cluster: Cluster, replies: readonly Answer[], faults: readonly Fault[], log: SeqLog): void {
+function tolerate(cluster: FoundCluster, replies: readonly Answer[], faults: readonly Fault[], log: HostLog): void {
   const faulty = new Set(faults.map(({ node }) => node));
   const [first] = faults;
   if (first === undefined) return;
@@ -196,7 +196,7 @@ function tolerate(cluster: Cluster, replies: readonly Answer[], faults: readonly
 }
 
 /** False: a node has a guessed name, and its own record has another one. */
-function sameCluster(seen: readonly Seen[], log: SeqLog): boolean {
+function sameCluster(seen: readonly Seen[], log: HostLog): boolean {
   // It got a guessed name while it was silent, unless another node shows the same record.
   const guessed = seen.find(({ port, view }) => view.cluster !== '' && view.node !== '' && view.node !== port.id);
   if (guessed === undefined) return true;
@@ -206,7 +206,12 @@ function sameCluster(seen: readonly Seen[], log: SeqLog): boolean {
   return false;
 }
 
-function quorumAnswers(cluster: Cluster, replies: readonly Answer[], seen: readonly Seen[], log: SeqLog): boolean {
+function quorumAnswers(
+  cluster: FoundCluster,
+  replies: readonly Answer[],
+  seen: readonly Seen[],
+  log: HostLog,
+): boolean {
   const silent = replies
     .filter(({ reply }) => reply.outcome !== 'accepted')
     .map(({ node, reply }) => `${node.id}: ${silenceOf(reply)}`);
@@ -245,7 +250,7 @@ function notInitialised(lane: string): SeqError {
 }
 
 /** Throws when another sequencer runs with another list of nodes: each could reach a quorum of its own. */
-function refuseDrift(cluster: Cluster, seen: readonly Seen[], ownId: string): void {
+function refuseDrift(cluster: FoundCluster, seen: readonly Seen[], ownId: string): void {
   const digest = nodeListDigest(cluster.nodes);
   for (const { port, view } of seen) {
     const other = view.sequencers.find(

@@ -2,17 +2,15 @@
 // is new. Empty nodes beside an existing chain have lost their memory: a new cluster on them would be another chain.
 // The chain may be known to this machine's stores, to peers, or to sequencers that still run and announce themselves. A
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
-import type { ErrorCode } from '../../core/base/error-codes.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import { bootstrap } from '../../core/change/operate/bootstrap.js';
+import { advice, seq, type NextStep } from '../../base/steps.js';
+import type { ErrorCode } from '../../base/error-codes.js';
+import { SeqError } from '../../base/errors.js';
+import type { StoreFolder } from '../../base/store-folder.js';
+import { pause } from '../../nodes/pause.js';
+import { bootstrap } from '../../change/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
-import { openNode, type Cluster } from './open-cluster.js';
-import { FLEET_STORE, type RunSettings } from './run-settings.js';
-import { familyOf } from '../../core/format/generation.js';
+import { FLEET_STORE, type FoundCluster, type StartPorts, type StartSettings } from './ports.js';
+import { familyOf } from '../../format/generation.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -27,15 +25,17 @@ const BOOTSTRAP_AGAIN: readonly ErrorCode[] = [
 
 /** Makes a cluster of empty nodes. Closes `cluster`: the caller opens it again under its new identity. */
 export async function firstBootstrap(
-  cluster: Cluster,
-  settings: RunSettings,
-  log: SeqLog,
+  cluster: FoundCluster,
+  settings: StartSettings,
+  ports: StartPorts,
   signal: AbortSignal,
 ): Promise<void> {
-  const name = cluster.identity.cluster || `${systemRandom.hex(8)}.1`;
+  const { clock, random, log } = ports;
+  const name = cluster.identity.cluster || `${random.hex(8)}.1`;
   await cluster.close();
   const hanging = await refuseOldChain(
     settings,
+    ports,
     cluster.identity.cluster === '',
     familyOf(name),
     cluster.identity.lane,
@@ -45,11 +45,9 @@ export async function firstBootstrap(
     return log.line('warn', `bootstrap: ${text}; waiting until it answers or is stopped`, {}, 'peer-hangs');
   }
   log.line('info', `the nodes are empty: watching ${WATCH_MS} ms for sequencers of an older chain`, {});
-  await pause(systemClock, WATCH_MS, signal);
+  await pause(clock, WATCH_MS, signal);
   if (signal.aborted) return;
-  const nodes = await Promise.all(
-    cluster.addresses.map((address) => openNode(address, { cluster: name, lane: cluster.identity.lane })),
-  );
+  const nodes = await cluster.reopen(name);
   try {
     const result = await bootstrap({
       nodes,
@@ -57,8 +55,8 @@ export async function firstBootstrap(
       lane: cluster.identity.lane,
       isNamed: cluster.settings.cluster !== '',
       limitMs: settings.timing.nodeTimeoutMs,
-      clock: systemClock,
-      random: systemRandom,
+      clock,
+      random,
       settings: firstSettings(settings.agreed),
     });
     log.line('info', `made cluster ${result.cluster} of ${result.nodes.length} empty nodes`, {
@@ -76,7 +74,8 @@ export async function firstBootstrap(
 
 /** Throws when the store or a peer still holds blocks of an older chain. Returns the peers that hang. */
 async function refuseOldChain(
-  settings: RunSettings,
+  settings: StartSettings,
+  ports: StartPorts,
   anyCluster: boolean,
   clusterId: string,
   lane: string,
@@ -94,18 +93,15 @@ async function refuseOldChain(
         advice('or name an empty store by --store, and not that peer, when the old chain is not wanted any more'),
       ],
     });
-  const [{ openStoreReader }, { askStatus }] = await Promise.all([
-    import('../../core/adapters/store/lmdb-reader.js'),
-    import('../../core/nodes/sequencer-client.js'),
-  ]);
   const own = [lane, FLEET_STORE].map((name) => settings.storeDir(clusterId, name));
   const dirs = new Set([...own, ...(anyCluster ? settings.formerStores() : [])]);
   for (const dir of dirs) {
-    let reader: ReturnType<typeof openStoreReader> | undefined;
+    let folder: StoreFolder | undefined;
     try {
-      reader = openStoreReader(dir, lane);
-      const { height } = reader.head();
-      if (height > 0 && reader.lane === lane)
+      folder = ports.readStore(dir);
+      const reader = folder.chainOf(lane);
+      const height = reader?.head().height ?? 0;
+      if (reader && height > 0)
         throw refuse(
           `the store ${dir} holds ${height} blocks of cluster ${reader.cluster}`,
           seq('cluster recover', { store: dir, 'dry-run': true }),
@@ -113,16 +109,12 @@ async function refuseOldChain(
     } catch (error) {
       if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
     } finally {
-      await reader?.close();
+      await folder?.close();
     }
   }
-  const access = {
-    ...(settings.files.token === undefined ? {} : { token: settings.files.token }),
-    tls: settings.files.outgoing,
-  };
   // A peer that takes no connection is not waited for: at a first start, none listens before the cluster is made.
   const hanging: string[] = [];
-  const ask = (url: string) => askStatus(url, { ...access, onHang: () => hanging.push(url) }, PEER_LIMIT_MS);
+  const ask = (url: string) => ports.askPeer(url, PEER_LIMIT_MS, () => hanging.push(url));
   for (const answer of await Promise.all(settings.peers.map(ask))) {
     if (answer.answered && answer.status.height > 0)
       throw refuse(`the peer ${answer.url} holds ${answer.status.height} blocks of cluster ${answer.status.cluster}`);

@@ -1,15 +1,15 @@
 // What is wrong with one node alone: it asks for a password, lacks rights, is no fit server, or is of another cluster.
-// Whether the others are enough without it is decided elsewhere (run-preflight.ts).
-import { advice, seq } from '../../core/base/steps.js';
-import { cannotServe } from '../../core/base/unfit-server.js';
-import { SeqError } from '../../core/base/errors.js';
-import { familyOf, isOfRemovedLane, isRetired } from '../../core/format/generation.js';
-import { refuseUnfit } from '../../core/change/operate/bootstrap.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { deniedText, grantOn } from '../../core/inspect/view/no-answer.js';
-import { refusalText } from '../../core/protocol/refusals.js';
-import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import { checkNode, type Cluster } from './open-cluster.js';
+// Whether the others are enough without it is decided elsewhere (preflight.ts).
+import { advice, seq } from '../../base/steps.js';
+import { cannotServe } from '../../base/unfit-server.js';
+import { SeqError } from '../../base/errors.js';
+import { familyOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
+import { refuseUnfit } from '../../change/operate/bootstrap.js';
+import type { NodePort } from '../../base/ports.js';
+import { deniedText, grantOn } from '../../inspect/view/no-answer.js';
+import { refusalText } from '../../protocol/refusals.js';
+import type { NodeReply, NodeView } from '../../protocol/types.js';
+import type { FoundCluster } from './ports.js';
 
 const RIGHTS_LIMIT_MS = 2000;
 
@@ -31,7 +31,7 @@ export interface Fault {
   error: SeqError;
 }
 
-export async function deniedNodes(cluster: Cluster, replies: readonly Answer[]): Promise<Fault[]> {
+export async function deniedNodes(cluster: FoundCluster, replies: readonly Answer[]): Promise<Fault[]> {
   const denied = replies.flatMap(({ node, reply }) =>
     reply.outcome === 'refused' && (reply.reason === 'NOAUTH' || reply.reason === 'NOPERM') ? [{ node, reply }] : [],
   );
@@ -72,7 +72,7 @@ export function unsupportedNodes(replies: readonly Answer[]): Fault[] {
 }
 
 /** Servers that are not fit to be a node, and nodes of another cluster. */
-export function unfitNodes(cluster: Cluster, seen: readonly Seen[]): Fault[] {
+export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[] {
   return seen.flatMap(({ port, view }): Fault[] => {
     const ours = cluster.identity.cluster;
     if (isOfRemovedLane(view)) return [{ node: port, error: laneRemoved(cluster.identity.lane, port) }];
@@ -108,12 +108,12 @@ export function unfitNodes(cluster: Cluster, seen: readonly Seen[]): Fault[] {
  * A right that is missing in the middle of a script would leave a node half-changed. So every command is tried
  * beforehand, where the server can name it.
  */
-export async function nodesWithoutRights(cluster: Cluster): Promise<Fault[]> {
+export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]> {
   const checked = await Promise.all(
-    cluster.nodes.map(async (node) => ({ node, reply: await checkNode(node, RIGHTS_LIMIT_MS) })),
+    cluster.nodes.map(async (node) => ({ node, reply: await node.checkup?.(RIGHTS_LIMIT_MS) })),
   );
   return checked.flatMap(({ node, reply }): Fault[] => {
-    if (reply.outcome !== 'accepted' || reply.value.denied === null || reply.value.denied.length === 0) return [];
+    if (reply?.outcome !== 'accepted' || reply.value.denied === null || reply.value.denied.length === 0) return [];
     const error = new SeqError({
       code: 'NODE_DENIED',
       message: `${node.id} (${node.url}): ${deniedText(reply.value.user, reply.value.denied)}`,

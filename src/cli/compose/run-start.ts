@@ -1,0 +1,41 @@
+// Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
+import { openStoreFolder } from '../../core/adapters/store/lmdb-reader.js';
+import type { HostLog } from '../../core/host/ports.js';
+import type { Remembered, StartPorts } from '../../core/host/start/ports.js';
+import { askStatus } from '../../core/nodes/sequencer-client.js';
+import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
+import { openCluster, type Cluster } from './open-cluster.js';
+import type { RunSettings } from './run-settings.js';
+
+export function startPorts(
+  around: Surroundings,
+  { files, seeksNodes }: RunSettings,
+  log: HostLog,
+  signal: AbortSignal,
+): StartPorts<Cluster> {
+  return {
+    clock: systemClock,
+    random: systemRandom,
+    log,
+    openCluster(remembered) {
+      const listed = around.clusterSettings();
+      const clusterSettings = (): ClusterSettings => (remembered ? asRemembered(listed, remembered) : listed);
+      return openCluster({ ...around, clusterSettings }, { seeksNodes, signal });
+    },
+    readStore: openStoreFolder,
+    askPeer(url, limitMs, onHang) {
+      const { token, outgoing: tls } = files;
+      return askStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);
+    },
+  };
+}
+
+/** The remembered members, with the credentials of the listed nodes. */
+function asRemembered(listed: ClusterSettings, { cluster, members }: Remembered): ClusterSettings {
+  const nodes = members.map(({ id, url, since }) => {
+    const known = listed.nodes.find((node) => node.url === url) ?? listed.nodes.find((node) => node.id === id);
+    return known ? { ...known, id, url: since === undefined ? known.url : url } : { id, url, ...listed.unlisted };
+  });
+  return { ...listed, nodes, cluster };
+}

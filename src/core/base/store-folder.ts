@@ -1,0 +1,38 @@
+// A store's directory as another process reads it, while its sequencer may write.
+import type { Hash, Height } from '../protocol/types.js';
+import type { CommittedBlock, RegistryCopy } from './ports.js';
+
+export interface StoreReader {
+  readonly cluster: string;
+  readonly lane: string;
+  /** The newest generation of the cluster that its sequencer served. 0 when it was not recorded. */
+  readonly generation: number;
+  /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
+  readonly config: string | undefined;
+  /** The lowest block. It rises while a sequencer with `--keep` runs. */
+  first(): Height;
+  /** See `ChainStore.keysWholeAt`. */
+  keysWholeAt(): Height;
+  /** Highest synced block; height 0 and the genesis hash when empty. */
+  head(): { height: Height; hash: Hash };
+  /** Throws STORE_DAMAGED when the block's bytes do not match its hash. */
+  get(height: Height): CommittedBlock | undefined;
+  /**
+   * Blocks from…to (inclusive; the default is the present head), in order. They are read one by one. Throws
+   * BLOCK_TRIMMED at a block below the first, and STORE_DAMAGED at one that is wrong or missing.
+   */
+  range(from: Height, to?: Height): IterableIterator<CommittedBlock>;
+  close(): Promise<void>;
+}
+
+/** Every chain in a store's directory, whichever release wrote it. */
+export interface StoreFolder {
+  readonly lanes: string[];
+  readonly registry: RegistryCopy | undefined;
+  /** Its record of the roster, in a cluster with automatic recovery. */
+  readonly roster: string | undefined;
+  /** When it was restored from a backup, if it was. */
+  readonly restoredAtMs?: number | undefined;
+  chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
+  close(): Promise<void>;
+}
