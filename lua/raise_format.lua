@@ -12,7 +12,7 @@ local cluster, node_id, level = ARGV[1], ARGV[2], ARGV[3]
 -- include common/notice.lua
 -- include common/refusals.lua
 
-if level ~= '2' then return bad('level') end
+if level ~= '2' and level ~= '3' then return bad('level') end
 
 local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'incarnation')
 if record.err then return failed(record, admission_key) end
@@ -20,8 +20,8 @@ if not record[1] then return { 'refused', 'NOT_ADMITTED', 'why', 'wiped' } end
 if record[1] ~= cluster then return { 'refused', 'WRONG_CLUSTER', 'why', 'cluster', 'actual', record[1] } end
 if id_in(record[2]) ~= node_id then return { 'refused', 'WRONG_CLUSTER', 'why', 'node', 'actual', record[2] or '' } end
 
-if record[2] ~= node_id .. NOTICE then
-  local first = redis.pcall('HSET', admission_key, 'node', node_id .. NOTICE)
+if level_in(record[2]) < tonumber(level) then
+  local first = redis.pcall('HSET', admission_key, 'node', node_id .. NOTICES[tonumber(level)])
   if type(first) == 'table' then return first end
 end
 return { 'accepted', record[3] or '' }

@@ -1,5 +1,5 @@
 -- The field `node` of a record that holds this configuration. The level of a record never falls.
 local function node_field(field, configuration)
-  local raised = (field and field ~= node_id) or string.find(configuration, ' format=2 ', 1, true)
-  return raised and node_id .. NOTICE or node_id
+  local agreed = tonumber(string.match(configuration, ' format=([23]) ') or '1')
+  return node_id .. NOTICES[math.max(level_in(field), agreed)]
 end

@@ -560,18 +560,22 @@ describe.each(KINDS)('contract on %s', (kind) => {
     });
   });
 
-  test('raise_format: the term goes on, and the level outlives a claim and a re-admission', async () => {
-    const raise: NodeCall = { script: 'raise_format', level: 2 };
-    await play([...LED, [raise, 'accepted'], [raise, 'accepted']]);
-    for (const next of [write(A, 1, three), claim(A, 2)])
-      expect((await port.call(next, LIMIT_MS)).outcome).toBe('accepted');
-    expect(await view()).toMatchObject({ level: 2, node: 'r1', admission: 'admitted' });
-    await subject.interfere('restart');
-    await play([[begin(B, 3, 'x1'), 'accepted {"head":0}']]);
-    expect(await view()).toMatchObject({ level: 2, node: 'r1', admission: 'admitting' });
-    await subject.interfere('wipe');
-    await play([[raise, 'NOT_ADMITTED {"why":"wiped"}']]);
-  });
+  test.each([2, 3])(
+    'raise_format: the term goes on, and level %d outlives a claim and a re-admission',
+    async (level) => {
+      const raise: NodeCall = { script: 'raise_format', level };
+      const lower: NodeCall = { script: 'raise_format', level: 2 };
+      await play([...LED, [lower, 'accepted'], [raise, 'accepted'], [lower, 'accepted']]);
+      for (const next of [write(A, 1, three), claim(A, 2)])
+        expect((await port.call(next, LIMIT_MS)).outcome).toBe('accepted');
+      expect(await view()).toMatchObject({ level, node: 'r1', admission: 'admitted' });
+      await subject.interfere('restart');
+      await play([[begin(B, 3, 'x1'), 'accepted {"head":0}']]);
+      expect(await view()).toMatchObject({ level, node: 'r1', admission: 'admitting' });
+      await subject.interfere('wipe');
+      await play([[raise, 'NOT_ADMITTED {"why":"wiped"}']]);
+    },
+  );
 
   test('retire_node: only the memory that is meant, then foreign to everybody and for good', async () => {
     const retire = (expect: string): NodeCall => ({ script: 'retire_node', expect, movedTo: 'redis://127.0.0.1:1' });

@@ -15,7 +15,7 @@ import { answerOf, onStage, PATIENT, type Receipt, type Stage } from './stage.js
 
 vi.setConfig({ testTimeout: 900_000 });
 const TODAY = root;
-const NOTICE = 'format level 2 needs seq 0.2.0 or later';
+const NOTICE = 'format level 3 needs seq 0.3.0 or later';
 const TIMING = ['--eager', '--ttl', '4s', '--block-time', '1s', '--node-timeout', '1s'];
 const eventually = <T>(check: () => Promise<T>) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 100 });
 
@@ -121,7 +121,7 @@ test.each([
     // A node that lost everything gets the level from the leader.
     const r3 = plainClient(stage.servers[2]!);
     await r3.flushall().finally(() => r3.disconnect());
-    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 2 }));
+    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 3 }));
     for (const lane of lanes) expect((await hosts.run(second, 'status', '--lane', lane)).stdout).toContain(NOTICE);
   }),
 );
@@ -173,7 +173,7 @@ test('from the first release: its settings, its keys and its only sequencer come
       await node.call({ script: 'raise_format', level: 2 }, STANDSTILL_MS).finally(() => node.close());
     }
     await upgrade(hosts, '--yes');
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=2 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=3 '));
     expect(await receipts()).toEqual(first);
   }));
 
@@ -194,7 +194,7 @@ test('the only sequencer of a cluster goes back to the second release with all i
     await load.stopAndCheck();
   }));
 
-test.each([FIRST, SECOND])('at level 2, %s does not lead, whatever its operator tries', (commit) =>
+test.each([FIRST, SECOND])('at level 3, %s does not lead, whatever its operator tries', (commit) =>
   onStage(async (stage) => {
     const old = builtRelease(commit);
     const hosts = new Hosts(stage);
@@ -236,6 +236,6 @@ test.each([FIRST, SECOND])('at level 2, %s does not lead, whatever its operator 
     await tryAll();
 
     await hosts.start(TODAY, 'a', ['--adopt-nodes']);
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=2 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=3 '));
   }),
 );

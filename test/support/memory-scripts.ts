@@ -750,13 +750,14 @@ function retireNode(s: MemoryNodeState, call: Call<'retire_node'>): Reply<'retir
 
 function raiseFormat(s: MemoryNodeState, { level }: Call<'raise_format'>): Reply<'raise_format'> {
   if (s.record === null) return NOT_ADMITTED.wiped as Refused;
-  s.record.level = level;
+  s.record.level = Math.max(s.record.level ?? 1, level);
   return accepted(s, {});
 }
 
 /** The level of a record that takes this configuration. It never falls. */
 function levelAfter(record: MemoryRecord | null, config: string): { level?: number } {
-  return record?.level !== undefined || config.includes(' format=2 ') ? { level: 2 } : {};
+  const level = Math.max(record?.level ?? 1, Number(/ format=([23]) /.exec(config)?.[1] ?? 1));
+  return level > 1 ? { level } : {};
 }
 
 /** A number that no term can have reached does not count as an epoch. */

@@ -6,7 +6,12 @@ import { mergePresence } from '../../src/core/inspect/view/presence.js';
 
 const follower = (id: string, version: string, extra: Record<string, string> = {}): Presence => ({
   ...{ id, version, role: 'follower', height: 1, url: '', pid: 1, configDigest: '', pttlMs: 3000 },
-  extra: { ready: 'yes', ...(version === '0.2.0' && { format: '2' }), ...extra },
+  extra: {
+    ready: 'yes',
+    ...(version === '0.2.0' && { format: '2' }),
+    ...(version === '0.3.0' && { format: '3' }),
+    ...extra,
+  },
 });
 const nodeWith = (level: number, ...sequencers: Presence[]) =>
   ({ level, sequencers, config: '', timeMs: 0 }) as NodeView;
@@ -14,6 +19,7 @@ const nodeWith = (level: number, ...sequencers: Presence[]) =>
 test.each([
   [1, follower('a', '0.1.0'), true, ''],
   [2, follower('a', '0.2.0'), true, ''],
+  [3, follower('a', '0.2.0'), false, 'it runs 0.2.0, and format level 3 needs seq 0.3.0 or later'],
   [2, follower('a', '0.1.0'), false, 'it runs 0.1.0, and format level 2 needs seq 0.2.0 or later'],
   [1, follower('a', '0.1.0', { why: 'start one with --adopt-nodes' }), false, 'start one with --adopt-nodes'],
 ])('skew: level %i and the record %j → ready is %s', (level, record, ready, why) => {
@@ -21,8 +27,9 @@ test.each([
 });
 
 test.each([
-  [2, ['0.2.0', '0.2.0'], 'level 2, needs seq 0.2.0 or later'],
-  [1, ['0.2.0', '0.2.0'], 'level 1, needs seq 0.1.0 or later; seq cluster upgrade raises it to 2'],
+  [3, ['0.3.0', '0.3.0'], 'level 3, needs seq 0.3.0 or later'],
+  [2, ['0.3.0', '0.3.0'], 'level 2, needs seq 0.2.0 or later; seq cluster upgrade raises it to 3'],
+  [1, ['0.3.0', '0.3.0'], 'level 1, needs seq 0.1.0 or later; seq cluster upgrade raises it to 3'],
   [1, ['0.2.0', '0.1.0'], 'level 1, needs seq 0.1.0 or later; the sequencers run 0.1.0 (s1) and 0.2.0 (s0)'],
 ])('skew: level %i and the releases %j → %s', (level, versions, text) => {
   const node = nodeWith(level, ...versions.map((version, at) => follower(`s${at}`, version)));

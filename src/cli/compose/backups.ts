@@ -1,6 +1,9 @@
 // Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
 import { firstOf, headOf, keysWholeAt, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
 import { backupNotFound, keysMissing } from '../../core/adapters/backup/errors.js';
+import type { ChainNote } from '../../core/adapters/backup/files.js';
+import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
+import type { SnapshotSource } from '../../core/base/snapshots.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
 import { currentChains, mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
 import type { BackupSource, SourceChain } from '../../core/adapters/backup/save.js';
@@ -133,9 +136,17 @@ async function planLane(chain: NotedChain, request: Restore): Promise<RestoredLa
 export async function backupChain(
   target: BackupTarget,
   lane: string,
-): Promise<{ first: Height; head: Height; read(from: Height, to: Height): AsyncIterable<CommittedBlock> }> {
+): Promise<{
+  note: ChainNote;
+  first: Height;
+  head: Height;
+  snapshots: SnapshotSource;
+  read(from: Height, to: Height): AsyncIterable<CommittedBlock>;
+}> {
   const [chain] = await currentChains(target, await requireCatalog(target, lane));
   return {
+    note: chain!.note,
+    snapshots: new BackedSnapshots(target, chain!.folder),
     first: firstOf(chain!),
     head: headOf(chain!),
     async *read(from, to) {

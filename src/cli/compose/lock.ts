@@ -46,7 +46,8 @@ export async function waitForLock(request: LockRequest): Promise<HeldLock> {
   for (;;) {
     const cluster = await request.open();
     requireCluster(cluster);
-    if (levelOf(acceptedViews(cluster)) > (cluster.configuration?.settings.level ?? 1)) throw upgradeUnfinished();
+    const agreedLevel = cluster.configuration?.settings.level ?? 1;
+    if (agreedLevel === 1 && levelOf(acceptedViews(cluster)) > 1) throw upgradeUnfinished();
     const nodes = lockNodesOf(cluster, request);
     const isFinal = (obstacle: Obstacle): boolean => {
       if (isDenied(obstacle) || wasRecovered(obstacle, cluster)) return true;

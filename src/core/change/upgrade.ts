@@ -93,7 +93,13 @@ function planLane(found: FoundLane): LanePlan | null {
   const isRaised = counting.every(({ level }) => level === FORMAT_LEVEL);
   const noted = counting.filter(({ config }) => parseConfiguration(config)?.settings.level === FORMAT_LEVEL);
   if (isRaised && (noted.length >= quorumOf(found.members.length) || !isLed(found))) return null;
-  return { text: isRaised ? `its leader notes level ${FORMAT_LEVEL}` : `format level 1 → ${FORMAT_LEVEL}` };
+  if (isRaised) return { text: `its leader notes level ${FORMAT_LEVEL}` };
+  return { text: `format level ${levelBefore(counting)} → ${FORMAT_LEVEL}` };
+}
+
+/** The lowest level of a record: an interrupted upgrade has raised some of them already. */
+function levelBefore(views: readonly NodeView[]): number {
+  return Math.min(...views.map(({ level = 1 }) => level));
 }
 
 /** The members that count. Throws unless they are a quorum of a known configuration. */
@@ -137,7 +143,8 @@ async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ w
   const nodes = await openFound(options, found);
   try {
     const warnings = await raiseRecords(nodes, options);
-    const change = { what: 'cluster upgrade', before: 'format level 1', after: `format level ${FORMAT_LEVEL}` };
+    const before = `format level ${levelBefore(countingViews(found))}`;
+    const change = { what: 'cluster upgrade', before, after: `format level ${FORMAT_LEVEL}` };
     const unrecorded = await auditChange({ ...options, nodes }, { ...change, outcome: 'raised' });
     if (isLed(found)) await askLeader(nodes, found, options);
     return { warnings: warnings.length > 0 ? warnings : unrecorded };
