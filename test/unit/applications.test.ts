@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';
 import { ResultMemory, Results } from '../../src/core/adapters/produce/results.js';
-import { extentOf, fieldOf, partsOf } from '../../src/core/format/json-text.js';
+import { excessOf, fieldOf, mostDigitsOf, partsOf } from '../../src/core/format/json-text.js';
 import { resultsAndAnswers } from '../../src/lab/chaos/checkers/application.js';
 import { linearizable } from '../../src/lab/chaos/checkers/linearizable.js';
 import type { Entry, History } from '../../src/lab/chaos/history.js';
@@ -19,7 +19,10 @@ test('json text: any values, with any spacing → each is cut out whole', () => 
 });
 
 test('json text: brackets and digits, also in strings → only those outside count', () => {
-  expect(extentOf('[[1],{"[[[\\"[[":[123.45,"1234567"]},[]]')).toEqual({ depth: 3, digits: 3 });
+  const nested = '[[1],{"[[[\\"[[,":[123.45,"1234567"]},[]]';
+  expect(mostDigitsOf(nested)).toBe(3);
+  const bounds = [{ depth: 3, values: 8 }, { depth: 2 }, { depth: 3, values: 7 }];
+  expect(bounds.map((most) => excessOf(nested, most))).toEqual([undefined, 'depth', 'values']);
 });
 
 test('results: the memory is full → the busy lane forgets its oldest, and never takes them again', () => {

@@ -1,5 +1,5 @@
 // Cuts values out of JSON text without parsing them, because JSON.parse rounds whole numbers above 2^53.
-// The text must be valid JSON: callers have parsed it before.
+// The text must be valid JSON, except for `excessOf`, which is asked before the text is parsed.
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
 const [ZERO, NINE] = [0x30, 0x39];
@@ -32,18 +32,36 @@ export function fieldOf(text: string, name: string): string | undefined {
   return undefined;
 }
 
-/** How deeply its arrays and objects are nested, and the longest run of digits in its numbers. */
-export function extentOf(text: string): { depth: number; digits: number } {
-  const most = { depth: 0, digits: 0 };
-  for (let at = 0, depth = 0, digits = 0; at < text.length; at++) {
+/** The longest run of digits in its numbers. */
+export function mostDigitsOf(text: string): number {
+  let most = 0;
+  for (let at = 0, digits = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     digits = code >= ZERO && code <= NINE ? digits + 1 : 0;
     if (code === QUOTE) at = endOfString(text, at);
-    else if (code === OPEN_LIST || code === OPEN_OBJECT) most.depth = Math.max(most.depth, ++depth);
-    else if (code === CLOSE_LIST || code === CLOSE_OBJECT) depth--;
-    else most.digits = Math.max(most.digits, digits);
+    else most = Math.max(most, digits);
   }
   return most;
+}
+
+/**
+ * The first bound that a text exceeds: on the nesting of its arrays and objects, or on the number of their values.
+ * JSON.parse blocks the process for long on such a text. This allocates nothing, and stops at the first excess. The
+ * text may be anything.
+ */
+export function excessOf(text: string, most: { depth: number; values?: number }): 'depth' | 'values' | undefined {
+  const mostValues = most.values ?? Infinity;
+  let depth = 0;
+  let values = 0;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    const opens = code === OPEN_LIST || code === OPEN_OBJECT;
+    if (opens && ++depth > most.depth) return 'depth';
+    if ((opens || code === COMMA) && ++values > mostValues) return 'values';
+    if (code === CLOSE_LIST || code === CLOSE_OBJECT) depth--;
+    if (code === QUOTE) at = endOfString(text, at);
+  }
+  return undefined;
 }
 
 /** From the index of a string's opening quote to that of its closing one. */

@@ -5,7 +5,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
 import { cursorLost, parseCursor, type Cursor } from '../../format/cursor.js';
-import { extentOf } from '../../format/json-text.js';
+import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
 import { BodyReader } from './body.js';
 import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
@@ -139,6 +139,8 @@ async function requireCursor(cursor: Cursor, index: ReadIndex): Promise<void> {
 function queryOf(body: Buffer): string {
   if (!isUtf8(body)) throw malformed('the query is not UTF-8', 'a query is one JSON value');
   const text = withoutByteOrderMark(body).toString('utf8');
+  if (excessOf(text, { depth: MOST_DEPTH }) !== undefined)
+    throw malformed('the query is nested too deeply', `at most ${MOST_DEPTH} levels are passed to the child`);
   try {
     JSON.parse(text);
   } catch (error) {
@@ -146,9 +148,7 @@ function queryOf(body: Buffer): string {
       'send one JSON value; a text needs its quotes: "book"',
     ]);
   }
-  const { depth, digits } = extentOf(text);
-  if (depth > MOST_DEPTH)
-    throw malformed(`the query is nested ${depth} deep`, `at most ${MOST_DEPTH} levels are passed to the child`);
+  const digits = mostDigitsOf(text);
   if (digits > MOST_DIGITS)
     throw malformed(`the query has a number of ${digits} digits`, `at most ${MOST_DIGITS} are passed to the child`);
   // In valid JSON, a line end is only space between values, and a line separator is only inside a string.

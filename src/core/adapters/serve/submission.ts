@@ -3,6 +3,7 @@
 // would silently change what is sequenced.
 import { isUtf8 } from 'node:buffer';
 import { itemDigest, keyProblem } from '../../format/items.js';
+import { excessOf } from '../../format/json-text.js';
 import type { Item, SequencerApi } from '../../base/ports.js';
 import { HttpError, malformed } from './envelope.js';
 import { maxItemBytes, type HttpLimits } from './limits.js';
@@ -12,6 +13,20 @@ type Receipts = Pick<SequencerApi, 'receipt'>;
 
 const NEWLINE = 0x0a;
 const LONE_SURROGATE = /\p{Surrogate}/u;
+const LINE_FORM = 'each line is {"key"?: …, "data": …} or {"key"?: …, "base64": …}';
+/** A shorter line is parsed quickly, whatever it holds. */
+const SHORT_LINE = 4096;
+
+/** The line of an item has at most three values. One that has far more is not worth the time to parse it. */
+function isOvergrown(line: string): boolean {
+  return line.length > SHORT_LINE && excessOf(line, { depth: 64, values: 64 }) !== undefined;
+}
+
+/** An overgrown line is judged by its braces alone. */
+function isObject(line: string): boolean {
+  if (!isOvergrown(line)) return parseObject(line) !== undefined;
+  return line.trimStart().startsWith('{') && line.trimEnd().endsWith('}');
+}
 
 function checkKey(key: unknown, at: string, facts?: Record<string, number>): string {
   const problem = typeof key === 'string' ? keyProblem(key) : 'a key is a string';
@@ -76,14 +91,13 @@ function isBatch(body: Buffer, type: string): boolean {
   // `{`: nearly every other body is passed on after one byte.
   if (body[0] !== 0x7b) return false;
   const end = body.indexOf(NEWLINE);
-  const first = parseObject(body.toString('utf8', 0, end < 0 ? body.length : end));
-  if (first === undefined) return false;
-  const names = Object.keys(first);
-  if (names.every((name) => name === 'key' || name === 'data' || name === 'base64'))
+  const line = body.toString('utf8', 0, end < 0 ? body.length : end);
+  const first = isOvergrown(line) ? undefined : parseObject(line);
+  if (first && Object.keys(first).every((name) => name === 'key' || name === 'data' || name === 'base64'))
     return typeof first['data'] === 'string' || typeof first['base64'] === 'string';
-  if (end < 0 || !/[/+]json$/.test(type)) return false;
+  if (end < 0 || !/[/+]json$/.test(type) || !isObject(line)) return false;
   const next = body.indexOf(NEWLINE, end + 1);
-  return parseObject(body.toString('utf8', end + 1, next < 0 ? body.length : next)) !== undefined;
+  return isObject(body.toString('utf8', end + 1, next < 0 ? body.length : next));
 }
 
 /** The whole body is the item. `keys` are the values of the Idempotency-Key header. */
@@ -148,6 +162,7 @@ export function parseLines(body: Buffer, limits: HttpLimits): Item[] {
       });
     }
     const text = body.toString('utf8', start, end);
+    if (isOvergrown(text)) throw malformed(`${at} has too many values for an item`, LINE_FORM, [], facts);
     let value: unknown;
     try {
       value = JSON.parse(text);
@@ -155,12 +170,7 @@ export function parseLines(body: Buffer, limits: HttpLimits): Item[] {
       throw malformed(`${at} is not JSON`, (error as Error).message.slice(0, 200), [], facts);
     }
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw malformed(
-        `${at} is not an object`,
-        'each line is {"key"?: …, "data": …} or {"key"?: …, "base64": …}',
-        [],
-        facts,
-      );
+      throw malformed(`${at} is not an object`, LINE_FORM, [], facts);
     const fields = value as Record<string, unknown>;
     for (const name in fields) {
       if (name !== 'key' && name !== 'data' && name !== 'base64')
