@@ -16,6 +16,7 @@ import type {
   WriteMode,
 } from '../protocol/types.js';
 import type { SnapshotApi } from './snapshots.js';
+import type { StateHistory } from './state-history.js';
 import type { StateMachine } from './state-machine.js';
 
 /** The identity that every call carries. A node of another identity answers WRONG_CLUSTER. */
@@ -195,6 +196,8 @@ export interface ChainStore {
    * undefined, and `damaged` knows it.
    */
   get(height: Height): CommittedBlock | undefined;
+  /** What the lane's child made of its blocks. Absent: nothing is recorded. */
+  readonly history?: StateHistory;
   /** The damaged blocks found so far, by height. A store in memory has none. */
   readonly damaged?: ReadonlyMap<Height, DamagedBlock>;
   /** The listener gets every damaged block, also those that were found before. */

@@ -1,6 +1,7 @@
 // A store's directory as another process reads it, while its sequencer may write.
 import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock, RegistryCopy } from './ports.js';
+import type { HistoryReader } from './state-history.js';
 
 export interface StoreReader {
   readonly cluster: string;
@@ -9,6 +10,8 @@ export interface StoreReader {
   readonly generation: number;
   /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
   readonly config: string | undefined;
+  /** What the lane's child made of its blocks. */
+  readonly history: HistoryReader;
   /** The lowest block. It rises while a sequencer with `--keep` runs. */
   first(): Height;
   /** See `ChainStore.keysWholeAt`. */

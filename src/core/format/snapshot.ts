@@ -33,6 +33,8 @@ export interface SnapshotManifest {
   hash: Hash;
   /** The sequencer whose child wrote it. */
   by: string;
+  /** Of that child, if it named one. */
+  version?: string | undefined;
   folders: string[];
   files: SnapshotFile[];
 }
@@ -69,6 +71,7 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
   const { cluster, lane, height, hash, by, folders, files } = manifest;
   const isWhole =
     [cluster, lane, hash, by].every((text) => typeof text === 'string') &&
+    (manifest.version === undefined || typeof manifest.version === 'string') &&
     height === heightOfSnapshot(id) &&
     Array.isArray(folders) &&
     Array.isArray(files) &&

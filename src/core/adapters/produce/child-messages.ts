@@ -1,29 +1,38 @@
 // The messages between `seq` and an exec child: one JSON object per line (docs/EXEC.md). This file decides what a
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
 // The rest of this folder uses version 2. A child of version 1 gets only the parts that version 1 defines.
+import { createHash } from 'node:crypto';
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { fieldOf } from '../../format/json-text.js';
+import { hashResults, type Applied } from '../../format/state-history.js';
 
 export const NEWEST_PROTOCOL = 2;
 const MAX_REASON_LENGTH = 300;
 const HEAD_LENGTH = 1000;
+const MAX_VERSION_BYTES = 64;
+/** A digest stands in presence records and in findings. A longer one is shortened with the help of a hash. */
+const MOST_DIGEST_LENGTH = 140;
+const MOST_UNKNOWN_FEATURES = 8;
 
 /** What a child can name in its hello. It is never sent what it has not named. */
-const FEATURES = ['query', 'snapshot', 'empty-blocks'] as const;
+export const FEATURES = ['query', 'snapshot', 'empty-blocks'] as const;
 export type Feature = (typeof FEATURES)[number];
 
 /** A folder with the state as of a height. */
 export interface SnapshotPlace {
   height: Height;
   path: string;
+  /** Of the child that wrote it. */
+  version?: string | undefined;
 }
 
 /** What a child says about one lane. */
 export type LaneMessage =
-  | { type: 'opened'; height: number }
+  /** `declined`: it cannot use the offered snapshot. `wakeAt`: it wants a block with at least this timestamp. */
+  | { type: 'opened'; height: number; declined?: true; wakeAt?: number }
   /** `results`: their number and the whole line, or what the child gave in their place. `state`: its digest. */
-  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string }
+  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string; wakeAt?: number }
   /** `refused`: the reasons, by the index among the offered items. */
   | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
   /** `json` is null when the line was too long to be read. */
@@ -38,6 +47,10 @@ export interface Hello {
   protocol: 1 | 2;
   height: number;
   features: readonly Feature[];
+  /** What it has named beside those, quoted. */
+  unknownFeatures?: readonly string[];
+  /** Of the application. */
+  version?: string;
 }
 
 export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
@@ -127,17 +140,11 @@ function headOf(start: string): ChildMessage | null {
 function parseFields(message: Record<string, unknown>, line: string): ChildMessage {
   switch (message.type) {
     case 'hello':
-      if (!isCount(message.protocol) || message.protocol === 0)
-        return garbage(`hello with protocol ${excerpt(words(message.protocol))}; this version speaks 1 and 2`);
-      if (message.protocol > 1) {
-        const named: unknown[] = Array.isArray(message.features) ? message.features : [];
-        const features = FEATURES.filter((one) => named.includes(one));
-        return { type: 'hello', protocol: NEWEST_PROTOCOL, height: 0, features };
-      }
-      if (!isCount(message.height)) return garbage('hello without a height');
-      return { type: 'hello', protocol: 1, height: message.height, features: [] };
+      return parseHello(message);
     case 'opened':
-      return isCount(message.height) ? { type: 'opened', height: message.height } : garbage('opened without a height');
+      if (message.declined === true) return { type: 'opened', height: 0, declined: true };
+      if (!isCount(message.height)) return garbage('opened without a height');
+      return { type: 'opened', height: message.height, ...wishOf(message.wakeAt) };
     case 'failed':
       return { type: 'failed', reason: excerpt(words(message.reason), 300) };
     case 'ack':
@@ -162,11 +169,53 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
   }
 }
 
-function parseAck({ results = null, state = null }: Record<string, unknown>, line: string): ChildMessage {
+function parseHello({ protocol, height, features: list, version }: Record<string, unknown>): ChildMessage {
+  if (!isCount(protocol) || protocol === 0)
+    return garbage(`hello with protocol ${excerpt(words(protocol))}; this version speaks 1 and 2`);
+  // Earlier releases ignored this field, so no value of it may end a child.
+  const isNamed = (typeof version === 'string' && version !== '') || typeof version === 'number';
+  const named = isNamed ? { version: firstBytes(String(version), MAX_VERSION_BYTES) } : {};
+  if (protocol === 1)
+    return isCount(height)
+      ? { type: 'hello', protocol, height, features: [], ...named }
+      : garbage('hello without a height');
+  const wanted: unknown[] = Array.isArray(list) ? list : [];
+  const features = FEATURES.filter((one) => wanted.includes(one));
+  const unknown = Array.isArray(list ?? []) ? wanted.filter((one) => !features.includes(one as Feature)) : [list];
+  const unknownFeatures = unknown.slice(0, MOST_UNKNOWN_FEATURES).map((one) => excerpt(words(one)));
+  const hello: Hello = { type: 'hello', protocol: NEWEST_PROTOCOL, height: 0, features, ...named };
+  return unknownFeatures.length === 0 ? hello : { ...hello, unknownFeatures };
+}
+
+function firstBytes(text: string, most: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(most)).read);
+}
+
+/** A value that is no time is no wish. */
+function wishOf(wakeAt: unknown): { wakeAt?: number } {
+  return typeof wakeAt === 'number' && Number.isFinite(wakeAt) ? { wakeAt: Math.ceil(wakeAt) } : {};
+}
+
+/** What an `ack` says about a block of so many items, as a history record keeps it. */
+export function appliedOf({ state, results }: Extract<LaneMessage, { type: 'ack' }>, items: number): Applied {
+  const hasResults = typeof results === 'object' && results.count === items && items > 0;
+  return {
+    digest: state === undefined ? undefined : shortened(state),
+    results: hasResults ? hashResults(fieldOf(results.line, 'results') ?? '[]') : undefined,
+  };
+}
+
+function shortened(state: string): string {
+  if (state.length <= MOST_DIGEST_LENGTH) return state;
+  return `${Buffer.from(state.slice(0, 40)).toString()}… (SHA-256 ${createHash('sha256').update(state).digest('hex')})`;
+}
+
+function parseAck({ results = null, state = null, wakeAt }: Record<string, unknown>, line: string): ChildMessage {
   return {
     type: 'ack',
     ...(results !== null && { results: Array.isArray(results) ? { count: results.length, line } : 'no list' }),
     ...(state !== null && { state: words(state) }),
+    ...wishOf(wakeAt),
   };
 }
 

@@ -4,8 +4,8 @@
 import type { ItemResult } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
 import { fieldOf, partsOf } from '../../format/json-text.js';
+import { MAX_RESULT_BYTES } from '../../format/state-history.js';
 
-export const MAX_RESULT_BYTES = 64 * 1024;
 const MEMORY_BYTES = 128 * 1024 * 1024;
 /** What the entry of a block costs beside its text. */
 const ENTRY_BYTES = 128;

@@ -76,6 +76,8 @@ export const META = {
   roster: Buffer.from('roster'),
   /** In the default lane: when the store was restored from a backup (ms since 1970, decimal). */
   restored: Buffer.from('restored'),
+  /** What holds for the history records (JSON: HistoryMark; stored-history.ts). */
+  history: Buffer.from('history'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };

@@ -4,6 +4,7 @@
 import type { Height } from '../../protocol/types.js';
 import { META, readAbout, readFirst, readHeader, written, type ChainFile } from './chain-file.js';
 import { TRIMMED_FORMAT, heightKey, heightOfKey } from './records.js';
+import { recordKeys } from './stored-history.js';
 
 /** A commit may have to wait for one such transaction. */
 const AT_ONCE = { blocks: 2000, bytes: 32 * 1024 * 1024 };
@@ -42,9 +43,12 @@ export class FirstBlock {
     const { file } = this;
     while (!this.isClosed()) {
       const garbage = this.garbage();
-      if (garbage.length === 0) return;
+      // Not by the heights of the garbage: an earlier release trims blocks, and leaves their history records.
+      const records = recordKeys(file, { above: 0, below: this.height, limit: AT_ONCE.blocks });
+      if (garbage.length === 0 && records.length === 0) return;
       const transaction = file.root.batch(() => {
         this.record(this.height);
+        for (const key of records) void file.meta.remove(key);
         for (const key of garbage) {
           void file.blocks.remove(key);
           void file.headers.remove(key);

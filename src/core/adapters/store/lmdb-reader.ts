@@ -25,6 +25,7 @@ import { openFirstChain } from './first-layout.js';
 import { ResidentPages } from './resident-pages.js';
 import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
+import { readMark, readRecord } from './stored-history.js';
 
 export type { StoreFolder, StoreReader };
 
@@ -149,6 +150,10 @@ function reader(
     lane: about.lane,
     generation: about.generation,
     config: file.meta.get(META.config)?.toString(),
+    history: {
+      get: (height) => fresh(() => readRecord(file, height, readMark(file))),
+      mark: () => fresh(() => readMark(file)),
+    },
     first,
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
     head,

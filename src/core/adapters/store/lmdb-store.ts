@@ -30,6 +30,7 @@ import { ProvenBlocks } from './proven.js';
 import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
 import { RetainedFloor } from './retained-floor.js';
 import { Scrub } from './scrub.js';
+import { StoredHistory } from './stored-history.js';
 
 export interface StoreOptions {
   dir: string;
@@ -74,6 +75,7 @@ interface Pending {
 
 export class LmdbStore implements ChainStore {
   keysWholeAt: Height;
+  readonly history: StoredHistory;
   private readonly genesis: string;
   private keepItems: number;
   private keepMs: number;
@@ -106,6 +108,7 @@ export class LmdbStore implements ChainStore {
     private top: StoredHeader | undefined,
     private window: KeyWindow,
   ) {
+    this.history = new StoredHistory(file);
     this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const stored = (height: Height): CommittedBlock | undefined =>
@@ -413,7 +416,7 @@ export class LmdbStore implements ChainStore {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
-    await this.writing;
+    await Promise.all([this.writing, this.history.close()]);
     await this.scrubbing.catch(() => {});
     await this.firstBlock.moving;
     await this.onClosed();
@@ -503,6 +506,7 @@ export class LmdbStore implements ChainStore {
     const added = batch.reduce((sum, pending) => sum + pending.receipts.size, 0);
     const gone = this.expired(last.window.from, 2 * added + PRUNE_KEYS);
     const release = this.file.reserve(batch.reduce((sum, { header }) => sum + header.size, 0));
+    let historySynced = (): void => {};
     try {
       await root.batch(() => {
         // Removals go first: a key that left the window may come again in this very batch.
@@ -516,6 +520,7 @@ export class LmdbStore implements ChainStore {
         const window: KeyWindow = { from: last.window.from, keyed: last.window.keyed, prunedTo: gone.to };
         void meta.put(META.window, Buffer.from(JSON.stringify(window)));
         void meta.put(META.head, Buffer.from(String(last.block.height)));
+        historySynced = this.history.join();
       });
     } catch (error) {
       throw await commitReason(error);
@@ -523,6 +528,7 @@ export class LmdbStore implements ChainStore {
       release();
     }
     this.prunedTo = gone.to;
+    historySynced();
   }
 
   /** Keys on disk of blocks below the retained range, up to about `limit` of them. */

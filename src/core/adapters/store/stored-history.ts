@@ -1,0 +1,146 @@
+// The history records of one chain. They lie in its table `meta`, under keys that no earlier release reads, so the
+// store's format stays as it is. They go to disk in the transaction of the next block: no commit waits for a sync of
+// theirs.
+import { parseObject } from '../../base/http-answer.js';
+import type { StateHistory } from '../../base/state-history.js';
+import {
+  decodeHistoryRecord,
+  encodeHistoryRecord,
+  readHistoryMark,
+  type HistoryMark,
+  type HistoryRecord,
+} from '../../format/state-history.js';
+import type { Height } from '../../protocol/types.js';
+import { META, commitReason, readFirst, readHeader, type ChainFile } from './chain-file.js';
+import { heightKey, heightOfKey } from './records.js';
+
+/** It sorts behind every other key of the table, so that new records fill their pages. */
+const PREFIX = Buffer.from('~history ');
+/** Longer than the default block time, so that only a resting lane needs a transaction for its records. */
+const QUIET_MS = 1200;
+/** Records that wait in memory, and that one transaction removes. */
+const AT_ONCE = 4096;
+
+const keyOf = (height: Height): Buffer => Buffer.concat([PREFIX, heightKey(height)]);
+
+export function readMark({ meta }: ChainFile): HistoryMark {
+  return readHistoryMark(parseObject(meta.get(META.history) ?? Buffer.alloc(0)));
+}
+
+export function readRecord(file: ChainFile, height: Height, mark: HistoryMark): HistoryRecord | undefined {
+  if (!Number.isSafeInteger(height) || height < 1 || isDisputed(height, mark)) return undefined;
+  const bytes = file.meta.get(keyOf(height));
+  const header = bytes && height >= readFirst(file) ? readHeader(file, height) : undefined;
+  return bytes && header && decodeHistoryRecord(header, bytes);
+}
+
+/** The keys of the lowest records above one height and below another. */
+export function recordKeys({ meta }: ChainFile, range: { above: Height; below: Height; limit: number }): Buffer[] {
+  const isInside = (key: Buffer): boolean =>
+    PREFIX.equals(key.subarray(0, -8)) && heightOfKey(key.subarray(-8)) < range.below;
+  const keys = (limit: number): Buffer[] => meta.entries(keyOf(range.above), limit).map(({ key }) => key);
+  return keys(1).some(isInside) ? keys(range.limit).filter(isInside) : [];
+}
+
+const isDisputed = (height: Height, { disputed, agreed }: HistoryMark): boolean => disputed && height > agreed;
+
+export class StoredHistory implements StateHistory {
+  private current: HistoryMark;
+  private synced: HistoryMark;
+  private readonly unsynced = new Map<Height, HistoryRecord>();
+  /** The records on disk above this height are being removed. Nothing is written until they are gone. */
+  private voidAbove = Infinity;
+  private flushing: Promise<void> = Promise.resolve();
+  private isFlushDue = false;
+  private quiet: NodeJS.Timeout | undefined;
+  private isClosed = false;
+
+  constructor(private readonly file: ChainFile) {
+    this.current = readMark(file);
+    this.synced = this.current;
+  }
+
+  get(height: Height): HistoryRecord | undefined {
+    if (this.isClosed || isDisputed(height, this.current)) return undefined;
+    const unsynced = this.unsynced.get(height);
+    return unsynced ?? (height > this.voidAbove ? undefined : readRecord(this.file, height, this.current));
+  }
+
+  mark(): HistoryMark {
+    return this.current;
+  }
+
+  keep(record: HistoryRecord): void {
+    this.unsynced.set(record.height, record);
+    if (this.unsynced.size >= AT_ONCE) void this.flush();
+    else this.flushWhenQuiet();
+  }
+
+  note(mark: HistoryMark): void {
+    this.current = mark;
+    this.flushWhenQuiet();
+  }
+
+  forgetAbove(height: Height): void {
+    for (const at of this.unsynced.keys()) if (at > height) this.unsynced.delete(at);
+    this.voidAbove = Math.min(this.voidAbove, height);
+    void this.flush();
+  }
+
+  flush(): Promise<void> {
+    if (this.isFlushDue || this.isClosed) return this.flushing;
+    this.isFlushDue = true;
+    this.flushing = this.flushing.then(() => this.writeAlone()).catch((error) => commitReason(error).then(() => {}));
+    return this.flushing;
+  }
+
+  /** Puts what is not synced into the transaction under way. Returns what to call once that is synced. */
+  join(): () => void {
+    if (this.voidAbove !== Infinity || !this.hasChanges) return () => {};
+    const { meta } = this.file;
+    const records = [...this.unsynced.values()];
+    const mark = this.current;
+    clearTimeout(this.quiet);
+    this.quiet = undefined;
+    for (const record of records) void meta.put(keyOf(record.height), encodeHistoryRecord(record));
+    if (mark !== this.synced) void meta.put(META.history, Buffer.from(JSON.stringify(mark)));
+    return () => {
+      this.synced = mark;
+      for (const record of records)
+        if (this.unsynced.get(record.height) === record) this.unsynced.delete(record.height);
+    };
+  }
+
+  async close(): Promise<void> {
+    const flushed = this.flush();
+    this.isClosed = true;
+    clearTimeout(this.quiet);
+    await flushed;
+  }
+
+  private get hasChanges(): boolean {
+    return this.unsynced.size > 0 || this.current !== this.synced;
+  }
+
+  private flushWhenQuiet(): void {
+    this.quiet ??= setTimeout(() => void this.flush(), QUIET_MS).unref();
+  }
+
+  private async writeAlone(): Promise<void> {
+    const { root, meta } = this.file;
+    this.isFlushDue = false;
+    clearTimeout(this.quiet);
+    this.quiet = undefined;
+    // A block's transaction that is under way may hold records that are void now.
+    if (this.voidAbove !== Infinity) await meta.put(META.checked, Buffer.alloc(0));
+    while (this.voidAbove !== Infinity) {
+      const keys = recordKeys(this.file, { above: this.voidAbove, below: Infinity, limit: AT_ONCE });
+      if (keys.length === 0) this.voidAbove = Infinity;
+      else await root.batch(() => keys.forEach((key) => void meta.remove(key)));
+    }
+    if (!this.hasChanges) return;
+    let synced = (): void => {};
+    await root.batch(() => (synced = this.join()));
+    synced();
+  }
+}

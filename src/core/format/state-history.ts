@@ -1,0 +1,129 @@
+// What a child made of a block, as the store and the backup keep it (docs/EXEC.md, "History"). A record counts only
+// for the block with its hash. A damaged record, or one of another block, reads as absent: it must accuse no child.
+import { createHash } from 'node:crypto';
+import type { Hash, Height } from '../protocol/types.js';
+import { excessOf, mostDigitsOf, partsOf } from './json-text.js';
+
+/** A longer result is not passed on. */
+export const MAX_RESULT_BYTES: number = 64 * 1024;
+const RECORD_FORMAT = 1;
+const CHECK_BYTES = 8;
+/** 132 bits, in base64url. */
+const RESULTS_HASH_LENGTH = 22;
+/** A result that is nested more deeply is hashed as it was written. */
+const MOST_SORTED_DEPTH = 64;
+/** It has one spelling only: a whole number, a word, or a text without escapes. */
+const PLAIN_VALUE = /^(?:0|-?[1-9]\d*|true|false|null|"[^\\]*")$/;
+/** A number with this many digits may be rounded by JSON.parse. */
+const LONG_NUMBER = /(?<![\d.])\d{16,}(?![\d.eE])/g;
+
+/** What a child said about one block. It may have said any part of it. */
+export interface Applied {
+  /** Of its state after the block. */
+  digest?: string | undefined;
+  /** `hashResults` of the block's results. */
+  results?: string | undefined;
+  /** As in its hello. */
+  version?: string | undefined;
+}
+
+export interface HistoryRecord extends Applied {
+  height: Height;
+  /** Of the block. */
+  hash: Hash;
+}
+
+/** The parts that both have given, and that differ. None: the child has replayed the block as it was recorded. */
+export function differences(recorded: Applied, replayed: Applied): ('digest' | 'results')[] {
+  return (['digest', 'results'] as const).filter(
+    (part) => recorded[part] !== undefined && replayed[part] !== undefined && recorded[part] !== replayed[part],
+  );
+}
+
+/**
+ * `list`: a valid JSON array. Spaces, escapes and the order of an object's fields do not count: they change with a
+ * child's JSON library, and some libraries choose the order anew in every process. Stores keep this hash, so it must
+ * never change.
+ */
+export function hashResults(list: string): string {
+  const text = partsOf(list).map(oneSpelling).join('\n');
+  return createHash('sha256').update(text).digest('base64url').slice(0, RESULTS_HASH_LENGTH);
+}
+
+function oneSpelling(json: string): string {
+  if (json.length > MAX_RESULT_BYTES || PLAIN_VALUE.test(json)) return json;
+  if (excessOf(json, { depth: MOST_SORTED_DEPTH })) return json;
+  const sorted = sortedJson(JSON.parse(json));
+  return mostDigitsOf(json) < 16 ? sorted : [sorted, ...(json.match(LONG_NUMBER) ?? []).sort()].join(' ');
+}
+
+function sortedJson(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (Array.isArray(value)) return `[${value.map(sortedJson).join()}]`;
+  const fields = value as Record<string, unknown>;
+  const names = Object.keys(fields).sort();
+  return `{${names.map((name) => `${JSON.stringify(name)}:${sortedJson(fields[name])}`).join()}}`;
+}
+
+/** A check that covers the block's hash, and then a JSON list. Height and hash themselves are not in it. */
+export function encodeHistoryRecord({ hash, digest, results, version }: HistoryRecord): Buffer {
+  const body = Buffer.from(JSON.stringify([RECORD_FORMAT, digest, results, version]));
+  return Buffer.concat([checkOf(hash, body), body]);
+}
+
+/** Undefined when the bytes are damaged, of another block, or of a later release. */
+export function decodeHistoryRecord(block: { height: Height; hash: Hash }, bytes: Buffer): HistoryRecord | undefined {
+  const { height, hash } = block;
+  const body = bytes.subarray(CHECK_BYTES);
+  if (!checkOf(hash, body).equals(bytes.subarray(0, CHECK_BYTES))) return undefined;
+  const [format, ...texts] = JSON.parse(body.toString()) as [number, ...(string | null)[]];
+  const [digest, results, version] = texts.map((text) => text ?? undefined);
+  return format === RECORD_FORMAT ? { height, hash, digest, results, version } : undefined;
+}
+
+function checkOf(hash: Hash, body: Buffer): Buffer {
+  return createHash('sha256').update(hash).update(body).digest().subarray(0, CHECK_BYTES);
+}
+
+/** The first block that a child has replayed to something else than its record. */
+export interface Rewrite {
+  height: Height;
+  recorded: Applied;
+  replayed: Applied;
+  /** The replicas had agreed on the record. */
+  wasAgreed: boolean;
+}
+
+/** What holds for all records of a lane. */
+export interface HistoryMark {
+  /** The replicas have agreed on the records up to this height. Those above are this replica's own word. */
+  agreed: Height;
+  /** This replica's state is in dispute, so the records above `agreed` are no history. */
+  disputed: boolean;
+  /** Rises whenever agreed records are replaced or withdrawn. A copy of them is outdated then. */
+  revision: number;
+  /** The child's state goes back to this. It is kept, because a child with a state of its own replays nothing. */
+  rewrite?: Rewrite | undefined;
+}
+
+export const NO_HISTORY: HistoryMark = { agreed: 0, disputed: false, revision: 0 };
+
+/** A damaged mark reads as that of a store in which nothing is agreed yet. */
+export function readHistoryMark(fields: Record<string, unknown> | null | undefined): HistoryMark {
+  const { agreed, disputed, revision, rewrite } = fields ?? {};
+  if (!isCount(agreed) || !isCount(revision)) return NO_HISTORY;
+  return { agreed, disputed: disputed === true, revision, rewrite: isRewrite(rewrite) ? rewrite : undefined };
+}
+
+export function isRewrite(value: unknown): value is Rewrite {
+  const { height, recorded, replayed, wasAgreed } = (value ?? {}) as Record<string, unknown>;
+  return isCount(height) && isApplied(recorded) && isApplied(replayed) && typeof wasAgreed === 'boolean';
+}
+
+function isApplied(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const { digest, results, version } = value as Record<string, unknown>;
+  return [digest, results, version].every((text) => text === undefined || typeof text === 'string');
+}
+
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
