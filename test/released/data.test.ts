@@ -7,19 +7,15 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { FIRST, RELEASES } from '../../scripts/releases.mjs';
 import { freePort } from '../../src/lab/free-port.js';
 import { root } from '../support/spawn-seq.js';
-import { blocksOf, CLUSTERS, hasData, readData, receiptsOf, unpack } from './data.js';
-import type { Block, ClusterData, ConfigData, LabData } from './data.js';
+import { blocksOf, chainOf, CLUSTERS, hasData, placesOf, readData, receiptsOf, unpack } from './data.js';
+import type { ClusterData, ConfigData, LabData } from './data.js';
 import { restoreNodes } from './node-dump.js';
-import { ndjson, onStage, PATIENT, routesOf, Stage, type Receipt } from './stage.js';
+import { ndjson, onStage, PATIENT, routesOf, Stage } from './stage.js';
 
 const recorded = RELEASES.flatMap((commit) =>
   CLUSTERS.filter((name) => hasData(commit, name)).map((name) => ({ commit, name })),
 );
 
-/** What makes a block this block. Heights are numbers over HTTP and strings in the answers of commands. */
-const chainOf = (blocks: Block[]) => blocks.map(({ height, hash, data }) => ({ height: Number(height), hash, data }));
-/** The epoch of a receipt is that of the leader who answers. */
-const placesOf = (receipts: Receipt[]) => receipts.map(({ height, index }) => ({ height, index }));
 const inLane = (lane: string): string[] => (lane === '' ? [] : ['--lane', lane]);
 
 /** The releases named a state of `submit --resume` after the path of its file, and that path is another one now. */

@@ -33,6 +33,23 @@ export interface ClusterData {
   nodes: NodeDump[];
 }
 
+export interface ApplicationData {
+  home: string;
+  flags: string[];
+  lanes: (ClusterData['lanes'][number] & {
+    /** The height of its snapshot. */
+    snapshot: number;
+    items: { key: string; cursor: string }[];
+    /** What the child answered in the end. */
+    state: unknown;
+  })[];
+  /** The last fence of the lock `job`. */
+  fence: string;
+  /** The identity of its store on the roster. */
+  member: string;
+  nodes: NodeDump[];
+}
+
 export interface LabData {
   home: string;
   ports: number[];
@@ -47,22 +64,32 @@ export interface ConfigData {
 
 export const CLUSTERS = ['default-lane', 'named-lane', 'fleet'] as const;
 
+/** What makes a block this block. Heights are numbers over HTTP and strings in the answers of commands. */
+export const chainOf = (blocks: Block[]) =>
+  blocks.map(({ height, hash, data }) => ({ height: Number(height), hash, data }));
+/** The epoch of a receipt is that of the leader who answers. */
+export const placesOf = (receipts: Receipt[]) => receipts.map(({ height, index }) => ({ height, index }));
+
 const fileOf = (commit: string, name: string): string => join(import.meta.dirname, commit, name);
 
 export const hasData = (commit: string, name: string): boolean => existsSync(fileOf(commit, `${name}.json`));
 export const readData = <T>(commit: string, name: string): T =>
   JSON.parse(readFileSync(fileOf(commit, `${name}.json`), 'utf8')) as T;
 
-export function writeData(commit: string, name: string, data: ClusterData | LabData | ConfigData): void {
+export function writeData(
+  commit: string,
+  name: string,
+  data: ClusterData | ApplicationData | LabData | ConfigData,
+): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
   writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);
 }
 
-/** Unpacks a home folder. Paths and ports differ from run to run, so `pairs` replaces them, except in stores and bundles. */
+/** Unpacks a home folder. Paths and ports differ from run to run, so `pairs` replaces them, except in stores, bundles, snapshots and backups. */
 export function unpack(commit: string, name: string, home: string, pairs: [string, string][]): void {
   execFileSync('tar', ['-xzf', fileOf(commit, `${name}.tar.gz`), '--no-same-owner', '-C', home]);
   for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }).map((one) => join(home, one)))
-    if (/\.(json|yaml|conf|aof)$/.test(file) && statSync(file).isFile())
+    if (/\.(json|yaml|conf|aof)$/.test(file) && !/\/(snapshots|seq-backup-\d+)\//.test(file) && statSync(file).isFile())
       writeFileSync(file, replaced(readFileSync(file, 'latin1'), pairs), 'latin1');
 }
 

@@ -1,11 +1,11 @@
-// What a built program really answers, on a cluster of one lane and on a fleet: the exit code and the JSON fields of
+// What a built program really answers, on one lane, on a fleet and with an application: the exit code and the JSON fields of
 // commands, the status and fields of routes, the metrics, and the fields of its log lines.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { SequencerProcess } from '../support/sequencer-process.js';
 import { commandsOf } from './declared-surface.js';
-import { answerOf, ndjson, onStage, PATIENT, routesOf, type Stage } from './stage.js';
+import { answerOf, ndjson, onStage, PATIENT, routesOf, TALLY, type Stage } from './stage.js';
 import type { Surface } from './surface.js';
 
 const SEQUENCER = ['--ttl', '10s', '--node-timeout', '2s', '--eager', '--log-level', 'debug'];
@@ -47,23 +47,35 @@ const QUESTIONS = {
     ...['repair plan --lanes *', 'lane balance --dry-run', 'lane drain seq-a --dry-run', 'lane rm payments --dry-run'],
   ],
 };
+/** In this order, on a cluster with a child, a roster and a backup. */
+const OF_AN_APPLICATION = [
+  ...['query null', 'snapshot', 'status', 'store forget --dry-run', 'cluster upgrade --dry-run', 'events'],
+  ...['backup create backup --store store', 'backup ls backup', 'backup verify backup'],
+  ...['backup restore backup --store restored', 'store downgrade --store restored'],
+];
 const AT_A_TIME = 3;
 const OF_A_LANE = ['/head', '/status', '/blocks/1', '/blocks?from=1&to=1', '/blocks/999999', '/trace?key=order-1'];
 const OF_A_PROCESS = ['/livez', '/readyz', '/leader', '/v1/lanes', '/no-such-route'];
 
 export async function liveSurface(program: string): Promise<Surface> {
   const hasFleet = 'lane:add' in commandsOf(program);
-  const [one, fleet] = await Promise.all([
+  const hasApplications = 'snapshot' in commandsOf(program);
+  const [one, fleet, application] = await Promise.all([
     onStage((stage) => observe(stage, program, null)),
     hasFleet ? onStage((stage) => observe(stage, program, 'orders')) : {},
+    hasApplications ? onStage((stage) => observeApplication(stage, program)) : {},
   ]);
   const named = (mode: string, surface: Surface) =>
     Object.entries(surface).map(([subject, facts]) => [`${mode}: ${subject}`, facts] as const);
-  return Object.fromEntries([...named('one lane', one), ...named('fleet', fleet)]);
+  return Object.fromEntries([
+    ...named('one lane', one),
+    ...named('fleet', fleet),
+    ...named('application', application),
+  ]);
 }
 
-/** `lane` is a lane of the fleet, or null for sequencers of one lane. */
-async function observe(stage: Stage, program: string, lane: string | null): Promise<Surface> {
+/** `ask` runs a command and `call` makes a request. Both note the facts of the answer in `surface`. */
+function observerOf(stage: Stage, program: string) {
   const surface: Surface = {};
   const ask = async (line: string): Promise<void> => {
     const words = line.split(' ');
@@ -80,7 +92,29 @@ async function observe(stage: Stage, program: string, lane: string | null): Prom
     if (facts.includes('code NO_ROUTE') && !url.endsWith('/no-such-route')) return;
     surface[name] = [`status ${response.status}`, ...[...response.headers.keys()].filter(isOurs), ...facts];
   };
+  return { surface, ask, call };
+}
 
+async function observeApplication(stage: Stage, program: string): Promise<Surface> {
+  const { surface, ask, call } = observerOf(stage, program);
+  await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
+  await stage.succeed(program, ['cluster', 'init', '--auto-recover', ...PATIENT]);
+  const child = ['--apply', '--', process.execPath, TALLY];
+  const { address } = await stage.start(program, 'seq-a', [...SEQUENCER, '--store', 'store', ...child]);
+  const routes = routesOf(address, null);
+  await answerOf(`${routes}/submit`, { method: 'POST', body: 'first', headers: { 'idempotency-key': 'first' } });
+  await call('POST /submit?wait=result', `${routes}/submit?wait=result`, { method: 'POST', body: 'second' });
+  await call('POST /query', `${routes}/query`, { method: 'POST', body: 'null' });
+  await call('POST /snapshots', `${routes}/snapshots`, { method: 'POST' });
+  for (const path of ['/sync', '/terms', '/snapshots', '/status']) await call(`GET ${path}`, routes + path);
+  for (const line of OF_AN_APPLICATION) await ask(line);
+  surface['metrics'] = metricsOf(await answerOf(`${address}/metrics`));
+  return surface;
+}
+
+/** `lane` is a lane of the fleet, or null for sequencers of one lane. */
+async function observe(stage: Stage, program: string, lane: string | null): Promise<Surface> {
+  const { surface, ask, call } = observerOf(stage, program);
   writeFileSync(join(stage.home, 'items.txt'), 'one\ntwo\n');
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await stage.succeed(program, ['cluster', 'init', ...PATIENT]);

@@ -1,10 +1,10 @@
-// The second release, built from the history, and today's program in one cluster. Under a load of keyed items they
+// An earlier release, built from the history, and today's program in one cluster. Under a load of keyed items they
 // lead in turns, after a crash and on request, and each command line works on the other's sequencer. In the end every
 // acknowledged item is in the chain once, where its receipt said.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { builtRelease, SECOND } from '../../scripts/releases.mjs';
+import { builtRelease, SECOND, THIRD } from '../../scripts/releases.mjs';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, receiptsOf } from './data.js';
@@ -62,8 +62,8 @@ class Load {
 }
 
 /** One sequencer of each version, named after it. `lanes` is [null] for sequencers of one lane. */
-function clusterOn(stage: Stage, lanes: (string | null)[]) {
-  const programs = { old: builtRelease(SECOND), new: root };
+function clusterOn(stage: Stage, commit: string, lanes: (string | null)[]) {
+  const programs = { old: builtRelease(commit), new: root };
   const running = new Map<Version, Awaited<ReturnType<Stage['start']>>>();
   const routes = (version: Version, lane: string | null) => routesOf(running.get(version)!.address, lane);
   return {
@@ -88,15 +88,17 @@ function clusterOn(stage: Stage, lanes: (string | null)[]) {
 const inLane = (lane: string | null): string[] => (lane === null ? [] : ['--lane', lane]);
 
 test.each([
-  { name: 'one lane', lanes: [null] },
-  { name: 'a fleet', lanes: ['orders', 'payments'] },
-])('mixed versions: $name → they lead in turns, and nothing is lost or doubled', ({ lanes }) =>
+  { commit: SECOND, name: 'one lane', lanes: [null], init: [] },
+  { commit: SECOND, name: 'a fleet', lanes: ['orders', 'payments'], init: [] },
+  { commit: THIRD, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
+  { commit: THIRD, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
+])('mixed with $commit: $name → they lead in turns, and nothing is lost or doubled', ({ commit, lanes, init }) =>
   onStage(async (stage) => {
-    const cluster = clusterOn(stage, lanes);
+    const cluster = clusterOn(stage, commit, lanes);
     const { seq } = cluster;
     const named = lanes.filter((lane) => lane !== null);
     // A new cluster would start at a format level that the old release cannot lead.
-    await seq('old', 'cluster', 'init');
+    await seq('old', 'cluster', 'init', ...init);
     if (named.length > 0) await seq('old', 'lane', 'add', named[0]!);
     if (named.length > 0) await seq('new', 'lane', 'add', named[1]!);
     await cluster.start('old');

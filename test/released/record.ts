@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtRelease, FIRST } from '../../scripts/releases.mjs';
+import { APPLICATIONS, writeApplication } from './application.js';
 import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
 import { commandsOf, declaredSurface } from './declared-surface.js';
 import { liveSurface } from './live-surface.js';
@@ -78,6 +79,10 @@ async function writeCluster(stage: Stage, name: (typeof CLUSTERS)[number]): Prom
   const nodes = await Promise.all(stage.servers.map(dumpNode));
   return { home: stage.home, flags, store: dirname(store), lanes, bundle: ndjson(bundle), nodes };
 }
+
+test.each('snapshot' in commandsOf(program) ? APPLICATIONS : [])('data: %s', (name) =>
+  onStage(async (stage) => writeData(commit, name, await writeApplication(stage, program, name !== 'application'))),
+);
 
 test('data: lab', () =>
   onStage(async (stage) => {

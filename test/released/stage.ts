@@ -16,6 +16,9 @@ export interface Receipt {
 /** Limits that a busy machine keeps, so that a slow answer does not change what a command reports. */
 export const PATIENT = ['--node-timeout', '2s', '--timeout', '60s'];
 
+/** A child that was written against release 0.2.0. */
+export const TALLY = join(import.meta.dirname, 'c399fe75', 'tally.mjs');
+
 export class Stage {
   readonly home = newHome();
   private readonly started: SequencerProcess[] = [];

@@ -23,7 +23,7 @@ const SECOND_STANDS = [
 /** Recorded by chance: a finding has a sample, and so labels, only while something is wrong. */
 const BY_CHANCE = [/ metrics \| seq_finding\{/];
 
-const isLive = (subject: string): boolean => /^(one lane|fleet): /.test(subject);
+const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
 
 describe.each([
   { part: 'declared', surfaceOf: declaredSurface, live: false },
