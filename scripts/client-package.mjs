@@ -1,6 +1,6 @@
 // What a program imports from the package: dist/index.js, one file that loads built-in modules of Node alone, and its
 // types in dist/types/. The types are made file by file, from src/index.ts along its imports. So only what the public
-// interface names is in the package.
+// interface names is in the package. The kit, dist/app.js, is made in the same way.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { build } from 'esbuild';
@@ -11,10 +11,15 @@ const src = join(root, 'src');
 
 /** Its own bundle: nothing of it is shared with the commands, so neither makes the other load more. */
 export async function clientBundle(outdir) {
+  await bundle("export * from './index.js'; export * from './client/first-release.js';", join(outdir, 'index.js'));
+  await bundle("export * from './app/index.js';", join(outdir, 'app.js'));
+}
+
+async function bundle(contents, outfile) {
   await build({
     absWorkingDir: root,
-    stdin: { contents: "export * from './index.js'; export * from './client/first-release.js';", resolveDir: src },
-    outfile: join(outdir, 'index.js'),
+    stdin: { contents, resolveDir: src },
+    outfile,
     bundle: true,
     minifySyntax: true,
     minifyWhitespace: true,
@@ -29,7 +34,7 @@ export async function clientBundle(outdir) {
 }
 
 export function clientTypes(outdir) {
-  const todo = [join(src, 'index.ts')];
+  const todo = [join(src, 'index.ts'), join(src, 'app', 'index.ts')];
   for (const file of todo) {
     const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(file, 'utf8'), {
       fileName: file,

@@ -89,6 +89,7 @@ const ARROWS: Record<string, string> = {
     core/read core/submit lab tui`,
   client: 'core/nodes core/submit',
   'index.ts': 'client',
+  app: '',
 };
 
 /** Package → rooms that may import it. */

@@ -1,0 +1,187 @@
+"""Runs a state machine as the child of `seq run --apply`. Copy this file beside your program. It needs Python 3.10.
+
+    from seqapp import serve
+    serve(version="1", initial=lambda lane: {}, apply=lambda state, item, block: ..., query=lambda state, question: ...)
+
+docs/APPLICATIONS.md describes the arguments. They are those of `seqctl/app`, with `wake_at` for `wakeAt`.
+"""
+import base64, hashlib, json, math, os, pathlib, sys, traceback
+from collections import namedtuple
+
+Item = namedtuple("Item", "key bytes text")
+Block = namedtuple("Block", "height timestamp")
+
+# The state itself. What `save` returns has another name, so that a build without `load` declines it.
+STATE_FILE = "state.json"
+# On average, a block pays for hashing at most this much of the state.
+HASHED_PER_BLOCK = 32 * 1024
+NEEDS_APPLY = "the kit applies items and makes no blocks: run it with --apply, on a lane of batches"
+
+_to_seq = os.fdopen(os.dup(1), "w")
+_encode = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
+
+
+def _print_to_stderr():
+    os.dup2(2, 1)
+    sys.stdout.flush()
+    sys.stdout = sys.stderr
+
+
+# A line that the program prints before it calls `serve` would already end it.
+if "SEQUENCER_PROTOCOL" in os.environ:
+    _print_to_stderr()
+
+
+def serve(*, initial, apply, version=None, query=None, save=None, load=None, digest=None, tick=None, wake_at=None):
+    """Serves every lane that `seq` opens, and returns when stdin ends."""
+    _print_to_stderr()
+    if version is not None and (type(version) is not str or len(version.encode()) > 64):
+        raise TypeError("serve() needs a text of up to 64 bytes as version")
+    if save and not load:
+        raise TypeError("serve() needs load beside save")
+    if not save:
+        _require_json(initial(""), "state")  # Otherwise the first snapshot would tell, an hour after the deploy.
+    lanes = {}
+
+    def wish(state):
+        at = wake_at and wake_at(state)
+        return max(0, math.ceil(at)) if at is not None and math.isfinite(at) else None
+
+    def open_lane(lane, snapshot):
+        lanes.pop(lane, None)
+        state = _read_snapshot(snapshot, load) if snapshot else initial(lane)
+        if state is None:
+            return _say("opened", lane=lane, height=0, declined=True)
+        lanes[lane] = (state, _Digests())
+        _say("opened", lane=lane, height=snapshot["height"] if snapshot else 0, wakeAt=wish(state))
+
+    def handle(message, lane, state, digests):
+        kind = message["type"]
+        if kind == "committed" and "items" in message:
+            block = Block(message["height"], message["timestamp"])
+            if tick:
+                tick(state, block)
+            # Each is written at once: a result may be a part of the state, which the next item changes.
+            results = ",".join(_json_of(apply(state, _item_of(item), block)) for item in message["items"])
+            hashed = digest(state) if digest else digests.at(block.height, state)
+            _say("ack", f',"results":[{results}]', lane=lane, state=hashed, wakeAt=wish(state))
+        elif kind == "query":
+            _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
+        elif kind == "snapshot":
+            _write_snapshot(message["path"], state, save)
+            _say("snapshotted", lane=lane)
+        elif kind == "close":
+            del lanes[lane]
+        elif kind in ("committed", "produce"):
+            raise RuntimeError(NEEDS_APPLY)
+
+    features = {"snapshot": True, "query": query, "empty-blocks": tick or wake_at}
+    _say("hello", protocol=2, features=[name for name, has in features.items() if has], version=version)
+    for message in map(json.loads, sys.stdin.buffer):
+        lane = message["lane"]
+        try:
+            if message["type"] == "open":
+                open_lane(lane, message.get("snapshot"))
+            elif lane in lanes:
+                handle(message, lane, *lanes[lane])
+        except Exception as error:
+            # The state may be half changed, so this lane is given up. The other lanes go on.
+            traceback.print_exc()
+            lanes.pop(lane, None)
+            _say("failed", lane=lane, reason=repr(error))
+
+
+def _say(kind, last="", **fields):
+    """The large field comes last, so that `seq` can use the start of a line that is too long."""
+    head = _encode({"type": kind, **{name: value for name, value in fields.items() if value is not None}})
+    print(head[:-1] + last + "}", file=_to_seq, flush=True)
+
+
+def _item_of(item):
+    data = base64.b64decode(item["data"])
+    return Item(item.get("key"), data, data.decode(errors="replace"))
+
+
+def _json_of(value):
+    try:
+        return _encode(value)
+    except (TypeError, ValueError, RecursionError):
+        traceback.print_exc()
+        return '{"error":"the value is not JSON"}'
+
+
+def _answer(query, state, question):
+    """Anybody may ask anything, and a query changes nothing. So its error does not cost the lane its leader."""
+    try:
+        return _json_of(query(state, question))
+    except Exception as error:
+        traceback.print_exc()
+        return _encode({"error": repr(error)})
+
+
+def _write_snapshot(folder, state, save):
+    saved = save(state) if save else state
+    if save and isinstance(saved, bytes):
+        pathlib.Path(folder, "saved.bin").write_bytes(saved)
+    else:
+        _require_json(saved, "save(state)" if save else "state")
+        pathlib.Path(folder, "saved.json" if save else STATE_FILE).write_text(_encode(saved))
+
+
+def _read_snapshot(snapshot, load):
+    try:
+        (file,) = pathlib.Path(snapshot["path"]).iterdir()
+        if file.name != STATE_FILE and not load:
+            raise ValueError(f"its file {file.name} needs a function load")
+        saved = json.loads(file.read_bytes()) if file.suffix == ".json" else file.read_bytes()
+        state = load(saved, snapshot.get("version")) if load else saved
+        if state is None:
+            raise ValueError("it gives no state")
+        return state
+    except Exception as error:
+        print(f"the snapshot at block {snapshot['height']} is declined: {error!r}")
+        return None
+
+
+def _require_json(value, name):
+    """JSON turns a tuple into a list, a Counter into a dict and the key 1 into "1" without a word."""
+    if fault := _fault_in(value):
+        raise TypeError(f"{name}{fault}, which JSON cannot hold: let save and load convert it")
+
+
+def _fault_in(value):
+    if type(value) is float:
+        return None if math.isfinite(value) else f" is {value}"
+    if type(value) not in (dict, list):
+        return None if value is None or type(value) in (str, int, bool) else f" is of class {type(value).__name__}"
+    for key, part in value.items() if type(value) is dict else enumerate(value):
+        if type(value) is dict and type(key) is not str:
+            return f" has the key {key!r}"
+        if fault := _fault_in(part):
+            return f"[{json.dumps(key)}]{fault}"
+
+
+class _Digests:
+    """A large state is hashed only at heights that are a multiple of a power of two, so replicas meet at the same ones.
+
+    History keeps these digests, so their form can never change."""
+
+    every_blocks = 1
+
+    def at(self, height, state):
+        if height % self.every_blocks:
+            return None
+        try:
+            text = json.dumps(state, sort_keys=True, default=_plain)
+        except (TypeError, ValueError, RecursionError) as error:
+            print(f"warning: this state needs a function digest, and goes without digests: {error!r}")
+            self.every_blocks = math.inf
+            return None
+        self.every_blocks = 1 << ((len(text) - 1) // HASHED_PER_BLOCK).bit_length()
+        return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
+def _plain(value):
+    if isinstance(value, (set, frozenset)):
+        return sorted(value)
+    return value.hex() if isinstance(value, (bytes, bytearray)) else vars(value)

@@ -1,0 +1,65 @@
+// `seqctl/app`: runs a state machine as the child of `seq run --apply` (docs/APPLICATIONS.md). This file checks the
+// application and owns the pipes. It loads only modules of Node.
+import { Lanes, type Message } from './lanes.js';
+import { requireJson } from './state.js';
+import { tell } from './stderr.js';
+import type { Application } from './types.js';
+
+export type { Application, Block, Item } from './types.js';
+
+const FUNCTIONS = ['initial', 'apply', 'query', 'save', 'load', 'digest', 'tick', 'wakeAt'] as const;
+const MOST_VERSION_BYTES = 64;
+
+const writeToSeq = process.stdout.write.bind(process.stdout);
+// A line that the program prints before it calls `serve` would already end it.
+if (process.env['SEQUENCER_PROTOCOL'] !== undefined) printToStderr();
+
+/** Serves every lane that `seq` opens, and ends the process when stdin ends. Throws a TypeError for a wrong `app`. */
+export function serve<State extends object, Saved = State>(app: Application<State, Saved>): void {
+  printToStderr();
+  check(app);
+  const features = ['snapshot'];
+  if (app.query) features.push('query');
+  if (app.tick || app.wakeAt) features.push('empty-blocks');
+  writeToSeq(`${JSON.stringify({ type: 'hello', protocol: 2, features, version: app.version })}\n`);
+  void converse(new Lanes(app));
+}
+
+async function converse(lanes: Lanes): Promise<void> {
+  let start = '';
+  // Not node:readline: it also ends a line at U+2028, which a key or a query may hold.
+  for await (const chunk of process.stdin.setEncoding('utf8') as AsyncIterable<string>) {
+    const lines = chunk.split('\n');
+    lines[0] = start + lines[0];
+    start = lines.pop()!;
+    for (const line of lines) {
+      const reply = await lanes.replyTo(JSON.parse(line) as Message);
+      if (reply !== undefined) writeToSeq(`${reply}\n`);
+    }
+  }
+  // eslint-disable-next-line no-restricted-properties -- the output is written, and the program may hold a timer
+  writeToSeq('', () => process.exit(0));
+}
+
+function printToStderr(): void {
+  process.stdout.write = process.stderr.write.bind(process.stderr);
+}
+
+function check(app: Application<object, unknown>): void {
+  const known: string[] = ['version', ...FUNCTIONS];
+  for (const name of Object.keys(app))
+    if (!known.includes(name)) tell(`warning: serve() ignores "${name}"; it knows ${known.join(', ')}`);
+  for (const name of FUNCTIONS) {
+    const isNeeded = name === 'initial' || name === 'apply' || (name === 'load' && app.save !== undefined);
+    if (typeof app[name] !== 'function' && (isNeeded || app[name] !== undefined))
+      throw new TypeError(`serve() needs a function as "${name}"`);
+  }
+  const { version = '' } = app;
+  if (typeof version !== 'string' || Buffer.byteLength(version) > MOST_VERSION_BYTES)
+    throw new TypeError(`serve() needs a text of up to ${MOST_VERSION_BYTES} bytes as "version"`);
+  const state: unknown = app.initial('');
+  if (typeof state !== 'object' || state === null)
+    throw new TypeError('"initial" must return an object, because "apply" changes the state in place');
+  // Otherwise the first snapshot would tell, an hour after the deploy.
+  if (!app.save) requireJson(state, 'state');
+}

@@ -1,0 +1,127 @@
+// The child's side of exec protocol 2 (docs/EXEC.md): one state for each lane, and the reply to each message. An error
+// of the application may have left a state half changed, so that lane is given up. The other lanes go on.
+import { Digests, readSnapshot, writeSnapshot } from './state.js';
+import { tell } from './stderr.js';
+import type { Application, Block } from './types.js';
+
+interface Open {
+  type: 'open';
+  snapshot?: { height: number; path: string; version?: string };
+}
+
+interface Committed extends Block {
+  type: 'committed';
+  items?: { key?: string; data: string }[];
+}
+
+export type Message = { lane: string } & (
+  | Open
+  | Committed
+  | { type: 'query'; id: number; query: unknown }
+  | { type: 'snapshot'; path: string }
+  | { type: 'produce' | 'close' }
+);
+
+interface Lane {
+  state: object;
+  digests: Digests;
+}
+
+const NEEDS_APPLY = 'the kit applies items and makes no blocks: run it with --apply, on a lane of batches';
+/** The same words on every Node version, because results are compared with history. */
+const NOT_JSON = '{"error":"the value is not JSON"}';
+
+export class Lanes {
+  private readonly lanes = new Map<string, Lane>();
+
+  constructor(private readonly app: Application<object, unknown>) {}
+
+  /** One line, or undefined where no reply is owed. */
+  async replyTo(message: Message): Promise<string | undefined> {
+    try {
+      return await this.handle(message);
+    } catch (error) {
+      tell(error);
+      this.lanes.delete(message.lane);
+      return JSON.stringify({ type: 'failed', lane: message.lane, reason: String(error) });
+    }
+  }
+
+  private async handle(message: Message): Promise<string | undefined> {
+    const { lane: name } = message;
+    if (message.type === 'open') return this.open(name, message);
+    const lane = this.lanes.get(name);
+    // Messages that were under way when the lane failed.
+    if (lane === undefined) return undefined;
+    switch (message.type) {
+      case 'committed':
+        return this.apply(name, lane, message);
+      case 'query':
+        return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
+      case 'snapshot':
+        await writeSnapshot(this.app, lane.state, message.path);
+        return JSON.stringify({ type: 'snapshotted', lane: name });
+      case 'produce':
+        throw new Error(NEEDS_APPLY);
+      case 'close':
+        this.lanes.delete(name);
+    }
+    return undefined;
+  }
+
+  private async open(lane: string, { snapshot }: Open): Promise<string> {
+    const { app } = this;
+    this.lanes.delete(lane);
+    const state = snapshot ? await readSnapshot(app, lane, snapshot) : app.initial(lane);
+    if (state === undefined) return JSON.stringify({ type: 'opened', lane, height: 0, declined: true });
+    this.lanes.set(lane, { state, digests: new Digests() });
+    return JSON.stringify({ type: 'opened', lane, height: snapshot?.height ?? 0, wakeAt: this.wakeAt(state) });
+  }
+
+  private async apply(lane: string, { state, digests }: Lane, message: Committed): Promise<string> {
+    const { app } = this;
+    const { height, timestamp, items } = message;
+    if (items === undefined) throw new Error(NEEDS_APPLY);
+    const block = { height, timestamp };
+    if (app.tick) await app.tick(state, block);
+    const results: string[] = [];
+    for (const { key, data } of items) {
+      const bytes = Buffer.from(data, 'base64');
+      const result = app.apply(state, { key, bytes, text: bytes.toString() }, block);
+      // Written at once: a result may be a part of the state, which the next item changes.
+      results.push(jsonOf(result instanceof Promise ? await result : result));
+    }
+    const digest = app.digest ? app.digest(state) : digests.at(height, state);
+    return lineOf({ type: 'ack', lane, state: digest, wakeAt: this.wakeAt(state) }, 'results', `[${results.join()}]`);
+  }
+
+  /** Anybody may ask anything, and a query changes nothing. So its error does not cost the lane its leader. */
+  private async answer({ state }: Lane, question: unknown): Promise<string> {
+    try {
+      return jsonOf(await this.app.query?.(state, question));
+    } catch (error) {
+      tell(error);
+      return JSON.stringify({ error: String(error) });
+    }
+  }
+
+  /** `Math.min()` of no timers is Infinity, which means no wish, too. */
+  private wakeAt(state: object): number | undefined {
+    const at = this.app.wakeAt?.(state);
+    return Number.isFinite(at) ? Math.max(0, Math.ceil(at!)) : undefined;
+  }
+}
+
+/** The large field comes last, so that `seq` can use the start of a line that is too long. */
+function lineOf(fields: object, name: 'results' | 'answer', json: string): string {
+  return `${JSON.stringify(fields).slice(0, -1)},"${name}":${json}}`;
+}
+
+function jsonOf(value: unknown): string {
+  try {
+    return JSON.stringify(value) ?? 'null';
+  } catch (error) {
+    tell(error);
+    return NOT_JSON;
+  }
+}

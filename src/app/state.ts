@@ -1,0 +1,108 @@
+// Snapshots and digests of an application's state. A snapshot is written only if it would load as the same state: JSON
+// turns a Map into {} and NaN into null without a word.
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { tell } from './stderr.js';
+import type { Application } from './types.js';
+
+type App = Application<object, unknown>;
+
+/** The state itself. What `save` returns has another name, so that a build without `load` declines it. */
+const STATE_FILE = 'state.json';
+/** On average, a block pays for hashing at most this much of the state. */
+const HASHED_PER_BLOCK = 32 * 1024;
+
+export async function writeSnapshot(app: App, state: object, folder: string): Promise<void> {
+  const saved = app.save ? await app.save(state) : state;
+  if (app.save && saved instanceof Uint8Array) return writeFileSync(join(folder, 'saved.bin'), saved);
+  requireJson(saved, app.save ? 'save(state)' : 'state');
+  writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
+}
+
+/** Undefined: the snapshot is declined, and stderr says why. */
+export async function readSnapshot(
+  app: App,
+  lane: string,
+  { height, path, version }: { height: number; path: string; version?: string },
+): Promise<object | undefined> {
+  try {
+    const [file, ...others] = readdirSync(path);
+    if (file === undefined || others.length > 0) throw new Error('it is not one file');
+    if (file !== STATE_FILE && !app.load) throw new Error(`its file ${file} needs a function "load"`);
+    const bytes = readFileSync(join(path, file));
+    const saved: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
+    const state = app.load ? await app.load(saved, version) : withPrototypesOf(app.initial(lane), saved);
+    if (!isObject(state)) throw new Error('it gives no state');
+    return state;
+  } catch (error) {
+    tell(`the snapshot at block ${height} is declined: ${String(error)}`);
+    return undefined;
+  }
+}
+
+/** A table that began as `Object.create(null)` must not gain the key "constructor" by a snapshot. */
+function withPrototypesOf(initial: unknown, loaded: unknown): unknown {
+  if (!isObject(initial) || !isObject(loaded)) return loaded;
+  if (Object.getPrototypeOf(initial) === null) Object.setPrototypeOf(loaded, null);
+  for (const key of Object.keys(initial)) withPrototypesOf(initial[key], loaded[key]);
+  return loaded;
+}
+
+/** Throws a TypeError that names the first part that JSON would change. */
+export function requireJson(value: unknown, name: string): void {
+  const fault = faultIn(value);
+  if (fault !== undefined)
+    throw new TypeError(`${name}${fault}, which JSON cannot hold: let "save" and "load" convert it`);
+}
+
+function faultIn(value: unknown): string | undefined {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : ` is ${value}`;
+  if (!isObject(value)) return ` is of type ${typeof value}`;
+  if (!Array.isArray(value) && !isPlain(value)) return ` is of class ${value.constructor?.name}`;
+  const parts = Array.isArray(value) ? value.entries() : Object.entries(value).filter(([, part]) => part !== undefined);
+  for (const [key, part] of parts) {
+    const fault = faultIn(part);
+    if (fault !== undefined) return `[${JSON.stringify(key)}]${fault}`;
+  }
+  return undefined;
+}
+
+/**
+ * The digests of one lane, for an application without `digest`. A large state is hashed only at heights that are a
+ * multiple of a power of two. So replicas meet at the same heights, wherever each of them began.
+ */
+export class Digests {
+  private everyBlocks = 1;
+
+  at(height: number, state: object): string | undefined {
+    if (height % this.everyBlocks !== 0) return undefined;
+    try {
+      const text = JSON.stringify(state, canonical);
+      this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(text.length / HASHED_PER_BLOCK)));
+      return createHash('sha256').update(text).digest('hex').slice(0, 32);
+    } catch (error) {
+      tell(`warning: this state needs a function "digest", and goes without digests: ${String(error)}`);
+      this.everyBlocks = Infinity;
+      return undefined;
+    }
+  }
+}
+
+/** History keeps these digests, so this form can never change. The order of an object's keys does not count. */
+function canonical(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (!isObject(value) || Array.isArray(value)) return value;
+  if (value instanceof Map || value instanceof Set) return [...value];
+  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null;
+}
+
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || prototype === Object.prototype;
+}

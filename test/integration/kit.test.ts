@@ -1,0 +1,236 @@
+// The two kits, `seqctl/app` and examples/seqapp.py, as processes that are spoken to as `seq` does. One table holds
+// both to the same behaviour.
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { kitProgram, PYTHON } from '../support/kit.js';
+import { newHome, root } from '../support/spawn-seq.js';
+
+interface Said {
+  code: number | null;
+  replies: Record<string, any>[];
+  stderr: string;
+}
+
+async function talk([command, ...args]: string[], messages: object[]): Promise<Said> {
+  const env = { ...process.env, SEQUENCER_PROTOCOL: '2', PYTHONDONTWRITEBYTECODE: '1' };
+  const child = spawn(command!, args, { env });
+  const text = { stdout: '', stderr: '' };
+  for (const name of ['stdout', 'stderr'] as const)
+    child[name].setEncoding('utf8').on('data', (chunk: string) => (text[name] += chunk));
+  child.stdin.on('error', () => {});
+  child.stdin.end(messages.map((message) => `${JSON.stringify({ lane: '', ...message })}\n`).join(''));
+  const [code] = await once(child, 'close');
+  const lines = text.stdout.split('\n').slice(0, -1);
+  return { code, replies: lines.map((line) => JSON.parse(line)), stderr: text.stderr };
+}
+
+const open = (snapshot?: object, lane = '') => ({ type: 'open', lane, snapshot });
+const ask = (query: unknown, lane = '') => ({ type: 'query', lane, id: 1, query });
+const block = (height: number, texts: string[], lane = '') => ({
+  type: 'committed',
+  lane,
+  height,
+  timestamp: height * 1000,
+  items: texts.map((text) => ({ key: text, data: Buffer.from(text).toString('base64') })),
+});
+
+/** A list of words. `OPTIONS` stands for further arguments of `serve`. */
+const KITS = [
+  {
+    name: 'seqctl/app',
+    language: 'js' as const,
+    source: `console.log('before');
+      const odd = { boom: () => { throw new Error('boom'); }, big: () => 1n, map: (state) => void (state.odd = new Map()) };
+      serve({ version: '1', initial: () => ({ words: [] }), query: (state, at) => state.words[at].toString(),
+        apply(state, item) {
+          process.stdout.write('during\\n');
+          if (odd[item.text]) return odd[item.text](state);
+          state.words.push(item.text);
+          return item.text.length > 99 ? null : state.words;
+        }, OPTIONS });`,
+    saves: `save: ({ words }) => words.join(), load: (saved, version) => (version === '1' ? { words: saved.split(',') } : undefined)`,
+    bytes: `save: ({ words }) => Buffer.from(words.join()), load: (saved) => ({ words: String(saved).split(',') })`,
+    timers: `tick: (state, block) => state.words.push(block.timestamp), wakeAt: ({ words }) => (words.length > 1 ? Infinity : 7.5)`,
+    notJson: 'serve({ initial: () => ({ all: new Set() }), apply() {} })',
+    misspelt: 'querry() {}',
+  },
+  {
+    name: 'seqapp.py',
+    language: 'py' as const,
+    source: `print("before")
+def apply(state, item, block):
+    print("during")
+    if item.text == "boom": raise ValueError("boom")
+    if item.text == "big": return float("nan")
+    if item.text == "map": return state.update(odd={1: 2})
+    state["words"].append(item.text)
+    return None if len(item.text) > 99 else state["words"]
+serve(version="1", initial=lambda lane: {"words": []}, apply=apply, query=lambda state, at: state["words"][at], OPTIONS)`,
+    saves: `save=lambda s: ",".join(s["words"]), load=lambda saved, version: {"words": saved.split(",")} if version == "1" else None`,
+    bytes: `save=lambda s: ",".join(s["words"]).encode(), load=lambda saved, _: {"words": saved.decode().split(",")}`,
+    timers: `tick=lambda s, block: s["words"].append(block.timestamp), wake_at=lambda s: None if len(s["words"]) > 1 else 7.5`,
+    notJson: 'serve(initial=lambda lane: {"all": set()}, apply=print)',
+    misspelt: 'querry=print',
+  },
+];
+
+for (const kit of KITS)
+  describe.skipIf(kit.language === 'py' && !PYTHON)(`kit ${kit.name}`, () => {
+    const run = (messages: object[], options = '') =>
+      talk(kitProgram(kit.language, kit.source.replace('OPTIONS', options)), messages);
+
+    async function snapshotOf(options: string) {
+      const path = newHome();
+      const { replies } = await run([open(), block(1, ['a']), { type: 'snapshot', path }, block(2, ['b'])], options);
+      return { snapshot: { height: 1, path, version: '1' }, next: replies.at(-1) };
+    }
+
+    test('items and a query → each result as it was then, and what the program prints is on stderr', async () => {
+      const { code, replies, stderr } = await run([open(), block(1, ['a', 'é\u2028']), ask(1)]);
+      expect(replies).toEqual([
+        { type: 'hello', protocol: 2, features: ['snapshot', 'query'], version: '1' },
+        { type: 'opened', lane: '', height: 0 },
+        { type: 'ack', lane: '', state: expect.any(String), results: [['a'], ['a', 'é\u2028']] },
+        { type: 'answer', lane: '', id: 1, answer: 'é\u2028' },
+      ]);
+      expect([code, stderr]).toEqual([0, 'before\nduring\nduring\n']);
+    });
+
+    test('an item throws → its lane fails and opens anew, and the other lane goes on', async () => {
+      const { replies } = await run([
+        open(undefined, 'x'),
+        open(undefined, 'y'),
+        block(1, ['a', 'boom'], 'x'),
+        block(2, ['late'], 'x'),
+        block(1, ['b'], 'y'),
+        open(undefined, 'x'),
+        block(1, ['c'], 'x'),
+      ]);
+      expect(replies.slice(3)).toMatchObject([
+        { type: 'failed', lane: 'x', reason: expect.stringContaining('boom') },
+        { lane: 'y', results: [['b']] },
+        { type: 'opened', lane: 'x' },
+        { lane: 'x', results: [['c']] },
+      ]);
+    });
+
+    test('a query throws, a result is not JSON → an error in its place, and the lane goes on', async () => {
+      const { replies } = await run([open(), ask(5), block(1, ['big', 'a'])]);
+      expect(replies.slice(2)).toMatchObject([
+        { answer: { error: expect.any(String) } },
+        { results: [{ error: 'the value is not JSON' }, ['a']] },
+      ]);
+    });
+
+    test('a snapshot of the state, of save, of bytes → the same next block, with one digest in all', async () => {
+      const { next: expected } = await snapshotOf('');
+      for (const options of ['', kit.saves, kit.bytes]) {
+        const { snapshot } = await snapshotOf(options);
+        const { replies } = await run([open(snapshot), block(2, ['b'])], options);
+        expect(replies.slice(1)).toEqual([{ type: 'opened', lane: '', height: 1 }, expected]);
+      }
+    });
+
+    test('a snapshot that this build cannot use → declined, and the next open works', async () => {
+      const { snapshot } = await snapshotOf(kit.saves);
+      const garbage = newHome();
+      writeFileSync(join(garbage, 'state.json'), '{');
+      const cases: [object, string][] = [
+        [snapshot, ''],
+        [{ ...snapshot, version: '2' }, kit.saves],
+        [{ ...snapshot, path: garbage }, ''],
+      ];
+      for (const [offered, options] of cases) {
+        const { replies, stderr } = await run([open(offered), open(), block(1, ['a'])], options);
+        expect(replies.slice(1)).toMatchObject([{ height: 0, declined: true }, { height: 0 }, { results: [['a']] }]);
+        expect(stderr).toContain('the snapshot at block 1 is declined');
+      }
+    });
+
+    test('a state that JSON would change → no start, or no snapshot, and the part is named', async () => {
+      const atStart = await talk(kitProgram(kit.language, kit.notJson), []);
+      expect(atStart).toMatchObject({ code: 1, replies: [], stderr: expect.stringContaining('state["all"] is of') });
+      const path = newHome();
+      const { replies } = await run([open(), block(1, ['map']), { type: 'snapshot', path }]);
+      expect(replies.slice(2)).toMatchObject([
+        { type: 'ack' },
+        { type: 'failed', reason: expect.stringContaining('state["odd"]') },
+      ]);
+      expect(readdirSync(path)).toEqual([]);
+    });
+
+    test('a state of 100 kB → a digest at every fourth height', async () => {
+      const later = [2, 3, 4, 5, 6, 7, 8].map((height) => block(height, ['y'.repeat(100)]));
+      const { replies } = await run([open(), block(1, ['x'.repeat(100_000)]), ...later]);
+      expect(replies.slice(2).flatMap(({ state }, at) => (state ? at + 1 : []))).toEqual([1, 4, 8]);
+    });
+
+    test('timers → empty blocks are asked for, tick comes before the items, and wakeAt is passed on', async () => {
+      const { replies } = await run([open(), block(1, []), block(2, ['a'])], kit.timers);
+      expect(replies[0]!['features']).toContain('empty-blocks');
+      expect(replies.map(({ wakeAt }) => wakeAt)).toEqual([undefined, 8, 8, undefined]);
+      expect(replies[3]!['results']).toEqual([[1000, 2000, 'a']]);
+    });
+
+    test('a misspelt option, a lane of --producer exec → each is named', async () => {
+      expect((await run([], kit.misspelt)).stderr).toContain('querry');
+      const { replies } = await run([open(), { type: 'produce', height: 1, items: [] }]);
+      expect(replies[2]).toMatchObject({ type: 'failed', reason: expect.stringContaining('--apply') });
+    });
+
+    test('the digest of a known state → never changes, because history keeps it', async () => {
+      const { next } = await snapshotOf('');
+      expect(next!['state']).toBe(
+        { js: 'f750efee86f2f96f54343b8db2de65a6', py: '0474b984b3a8389348bfbdc21ea50ef2' }[kit.language],
+      );
+    });
+  });
+
+test('kit seqctl/app: a table without a prototype → has none after a snapshot', async () => {
+  const program = kitProgram(
+    'js',
+    `serve({ initial: () => ({ table: Object.create(null) }), apply: async ({ table }, { text }) => text in table })`,
+  );
+  const path = newHome();
+  await talk(program, [open(), { type: 'snapshot', path }]);
+  const { replies } = await talk(program, [open({ height: 1, path }), block(2, ['constructor'])]);
+  expect(replies[2]).toMatchObject({ results: [false] });
+});
+
+test.skipIf(!PYTHON)('examples/orderbook.py: a snapshot of release 0.2.0 → loads, with that digest', async () => {
+  const path = newHome();
+  writeFileSync(join(path, 'book.json'), '{"orders": 1, "buy": [{"id": 1, "price": 9, "size": 2}], "sell": []}');
+  const program = ['python3', join(root, 'examples/orderbook.py')];
+  const { replies } = await talk(program, [open({ height: 1, path }), block(2, ['no order'])]);
+  expect(replies.slice(1)).toMatchObject([
+    { height: 1 },
+    { state: '056a4ee8a77b425af4968be862ae0fe25fe20a8e915d635deb96b95606b31d6a' },
+  ]);
+});
+
+test('kit seqctl/app: a project without @types/node → its types check, and wrong programs do not', () => {
+  const [, file] = kitProgram(
+    'ts',
+    `serve({
+      version: '1',
+      initial: () => ({ total: 0 }),
+      apply: (state, item, block) => (state.total += Number(item.text) + item.bytes.length + block.height),
+      query: (state, question) => state.total + question.more,
+    });
+    serve({ initial: () => new Map<string, number>(), apply() {}, save: (all) => [...all], load: (saved) => new Map(saved) });
+    // @ts-expect-error the state has no such field
+    serve({ initial: () => ({ total: 0 }), apply: (state) => state.sum });
+    // @ts-expect-error there is no such option
+    serve({ initial: () => ({}), apply() {}, querry() {} });`,
+  );
+  const options = '--strict --noEmit --module node16 --lib es2022'.split(' ');
+  const tsc = join(root, 'node_modules/typescript/bin/tsc');
+  const { stdout, status } = spawnSync(process.execPath, [tsc, ...options, file!], {
+    cwd: newHome(),
+    encoding: 'utf8',
+  });
+  expect([stdout, status]).toEqual(['', 0]);
+});
