@@ -37,6 +37,11 @@ export default class HeartbeatReporter {
     write({ is: 'end', file: fileOf(module), why: messagesOf([...errors, ...suites]) });
   }
   onTestRunEnd(_, errors) {
-    write({ is: 'done', why: messagesOf(errors) });
+    // An error that nothing handled fails the file in which it was seen, although all its tests may have passed.
+    for (const error of errors) {
+      const file = error.VITEST_TEST_PATH && relative(root, error.VITEST_TEST_PATH);
+      write({ is: 'failed', file, why: `unhandled: ${messagesOf([error])}` });
+    }
+    write({ is: 'done' });
   }
 }

@@ -5,8 +5,8 @@
 //   node scripts/test.mjs --all           both, the short part first
 //   … --ci                                without test/long
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
-// and the test that hung is named. A file with a failed test is run once more. If the test then passes, it is counted
-// and named as flaky.
+// and the test that hung is named. In a suite with servers or programs a file with a failed test is run once more
+// (second-attempt.mjs), and the lines above the total name it.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
 import { newRunFolder, removeRunFolder } from './run-folder.mjs';
+import { afterBoth, filesToRepeat, label } from './second-attempt.mjs';
 import { DEEPER, isLong, suites } from './suites.mjs';
 
 const STILL_MINUTES = 8;
@@ -118,14 +119,15 @@ async function runTests(suite, files, workers) {
   end(child, 'SIGKILL');
   const lines = readLines(report);
   removeRunFolder(folder);
+  /** @type {import('./second-attempt.mjs').Failure[]} */
   const failed = lines
-    .filter(({ is, why }) => is === 'failed' || (is === 'end' && why) || (is === 'done' && why))
+    .filter(({ is, why }) => is === 'failed' || (is === 'end' && why))
     .map(({ file, name, why }) => ({ file, name, why }));
   const tail = () => (output.trim() ? `its last output:\n${output.trim().slice(-2000)}` : 'it wrote nothing');
   if (hung) {
     const open = unfinished(lines);
     const why = `stood still: no test started or ended for ${still} minutes; ${tail()}`;
-    failed.push(...(open.length > 0 ? open : [{}]).map(({ file, name }) => ({ file, name, why })));
+    failed.push(...(open.length > 0 ? open : [{}]).map(({ file, name }) => ({ file, name, why, hung })));
   } else if (code !== 0 && failed.length === 0) {
     failed.push({ file: undefined, name: undefined, why: `the runner ended with ${code}; ${tail()}` });
   } else if (code === 0 && lines.at(-1)?.is !== 'done') {
@@ -154,7 +156,6 @@ function unfinished(lines) {
 }
 
 const firstLines = (text) => text.split('\n').slice(0, 12).join('\n');
-const label = ({ file, name }) => [file, name].filter(Boolean).join(' > ') || 'the run';
 const exactly = (name) => `^${name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}$`;
 const inShell = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 const howToRun = ({ file, name }) =>
@@ -163,35 +164,23 @@ const show = (heading, failure) =>
   [`${heading} ${label(failure)}`, firstLines(failure.why), howToRun(failure)].filter(Boolean).forEach(say);
 
 const totals = { passed: 0, failed: 0 };
-const flaky = [];
+const secondAttempts = [];
 
-/** When more files fail, something is broken. A second attempt of all of them would only take time. */
-const MOST_REPEATED = 5;
-
-/**
- * Runs the files with a failure once more, whole: a test may need the ones before it. A test counts as failed when it
- * passed in neither attempt.
- */
 async function secondAttempt(suite, files, first) {
-  const again = [...new Set(first.failed.flatMap(({ file }) => (file ? [file] : files)))];
-  const named = first.failed.every(({ file }) => file);
-  if ((named && again.length > MOST_REPEATED) || first.failed.some(({ why }) => /stood still/.test(why))) return first;
+  const again = filesToRepeat(suite, files, first.failed);
+  if (again.length === 0) return first;
   for (const failure of first.failed) show('first attempt:', failure);
-  const second = await runTests(suite, again, 1);
-  const before = new Set(first.passed);
-  const passed = [...first.passed, ...second.passed.filter((test) => !before.has(test))];
-  // Rows of a table may share their name, so a name that failed twice has failed, whatever else passed under it.
-  const failedBefore = new Set(first.failed.map(label));
-  const failed = second.failed.filter((one) => failedBefore.has(label(one)) || !before.has(label(one)));
-  if (failed.length === 0) flaky.push(...failedBefore, ...second.failed.map(label));
-  return { passed, failed };
+  const both = afterBoth(first, await runTests(suite, again, 1));
+  secondAttempts.push(...both.notes);
+  return both;
 }
 
 async function runPart(suite, files, workers) {
   const from = performance.now();
   const first = await runTests(suite, files, workers);
-  const result = first.failed.length === 0 ? first : await secondAttempt(suite, files, first);
-  const [passed, failed] = [result.passed.length, result.failed];
+  const result = await secondAttempt(suite, files, first);
+  const passed = result.passed.length;
+  const { failed } = result;
   if (passed + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
   for (const failure of failed) show('FAILED', failure);
@@ -256,5 +245,5 @@ if (onlyLong || all) {
 }
 if (totals.passed + totals.failed === 0) totals.failed = 1;
 process.exitCode = totals.failed === 0 ? 0 : 1;
-if (flaky.length > 0) say(`flaky: ${flaky.length} (passed at the second attempt): ${flaky.join('; ')}`);
+secondAttempts.forEach(say);
 say(`${totals.passed} passed, ${totals.failed} failed`);
