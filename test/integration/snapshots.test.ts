@@ -1,5 +1,5 @@
 // Snapshots and divergence with real servers, sequencers and children (docs/EXEC.md).
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
@@ -108,6 +108,21 @@ test('snapshots: a producing child that writes for longer than the lease → it 
   expect(await replicas.state(a)).toMatchObject({ items: items + 1, openedAt: 0 });
   // Whether the term misses the child's answer or its own lease first depends on where the snapshot strikes.
   expect(a.log.join('\n')).toMatch(/leader → follower.*"taken".*promoting → leader/s);
+});
+
+test('snapshots: a block is due while the child writes one → the log names the snapshot as why the term ended', async () => {
+  const replicas = await Replicas.make(['--producer', 'exec'], ['--producer', 'exec']);
+  const gate = replicas.store('gate');
+  const a = await replicas.start('a', [], ['--snapshot-gate', gate]);
+  await replicas.submit(a, 'before');
+  const taken = ask('snapshot', '--http', a.url);
+  await until('the child to begin', async () => existsSync(gate) || undefined);
+  const meanwhile = replicas.submit(a, 'meanwhile');
+  await expect.poll(() => a.log.join('\n')).toContain('the producer is busy with a snapshot');
+  rmSync(gate);
+  expect((await taken).data.verdict).toBe('OK');
+  await meanwhile;
+  expect(await replicas.state(a)).toMatchObject({ items: 2, openedAt: 0 });
 });
 
 test('divergence: an outvoted replica is named, refuses, stays out after a restart, and is back once it is fixed', async () => {

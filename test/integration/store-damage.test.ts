@@ -23,7 +23,7 @@ afterAll(async () => lab?.close());
 
 interface Answer {
   status: number;
-  body: { height: number; data: string; error?: { code: string; message: string } };
+  body: { height: number; epoch: number; data: string; error?: { code: string; message: string } };
 }
 async function block(name: string, height: number): Promise<Answer> {
   const { status, body } = await lab.http(name, 'GET', `/v1/blocks/${height}`, {});
@@ -57,6 +57,7 @@ test('store damaged: below the nodes’ range → refused by name and told, unti
   const trimmed = await sequence('an item that the nodes will trim');
   await lab.waitForHeight('seq-a', trimmed + RETAINED + 5);
   await lab.waitForHeight('seq-b', trimmed + RETAINED + 5);
+  const whole = await block('seq-a', trimmed);
   for (const name of ['seq-b', 'seq-a']) await lab.kill(name);
   flipBit('seq-a', 'an item that the nodes will trim');
   await lab.startProcess('seq-a');
@@ -76,8 +77,9 @@ test('store damaged: below the nodes’ range → refused by name and told, unti
   await lab.waitFor('the block to be repaired', 30_000, () => Promise.resolve(stored('seq-a', 'repaired', trimmed)[0]));
   const repaired = await block('seq-a', trimmed);
   expect(repaired.status).toBe(200);
-  // A follower that proved the block by its successor does not know its epoch.
-  expect(repaired.body).toEqual({ ...(await block('seq-b', trimmed)).body, epoch: expect.any(Number) });
+  // The epoch is the one that this store had. The peer's may differ: it may have proved the block by its successor.
+  expect(repaired.body).toEqual(whole.body);
+  expect(repaired.body).toEqual({ ...(await block('seq-b', trimmed)).body, epoch: whole.body.epoch });
   await lab.waitFor('status to be quiet again', 10_000, async () =>
     (await findings()).length === 0 ? true : undefined,
   );

@@ -8,7 +8,13 @@ import { parseArgs } from 'node:util';
 
 const text = { type: 'string' };
 const { values: flags } = parseArgs({
-  options: { fixed: text, 'ballast-bytes': text, 'snapshot-ms': text, link: { type: 'boolean' } },
+  options: {
+    fixed: text,
+    'ballast-bytes': text,
+    'snapshot-ms': text,
+    'snapshot-gate': text,
+    link: { type: 'boolean' },
+  },
 });
 const say = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 const lanes = new Map();
@@ -46,6 +52,10 @@ function snapshot({ lane, path }) {
   if (flags.link) symlinkSync('ballast', join(path, 'link'));
   // As a child does that writes a large state without a thread for it.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(flags['snapshot-ms'] ?? 0));
+  // It makes this file, and goes on when the test has removed it.
+  const gate = flags['snapshot-gate'];
+  if (gate) writeFileSync(gate, '');
+  while (gate && existsSync(gate)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
   say({ type: 'snapshotted', lane });
 }
 
