@@ -1138,7 +1138,8 @@ async function exchange(port: number, bytes: string, limitMs = 2000): Promise<st
   socket.on('error', () => {});
   socket.write(bytes, 'latin1');
   const timer = setTimeout(() => socket.destroy(), limitMs);
-  await once(socket, 'close');
+  // Not `once`: it would reject with the reset of a server that closes before it has read everything.
+  await new Promise((resolve) => socket.on('close', resolve));
   clearTimeout(timer);
   return text;
 }

@@ -5,6 +5,7 @@ import type { ReplyTo, NodeCall } from '../../src/core/protocol/types.js';
 import { ChainMaker } from './blocks.js';
 
 const LIMIT_MS = 60_000;
+/** Longer than any test: nothing renews the lease between two writes, however slow the commands in between are. */
 const RECORD_MS = 3_600_000;
 
 export class ChainWriter {
@@ -23,7 +24,7 @@ export class ChainWriter {
     cluster: string,
     lane = '',
     readonly id = 'seq-a',
-    readonly ttlMs = 60_000,
+    readonly ttlMs = RECORD_MS,
   ) {
     this.chain = new ChainMaker(cluster.slice(0, cluster.lastIndexOf('.')), lane);
     this.owner = `${id}/0000000000000001`;

@@ -29,7 +29,8 @@ export interface HttpProxy {
 }
 
 export async function startHttpProxy(target: string): Promise<HttpProxy> {
-  const server = createServer((incoming, outgoing) => void serve(incoming, outgoing));
+  // Either side may go away in the middle of a message. A proxy then ends the other connection.
+  const server = createServer((incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy()));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const proxy: HttpProxy = {
