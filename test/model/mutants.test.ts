@@ -425,7 +425,7 @@ describe('mutants', () => {
     'model: $rule → found',
     ({ rule, cfg, finds, liveness = false }) => {
       const config = { ...BASE, name: rule, ...cfg };
-      const { finding } = walk(config, { runs: 60_000, ms: 110_000, expect: finds, liveness });
+      const { finding } = walk(config, { runs: 60_000, expect: finds, liveness });
       expect(finding, 'the mutant was not found').not.toBeNull();
       const shortest = minimised(config, finding!);
       expect(narrate(config, shortest)).toMatch(

@@ -1,5 +1,6 @@
 // Placement of lanes over sequencers: everybody computes the same order, each has its share, and who comes or goes
 // moves its own share alone.
+import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lanePattern } from '../../src/core/fleet/pattern.js';

@@ -12,6 +12,7 @@ import { parseChildLine } from '../../src/core/adapters/produce/child-messages.j
 import { LineReader } from '../../src/core/adapters/produce/lines.js';
 import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
 import { parseListen } from '../../src/core/adapters/serve/listen.js';
+import { heldBytes } from '../support/held-memory.js';
 
 const SECRET = 'sesame42';
 /** All that an error shows anywhere. */
@@ -392,10 +393,11 @@ describe('fuzz: the producer’s child', () => {
         reports++;
       },
     );
-    const before = process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers;
+    const before = heldBytes();
     for (let at = 0; at < 2000; at++) reader.push(Buffer.alloc(64 * 1024, 0x61));
+    expect(heldBytes() - before).toBeLessThan(64 * 1024 * 1024);
+    reader.push(Buffer.from('a'));
     expect(reports).toBe(1);
-    expect(process.memoryUsage().heapUsed + process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024);
   });
 });
 

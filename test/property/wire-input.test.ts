@@ -9,6 +9,7 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ReplyError, ReplyParser } from '../../src/core/adapters/redis/own-resp/reply-parser.js';
 import { OwnWire } from '../../src/core/adapters/redis/own-resp/own-wire.js';
+import { heldBytes } from '../support/held-memory.js';
 
 type Value = Buffer | number | null | { error: string } | Value[];
 const value = fc.letrec<{ any: Value }>((tie) => ({
@@ -121,7 +122,7 @@ describe('fuzz: what a server sends', () => {
   );
 
   test('fuzz: sizes that are claimed and never come → nothing is set aside for them', () => {
-    const before = process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed;
+    const before = heldBytes();
     const parsers = fc
       .sample(
         fc.array(fc.constantFrom('*16777216\r\n', '$536870912\r\nx', '*1\r\n'), { minLength: 1, maxLength: 14 }),
@@ -136,8 +137,8 @@ describe('fuzz: what a server sends', () => {
         }
         return parser;
       });
+    expect(heldBytes() - before).toBeLessThan(32 * 2 ** 20);
     expect(parsers).toHaveLength(300);
-    expect(process.memoryUsage().arrayBuffers + process.memoryUsage().heapUsed - before).toBeLessThan(32 * 2 ** 20);
   });
 
   test.each([

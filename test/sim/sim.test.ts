@@ -1,7 +1,7 @@
-// Do random faults ever break a promise? The first test runs as many new seeds as fit the time: SEQ_SIM_SECONDS, by
-// default 20, or 60 with --all. Half of them lose memory, and half have processes that differ in who the nodes are. The
-// seeds depend on the commit, so that no two commits run the same ones. The others are fixed seeds that once failed or
-// cover much (broken.test.ts tests the simulation itself).
+// Do random faults ever break a promise? The first test runs 30 new seeds, or 100 with --all: a number and not a time,
+// so that a faster machine tries the same. Half of them lose memory, and half have processes that differ in who the
+// nodes are. The seeds depend on the code (commit-seed.ts). The others are fixed seeds that once failed or cover much
+// (broken.test.ts tests the simulation itself).
 import { describe, expect, it } from 'vitest';
 import { commitSeed } from '../support/commit-seed.js';
 import { check } from './checkers/index.js';
@@ -11,7 +11,7 @@ import { anomalyLines, asTest } from './narrate.js';
 import { drawScenario, type PlanOptions } from './plan.js';
 import { run } from './world.js';
 
-const SECONDS = Number(process.env.SEQ_SIM_SECONDS ?? (process.env.SEQ_TEST_LONG === '1' ? 60 : 20));
+const SEEDS = process.env.SEQ_TEST_LONG === '1' ? 100 : 30;
 
 /** Leaves room for the seeds that follow. */
 const firstSeed = (): number => commitSeed() * 4096;
@@ -35,29 +35,22 @@ async function explain(seed: number, options: PlanOptions, anomalies: Anomaly[])
 }
 
 describe('simulation', () => {
-  it(
-    'new seeds → no anomaly',
-    async () => {
-      const first = firstSeed();
-      const end = performance.now() + SECONDS * 1000;
-      let seeds = 0;
-      let simulatedMs = 0;
-      for (; performance.now() < end; seeds++) {
-        const memory = seeds % 2 === 1;
-        const members = seeds % 4 < 2;
-        const result = await failures(first + seeds, memory, members);
-        simulatedMs += result.simulatedMs;
-        if (result.anomalies.length > 0)
-          expect.fail(await explain(first + seeds, { memory, members }, result.anomalies));
-      }
-      process.stdout.write(
-        `simulation: seeds ${first} … ${first + seeds - 1}, ${Math.round(simulatedMs / 1000)} simulated ` +
-          `seconds, 0 anomalies\n`,
-      );
-      expect(seeds).toBeGreaterThan(0);
-    },
-    (SECONDS + 300) * 1000,
-  );
+  it('new seeds → no anomaly', async () => {
+    const first = firstSeed();
+    let simulatedMs = 0;
+    for (let seeds = 0; seeds < SEEDS; seeds++) {
+      const memory = seeds % 2 === 1;
+      const members = seeds % 4 < 2;
+      const result = await failures(first + seeds, memory, members);
+      simulatedMs += result.simulatedMs;
+      if (result.anomalies.length > 0) expect.fail(await explain(first + seeds, { memory, members }, result.anomalies));
+    }
+    process.stdout.write(
+      `simulation: seeds ${first} … ${first + SEEDS - 1}, ${Math.round(simulatedMs / 1000)} simulated ` +
+        `seconds, 0 anomalies\n`,
+    );
+    expect(simulatedMs).toBeGreaterThan(0);
+  }, 450_000);
 
   it.each([
     [84, false], // a candidate below the retained range of the store was called damaged

@@ -1,23 +1,9 @@
 // Runs `seq chaos` as a person would. The seed comes from the commit, so that no two commits try the same one. The test
 // prints it.
-import { execFileSync } from 'node:child_process';
-import { newHome, root, runSeq, type Ran } from './spawn-seq.js';
+import { commitSeed } from './commit-seed.js';
+import { newHome, runSeq, type Ran } from './spawn-seq.js';
 
-/** From the commit. Without git, from the date. */
-export function seedOfCommit(): number {
-  try {
-    return parseInt(
-      execFileSync('git', ['rev-parse', 'HEAD'], {
-        cwd: root,
-        encoding: 'utf8',
-        stdio: ['ignore', 'pipe', 'ignore'],
-      }).slice(0, 8),
-      16,
-    );
-  } catch {
-    return Math.floor(Date.now() / 86_400_000);
-  }
-}
+export const seedOfCommit = (): number => commitSeed() % 2 ** 32;
 
 export interface ChaosAnswer {
   ran: Ran;

@@ -1,4 +1,5 @@
 // The pure parts of results and reads: cutting JSON, the bound on remembered results, and the checkers of chaos.
+import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';

@@ -48,8 +48,7 @@ test(
     expect(command('r1')).toBe(undefined);
     child.kill('SIGSTOP');
     const identity = { pid: child.pid!, startToken: startTokenOf(child.pid!)! };
-    for (let tries = 0; tries < 500 && stateOf(identity) !== 'paused'; tries += 1)
-      await new Promise((resolve) => setTimeout(resolve, 5));
+    await expect.poll(() => stateOf(identity)).toBe('paused');
     expect(command('r1')).toEqual(seq('lab unpause', 'r1'));
     expect(command('r2')).toEqual(seq('lab start', 'r2'));
     expect(command('r9')).toBe(undefined);

@@ -26,13 +26,7 @@ function open(words = 'x9@3 x9@3 x5@3') {
   return { store, effects, ...render(<App store={store} onKey={onKey} />) };
 }
 
-async function until(what: string, holds: () => boolean): Promise<void> {
-  for (let turn = 0; turn < 500; turn += 1) {
-    if (holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-  throw new Error(`${what} did not come`);
-}
+const until = (what: string, holds: () => boolean) => expect.poll(holds, { message: what, interval: 5 }).toBe(true);
 
 describe('tui: components', () => {
   test('app: the frame of the model, row for row', async () => {

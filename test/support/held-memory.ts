@@ -1,0 +1,14 @@
+// How much memory is still referenced. Without a collection the figure would depend on when the collector last ran.
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+setFlagsFromString('--expose-gc');
+const collect = runInNewContext('gc') as () => void;
+
+export function heldBytes(): number {
+  // Buffers are freed by another thread. The second collection waits for it.
+  collect();
+  collect();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
