@@ -169,9 +169,10 @@ export default class Run extends SeqCommand {
       this.config.version,
     );
     if (settings.lanes !== '') Run.graceMs += settings.drainTimeoutMs;
-    const [{ openLog }, { runHost }] = await Promise.all([
+    const [{ openLog }, { runHost }, { thisRunMachine }] = await Promise.all([
       import('../core/adapters/log/log.js'),
       import('../cli/compose/run-host.js'),
+      import('../cli/compose/run-machine.js'),
     ]);
     stdoutIsLog();
     const log = await openLog({
@@ -188,7 +189,7 @@ export default class Run extends SeqCommand {
       if (log.hangs) threadHangs();
     };
     try {
-      await runHost(around, settings, log, this.signal, hangup);
+      await runHost(around, settings, log, this.signal, thisRunMachine(hangup));
       await close({ code: 'STOPPED', reason: 'asked to stop' });
     } catch (error) {
       await close(endOf(error));

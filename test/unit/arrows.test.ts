@@ -64,16 +64,18 @@ const ARROWS: Record<string, string> = {
   'cli/cluster': 'cli/config cli/support core/inspect/view',
   'cli/compose': `
     core/adapters/lock core/lock
+    cli/compose/machine.ts
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
     core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/snapshot
     core/adapters/store core/change
     core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
   'cli/compose/open-cluster.ts': `
-    cli/cluster cli/config core/adapters/redis core/fuel core/host core/inspect/view core/nodes`,
+    cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/host core/inspect/view core/nodes`,
+  'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
   'cli/command': `
     cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support
     core/adapters/backup core/adapters/log core/change core/fleet core/fuel core/inspect core/inspect/view
-    core/nodes`,
+    cli/compose/machine.ts core/nodes`,
   'cli/start': `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support
     core/adapters/log`,

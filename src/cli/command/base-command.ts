@@ -29,6 +29,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { Fleet, Listing } from '../compose/listed-lanes.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
+import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import type { Scope } from '../compose/scope.js';
 import { asChoice, asDuration, asText, setting, type Setting } from '../config/settings.js';
@@ -73,6 +74,9 @@ export abstract class SeqCommand extends Command {
     return (new this(argv ?? process.argv.slice(2), config) as unknown as SeqCommand)._run();
   }
 
+  /** Set before it runs, where its nodes and stores are not those of this machine. */
+  machine: Machine | undefined;
+
   /** `kind` of the envelope. */
   protected abstract readonly kind: string;
   /** One use case. Null: the command has already written everything. */
@@ -93,6 +97,7 @@ export abstract class SeqCommand extends Command {
     knownFlags: this.ctor.flags ?? {},
     needsConfig: this.own.needsConfig,
     given: () => this.given,
+    machine: () => this.machine,
     signal: this.signal,
     step: (doing) => this.step(doing),
     warning: (text) => this.warning(text),

@@ -6,6 +6,7 @@ import type { Aim } from '../../core/base/step-lines.js';
 import { aimAsGiven, aimAt } from '../compose/aim.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Surroundings } from '../cluster/settings.js';
+import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { asList, setting } from '../config/settings.js';
 import type { Meta } from '../present/result.js';
@@ -24,6 +25,7 @@ export interface CommandSide {
   knownFlags: Interfaces.FlagInput;
   needsConfig: boolean;
   given(): Record<string, unknown>;
+  machine(): Machine | undefined;
   signal: AbortSignal;
   step(doing: string): void;
   warning(text: string): void;
@@ -117,7 +119,12 @@ export class CommandNodes {
     // A command that may change something must know which cluster the nodes belong to. A command that makes a cluster,
     // or makes it anew, finds that out by itself.
     const purpose = 'dry-run' in knownFlags ? ('act' as const) : ('read' as const);
-    return openCluster(around, { ...options, ...(id.startsWith('cluster') ? {} : { purpose }), signal });
+    return openCluster(around, {
+      ...options,
+      machine: this.command.machine(),
+      ...(id.startsWith('cluster') ? {} : { purpose }),
+      signal,
+    });
   }
 
   /** The same nodes as recorded in a file. Nothing is asked over the network. */

@@ -7,6 +7,7 @@ import type { Clock } from '../../core/base/ports.js';
 import { chosen, noteAnswers, type Cluster } from './open-cluster.js';
 import { asLane } from '../config/settings.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
+import { thisMachine } from './machine.js';
 
 /**
  * The size of the file bounds the read, not the limit for a node. On a busy machine a known answer must not become
@@ -63,6 +64,7 @@ export async function openBundle(
         openMember: () => Promise.reject(new Error('a bundle has no other nodes')),
         lanes: () => Promise.reject(new Error('a bundle holds one lane')),
         reopen: async () => nodes,
+        machine: thisMachine,
         clock: clockAt(head.madeAtMs),
         close: () => file.close(),
       },

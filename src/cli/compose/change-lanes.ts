@@ -90,7 +90,7 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
     { ...request, ...access },
     {
       ...{ lane: scope.home, isAlone, isAlwaysRun: pattern === undefined },
-      open: ({ id, url }) => openNode({ ...atAddress(addressOf(id), url), id }, cluster.identity),
+      open: ({ id, url }) => openNode(cluster.machine, { ...atAddress(addressOf(id), url), id }, cluster.identity),
     },
   );
   // A change of settings concerns no server, so the default lane is changed only if the pattern means it.

@@ -50,7 +50,7 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
       });
       const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;
       const opened = await Promise.all(
-        found.addresses.map((address) => openNode(address, { ...found.identity, cluster })),
+        found.addresses.map((address) => openNode(found.machine, address, { ...found.identity, cluster })),
       );
       try {
         // The earlier run was interrupted after the last node's admission and before the lab recorded it: nothing is

@@ -6,7 +6,6 @@ import { SeqError } from '../../core/base/errors.js';
 import type { OpenLane } from '../../core/change/members/lane-nodes.js';
 import { keepRegistry } from '../../core/fleet/keep-registry.js';
 import type { LaneAccess } from '../../core/change/members/find-lane.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
 import { asLane } from '../config/settings.js';
 import { usageError } from '../support/failure.js';
 import type { Cluster } from './open-cluster.js';
@@ -17,7 +16,7 @@ const LANE_LIMIT_MS = 1000;
 export interface FleetOf {
   nodes: Cluster['nodes'];
   limitMs: number;
-  clock: typeof systemClock;
+  clock: Cluster['clock'];
   cluster: string;
   /** Under the cluster that a lane's own records name. */
   openLane: (lane: string, cluster?: string) => ReturnType<OpenLane>;
@@ -32,7 +31,7 @@ export async function laneAccess(
   return {
     nodes: cluster.nodes,
     limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
-    clock: systemClock,
+    clock: cluster.machine.clock,
     openLaneNode: (identity, node) => lanes.openMember(identity, node),
   };
 }
@@ -75,9 +74,9 @@ export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
  * A node of the default lane was replaced or added: it is given the list of lanes at once. The leader does so as well,
  * and goes on where this command cannot.
  */
-export async function giveLanes(nodes: Cluster['nodes'], { identity, nodeTimeoutMs }: Cluster): Promise<void> {
+export async function giveLanes(nodes: Cluster['nodes'], { identity, nodeTimeoutMs, clock }: Cluster): Promise<void> {
   if (identity.lane !== '') return;
-  await keepRegistry({ nodes, limitMs: nodeTimeoutMs, clock: systemClock }).catch(() => undefined);
+  await keepRegistry({ nodes, limitMs: nodeTimeoutMs, clock }).catch(() => undefined);
 }
 
 /** The names of the command line and of a file, each once. Throws for a name that no lane can have. */

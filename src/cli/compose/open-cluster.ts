@@ -8,7 +8,6 @@ import { refuseNewerNodes } from '../../core/format/newer.js';
 import { continues, familyOf } from '../../core/format/generation.js';
 import { generationThatCounts } from '../../core/inspect/view/cluster-name.js';
 import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
 import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
@@ -19,9 +18,11 @@ import { nodeNotFound, readOnlyDialect } from '../cluster/errors.js';
 import { findIdentity, nameNodes, type Purpose } from '../cluster/identity.js';
 import type { ClusterSettings, NodeSettings, Surroundings } from '../cluster/settings.js';
 import { addressOf, type NodeAddress } from '../cluster/address.js';
+import { thisMachine, type Machine } from './machine.js';
 
 export interface Cluster extends FoundCluster {
   settings: ClusterSettings;
+  machine: Machine;
   /** Those of --on, else all. */
   asked: NodePort[];
   /** How many of those have given any answer so far. */
@@ -48,9 +49,14 @@ export interface LaneOpener {
  * Opens one node; connects lazily. A node behind Sentinel has its `sentinel://` address, which the configuration of the
  * cluster must name.
  */
-export async function openNode(address: NodeAddress, identity: ClusterIdentity, guessed = false): Promise<NodePort> {
-  const { RedisNode } = await import('../../core/adapters/redis/node.js');
-  return new RedisNode({ ...address, url: knownUrl(address), identity, guessed });
+export async function openNode(
+  machine: Machine,
+  address: NodeAddress,
+  identity: ClusterIdentity,
+  guessed = false,
+): Promise<NodePort> {
+  const open = await machine.nodeOpener();
+  return open({ ...address, url: knownUrl(address), identity, guessed });
 }
 
 /** Another server, with the same credentials. Only a `sentinel://` address is resolved through sentinels. */
@@ -66,6 +72,7 @@ function knownUrl({ url, sentinel }: NodeAddress): string {
 }
 
 export interface OpenOptions {
+  machine?: Machine | undefined;
   identity?: 'discover' | 'as-configured';
   /** `as-listed`: for making a cluster of exactly these nodes. */
   members?: 'of-the-cluster' | 'as-listed';
@@ -105,6 +112,7 @@ class Opening {
   constructor(
     public settings: ClusterSettings,
     public identity: ClusterIdentity,
+    private readonly machine: Machine,
     private readonly seeksNodes = true,
   ) {}
 
@@ -118,7 +126,7 @@ class Opening {
   }
 
   async openAs({ address, guessed }: Entry, identity: ClusterIdentity): Promise<NodePort> {
-    return noteAnswers(await openNode(address, identity, guessed), () => this.heard.add(address));
+    return noteAnswers(await openNode(this.machine, address, identity, guessed), () => this.heard.add(address));
   }
 
   async openMember({ id, url }: { id: string; url: string }, env: NodeJS.ProcessEnv): Promise<NodePort> {
@@ -133,13 +141,13 @@ class Opening {
   }
 
   async lanes(members: readonly Entry[], env: NodeJS.ProcessEnv): Promise<LaneOpener> {
-    const [{ RedisNode }, { LinePool }] = await Promise.all([
-      import('../../core/adapters/redis/node.js'),
+    const [open, { LinePool }] = await Promise.all([
+      this.machine.nodeOpener(),
       import('../../core/adapters/redis/shared/lines.js'),
     ]);
     const pool = (this.pool ??= new LinePool());
     const openAt = (address: NodeAddress, identity: ClusterIdentity): NodePort =>
-      new RedisNode({ identity, pool, ...address, url: knownUrl(address) });
+      open({ identity, pool, ...address, url: knownUrl(address) });
     // A secret is read once for all lanes.
     const addresses = new Map(members.map(({ address }) => [address.id, Promise.resolve(address)]));
     const addressFor = (id: string, url: string): Promise<NodeAddress> => {
@@ -292,8 +300,14 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
   if (setting(around.sources, 'dialect', asDialect, 'seq').value !== 'seq') throw readOnlyDialect('this command');
   const settings = around.clusterSettings();
   const { env } = around.sources;
+  const { machine = thisMachine } = options;
   const asks = options.identity !== 'as-configured';
-  const opening = new Opening(settings, { cluster: settings.cluster, lane: settings.lane }, options.seeksNodes);
+  const opening = new Opening(
+    settings,
+    { cluster: settings.cluster, lane: settings.lane },
+    machine,
+    options.seeksNodes,
+  );
   const listed = await Promise.all(
     settings.nodes.map(async (node, at): Promise<Entry> => {
       const address = await addressOf(node, node.id ?? `n${at + 1}`, env);
@@ -325,7 +339,8 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
       nodeTimeoutMs: settings.nodeTimeoutMs,
       views,
       addresses: members.map(({ address }) => address),
-      clock: systemClock,
+      machine,
+      clock: machine.clock,
       openMember: (member) => opening.openMember(member, env),
       lanes: () => opening.lanes(members, env),
       reopen: (cluster) =>
@@ -407,7 +422,7 @@ export async function openBenchLane(
   const { BenchLane } = await import('../../core/adapters/redis/bench-lane.js');
   return Promise.all(
     cluster.addresses.map(async ({ id, ...address }) => ({
-      node: await openNode({ id, ...address }, { cluster: cluster.identity.cluster, lane }),
+      node: await openNode(cluster.machine, { id, ...address }, { cluster: cluster.identity.cluster, lane }),
       server: new BenchLane(address, lane),
     })),
   );

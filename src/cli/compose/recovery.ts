@@ -4,7 +4,6 @@
 import { laneNamesText } from '../../core/change/members/every-lane.js';
 import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 import { rosterForRecovery } from '../../core/change/roster.js';
-import { systemRandom } from '../../core/nodes/system-clock.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import type { FolderAtHand } from '../../core/change/recovery/witnesses.js';
 import { recoveryLines } from '../present/cluster/recover.js';
@@ -21,7 +20,7 @@ export async function recoveryOf(
   const { lane } = cluster.identity;
   const stores: FolderAtHand[] = [];
   for (const { id, dir } of dirs) {
-    const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
+    const folder = (await cluster.machine.storeReader())(dir);
     onClose(() => folder.close());
     if (lane !== '' && !folder.lanes.includes(lane))
       throw (await import('../../core/adapters/store/store-errors.js')).foreign(
@@ -40,7 +39,7 @@ export async function recoveryOf(
     cluster: cluster.identity.cluster,
     listed: cluster.readdressed.map(({ id, from }) => ({ id, url: from })),
     stores,
-    random: systemRandom,
+    random: cluster.machine.random,
   };
 }
 

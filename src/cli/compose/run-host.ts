@@ -1,19 +1,15 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
 // (core/host/start).
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy } from '../../core/host/start/agreed-settings.js';
 import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { aborted } from '../../core/nodes/pause.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/server.js';
-import { commitReason } from '../../core/adapters/store/chain-file.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
@@ -21,8 +17,8 @@ import { laneAccess } from './lanes.js';
 import { atAddress, openNode, type Cluster } from './open-cluster.js';
 import { reload } from './reload.js';
 import { RunningBackup } from './run-backup.js';
+import type { RunMachine } from './run-machine.js';
 import { producersOf } from './run-producers.js';
-import { startRunServer } from './run-server.js';
 import type { RunSettings } from './run-settings.js';
 import { snapshotsOf } from './run-snapshots.js';
 import { startPorts } from './run-start.js';
@@ -38,7 +34,7 @@ export async function runHost(
   settings: RunSettings,
   log: SeqLog,
   signal: AbortSignal,
-  onHangup: (listener: () => void) => void,
+  machine: RunMachine,
 ): Promise<void> {
   const { listen, files } = settings;
   const closers: (() => Promise<void> | void)[] = [];
@@ -47,7 +43,7 @@ export async function runHost(
     const adoptProducer = settings.adoptProducer || settings.lanes !== '';
     const found = await waitForCluster(
       { ...settings, adoptProducer },
-      startPorts(around, settings, log, signal),
+      await startPorts(machine, around, settings, log, signal),
       signal,
     );
     if (!found) return;
@@ -56,7 +52,7 @@ export async function runHost(
     const manager = await askedManager(log);
     closers.push(() => manager?.close());
     closers.push(() => cluster.close());
-    const store = await openRunStore(settings, cluster.identity, log, signal);
+    const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
     const facts: HostFacts = { host: settings.hostname, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts));
@@ -64,7 +60,10 @@ export async function runHost(
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;
     const ports: HostPorts = {
-      ...{ clock: systemClock, random: systemRandom, log, facts },
+      clock: machine.clock,
+      random: machine.random,
+      log,
+      facts,
       cluster: await hostCluster(cluster, agreed, settings),
       openStore: store.openStore,
       storeBytes: store.usedBytes,
@@ -74,23 +73,23 @@ export async function runHost(
       roster: store.roster,
       makeProducer: await producersOf(settings, agreed, log),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
-      utilization: loopUtilization(),
+      utilization: machine.utilization,
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),
       ...(listen && {
         serve: async (lanes, members) =>
-          (http = await startRunServer({ settings, listen, cluster, facts, log, lanes, members })),
+          (http = await machine.serve({ settings, listen, cluster, facts, log, lanes, members })),
       }),
       supervisor: {
         ready(loopAgeMs) {
-          onHangup(() => void reload({ files, nodes: cluster.addresses, log, ...(http && { http }) }));
+          machine.onHangup(() => void reload({ files, nodes: cluster.addresses, log, ...(http && { http }) }));
           manager?.ready(() => loopAgeMs() <= DEFAULT_BOUNDS.loopAgeLimitMs);
         },
         stopping: () => manager?.stopping(),
       },
     };
     const host = new Host(settings, ports);
-    closers.push(onUnexpected((error) => host.fail(error)));
+    closers.push(machine.onUnexpected((error) => host.fail(error)));
     void aborted(signal).then(() => host.stop(signal.reason instanceof Interrupted ? signal.reason.signal : 'STOPPED'));
     await host.run();
   } catch (error) {
@@ -109,7 +108,7 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
     openNode: (member) => cluster.openMember(member),
     openOwnNode: (identity, { id, url }) => {
       const address = cluster.addresses.find((one) => one.id === id) ?? cluster.addresses[0]!;
-      return openNode({ ...atAddress(address, url), id }, identity);
+      return openNode(cluster.machine, { ...atAddress(address, url), id }, identity);
     },
     agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === ''),
   };
@@ -120,36 +119,4 @@ async function askedManager(log: SeqLog): Promise<ServiceManager | null> {
   if (!process.env['NOTIFY_SOCKET']) return null;
   const { serviceManager } = await import('./service-manager.js');
   return serviceManager(process.env, log);
-}
-
-function loopUtilization(): () => number {
-  let last = performance.eventLoopUtilization();
-  return () => {
-    const before = last;
-    last = performance.eventLoopUtilization();
-    return performance.eventLoopUtilization(last, before).utilization;
-  };
-}
-
-/**
- * Even after a bug anywhere the process ends in order: the locks are released, and the last log line says why. Returns
- * a function that stops listening.
- */
-function onUnexpected(fail: (error: SeqError) => void): () => void {
-  const listener = (cause: unknown): void => {
-    // A failed commit also rejects a promise internal to lmdb. The caller of the write reports the failure.
-    if (cause instanceof Error && 'commitError' in cause) return void commitReason(cause);
-    fail(
-      new SeqError({
-        code: 'BUG',
-        message: cause instanceof Error ? cause.message : String(cause),
-        why: 'something happened that the program rules out',
-        changed: 'unknown',
-        next: [advice('start it again: the store and the cluster are as they were'), advice('report it with the log')],
-        cause,
-      }),
-    );
-  };
-  process.on('uncaughtException', listener).on('unhandledRejection', listener);
-  return () => void process.off('uncaughtException', listener).off('unhandledRejection', listener);
 }

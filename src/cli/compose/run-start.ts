@@ -1,29 +1,29 @@
 // Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
-import { openStoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 import type { HostLog } from '../../core/host/ports.js';
 import type { Remembered, StartPorts } from '../../core/host/start/ports.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
+import type { Machine } from './machine.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import type { RunSettings } from './run-settings.js';
 
-export function startPorts(
+export async function startPorts(
+  machine: Machine,
   around: Surroundings,
   { files, seeksNodes }: RunSettings,
   log: HostLog,
   signal: AbortSignal,
-): StartPorts<Cluster> {
+): Promise<StartPorts<Cluster>> {
   return {
-    clock: systemClock,
-    random: systemRandom,
+    clock: machine.clock,
+    random: machine.random,
     log,
     openCluster(remembered) {
       const listed = around.clusterSettings();
       const clusterSettings = (): ClusterSettings => (remembered ? asRemembered(listed, remembered) : listed);
-      return openCluster({ ...around, clusterSettings }, { seeksNodes, signal });
+      return openCluster({ ...around, clusterSettings }, { machine, seeksNodes, signal });
     },
-    readStore: openStoreFolder,
+    readStore: await machine.storeReader(),
     askPeer(url, limitMs, onHang) {
       const { token, outgoing: tls } = files;
       return askStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);

@@ -8,10 +8,11 @@ import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { networkDisk } from '../../core/adapters/store/disk-kind.js';
-import { LaneStores } from '../../core/adapters/store/lane-stores.js';
+import type { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
 import { atHand } from './recovery.js';
+import type { RunMachine } from './run-machine.js';
 import type { RunSettings } from './run-settings.js';
 import { takeOverChain } from './take-over-chain.js';
 
@@ -30,6 +31,7 @@ export interface RunStore {
 
 /** Throws what `LaneStores.open` throws: also the reason of `signal`, when it ends a migration. */
 export async function openRunStore(
+  machine: RunMachine,
   settings: RunSettings,
   own: ClusterIdentity,
   log: SeqLog,
@@ -38,7 +40,7 @@ export async function openRunStore(
   const cluster = clusterIdOf(own.cluster);
   const isFleet = settings.lanes !== '';
   const dir = settings.storeDir(cluster, isFleet ? FLEET_STORE : own.lane);
-  const stores = await LaneStores.open(dir, {
+  const stores = await machine.openStores(dir, {
     signal,
     progress: progressOf('moving to the new layout of', dir, log),
     heldBack: (pid) => {

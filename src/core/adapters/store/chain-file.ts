@@ -1,7 +1,6 @@
 // One chain in a store's file, and the checks that it belongs here: format, cluster, lane, and a head that verifies.
 import { setTimeout } from 'node:timers/promises';
-import { closeSync, fsyncSync, openSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { closeSync, fsyncSync, openSync, type BigIntStats } from 'node:fs';
 import type { RootDatabase } from 'lmdb';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
@@ -48,6 +47,14 @@ export interface ChainFile {
   keys: Table;
   /** See `MapRoom.reserve`. */
   reserve(bytes: number): () => void;
+  onDisk: FileOnDisk;
+}
+
+/** What the file system knows of a store's file. */
+export interface FileOnDisk {
+  stat(): Pick<BigIntStats, 'ino' | 'birthtimeNs' | 'ctimeNs'>;
+  /** The name of a new file is safe only once its directories are synced. */
+  syncName(): void;
 }
 
 export interface About {
@@ -132,9 +139,7 @@ export async function claimFor(
       void file.meta.put(META.head, Buffer.from('0'));
     }),
   );
-  // The names of new files are safe only once their directories are synced.
-  syncDirectory(dir);
-  syncDirectory(dirname(dir));
+  file.onDisk.syncName();
 }
 
 export async function written(dir: string, write: Promise<unknown>): Promise<void> {

@@ -2,10 +2,10 @@
 // write resolves only after fdatasync of the data and a synced meta page (docs/PROTOCOL.md section 6.2: synced before
 // any receipt).
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
-import type { ChainFile, Table } from './chain-file.js';
+import { syncDirectory, type ChainFile, type FileOnDisk, type Table } from './chain-file.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { lmdbSays, unreadable } from './store-errors.js';
@@ -23,6 +23,7 @@ interface Tables {
 }
 
 export interface Environment extends Tables {
+  onDisk: FileOnDisk;
   /**
    * Maps the file again, which frees its resident pages (resident-pages.ts). No write may be under way. For a reader it
    * is done when the call returns.
@@ -54,6 +55,13 @@ export function openEnvironment(dir: string, path: string, { readOnly = false, a
   const openAgain = (): undefined => void Object.assign(environment, openTables(dir, path, readOnly));
   const environment: Environment = {
     ...tables,
+    onDisk: {
+      stat: () => statSync(path, { bigint: true }),
+      syncName() {
+        syncDirectory(dir);
+        syncDirectory(dirname(dir));
+      },
+    },
     mapAgain() {
       // A file that was moved or replaced can only be read on through the map that is open.
       if (inode() !== opened) return undefined;
@@ -126,6 +134,7 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
       return environment.root;
     },
     reserve: (bytes) => environment.room.reserve(bytes),
+    onDisk: environment.onDisk,
     meta: tableUnder(() => environment.meta, prefix),
     headers: tableUnder(() => environment.headers, prefix),
     blocks: tableUnder(() => environment.blocks, prefix),

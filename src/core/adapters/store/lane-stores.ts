@@ -26,7 +26,8 @@ type LaneOptions = Omit<StoreOptions, 'dir'> & { lossless?: string | undefined }
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
 
-  private constructor(
+  /** On an environment that is open, and locked for this writer. */
+  constructor(
     private readonly dir: string,
     private readonly environment: Environment,
     private readonly stopWatching: () => void,
@@ -107,7 +108,7 @@ export class LaneStores {
   }
 
   readRoster(): ReturnType<typeof readRosterRecord> {
-    return readRosterRecord(laneFile(this.environment, ''), this.dir);
+    return readRosterRecord(laneFile(this.environment, ''));
   }
 
   writeRoster(text: string): Promise<void> {

@@ -54,7 +54,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       const environment = openEnvironment(dir, lanesPath(dir), { readOnly: true });
       closers.push(() => environment.root.close());
       registry = readRegistryCopy(laneFile(environment, ''));
-      roster = readRosterRecord(laneFile(environment, ''), dir)?.text;
+      roster = readRosterRecord(laneFile(environment, ''))?.text;
       restoredAtMs = Number(laneFile(environment, '').meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
         const [file, other] = [laneFile(environment, lane), chains.get(lane)];

@@ -1,23 +1,21 @@
 // The store's record of the roster (format/roster.ts), and the file that it was written into. A copy of the file has
 // another inode or another time of birth, so it knows that it is not the store that the roster names. A disk that is
 // rolled back in place has the same of both (docs/PERSISTENCE.md).
-import { statSync } from 'node:fs';
 import { META, written, type ChainFile } from './chain-file.js';
-import { lanesPath } from './environment.js';
 
 /** `<inode> <birth in ns, or 0> <text>`. */
 const RECORD = /^(\d+) (\d+) (.*)$/s;
 
-export function readRosterRecord({ meta }: ChainFile, dir: string): { text: string; isCopy: boolean } | undefined {
+export function readRosterRecord({ meta, onDisk }: ChainFile): { text: string; isCopy: boolean } | undefined {
   const [, inode, birth, text] = RECORD.exec(meta.get(META.roster)?.toString() ?? '') ?? [];
   if (text === undefined) return undefined;
-  const { ino, birthtimeNs } = statSync(lanesPath(dir), { bigint: true });
+  const { ino, birthtimeNs } = onDisk.stat();
   return { text, isCopy: inode !== String(ino) || (birth !== '0' && birth !== String(birthtimeNs)) };
 }
 
 /** Resolves when it is synced. Throws STORE_WRITE_FAILED. */
-export function writeRosterRecord({ meta }: ChainFile, dir: string, text: string): Promise<void> {
-  const { ino, birthtimeNs, ctimeNs } = statSync(lanesPath(dir), { bigint: true });
+export function writeRosterRecord({ meta, onDisk }: ChainFile, dir: string, text: string): Promise<void> {
+  const { ino, birthtimeNs, ctimeNs } = onDisk.stat();
   // Where the system has no time of birth, Node gives the time of the last change in its place.
   const birth = birthtimeNs === ctimeNs ? 0 : birthtimeNs;
   return written(dir, meta.put(META.roster, Buffer.from(`${ino} ${birth} ${text}`)));

@@ -1,0 +1,25 @@
+// The machine on which a command runs: its time, its randomness, and its ways to nodes and stores. The rehearsal gives
+// the commands another one, in memory (docs/PROOF.md). An adapter is loaded only when a command asks for it.
+import type { RedisNodeOptions } from '../../core/adapters/redis/node.js';
+import type { Clock, NodePort, Random } from '../../core/base/ports.js';
+import type { StoreFolder } from '../../core/base/store-folder.js';
+import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+
+export interface Machine {
+  clock: Clock;
+  random: Random;
+  /** The function that opens a node. A node connects when it is first asked. */
+  nodeOpener(): Promise<(options: RedisNodeOptions) => NodePort>;
+  /** The function that reads a store's directory. It throws STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
+  storeReader(): Promise<(dir: string) => StoreFolder>;
+}
+
+export const thisMachine: Machine = {
+  clock: systemClock,
+  random: systemRandom,
+  async nodeOpener() {
+    const { RedisNode } = await import('../../core/adapters/redis/node.js');
+    return (options) => new RedisNode(options);
+  },
+  storeReader: async () => (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder,
+};

@@ -1,0 +1,59 @@
+// What `seq run` needs of its machine besides what every command does: a store to write, a port, and the process.
+import { commitReason } from '../../core/adapters/store/chain-file.js';
+import { LaneStores } from '../../core/adapters/store/lane-stores.js';
+import { SeqError } from '../../core/base/errors.js';
+import { advice } from '../../core/base/steps.js';
+import { thisMachine, type Machine } from './machine.js';
+import { startRunServer } from './run-server.js';
+
+export interface RunMachine extends Machine {
+  openStores: typeof LaneStores.open;
+  serve: typeof startRunServer;
+  /** See `HostPorts.utilization`. */
+  utilization(): number;
+  onUnexpected: typeof onUnexpected;
+  onHangup(listener: () => void): void;
+}
+
+export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
+  return {
+    ...thisMachine,
+    openStores: (dir, watcher) => LaneStores.open(dir, watcher),
+    serve: startRunServer,
+    utilization: loopUtilization(),
+    onUnexpected,
+    onHangup,
+  };
+}
+
+function loopUtilization(): () => number {
+  let last = performance.eventLoopUtilization();
+  return () => {
+    const before = last;
+    last = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(last, before).utilization;
+  };
+}
+
+/**
+ * Even after a bug anywhere the process ends in order: the locks are released, and the last log line says why. Returns
+ * a function that stops listening.
+ */
+function onUnexpected(fail: (error: SeqError) => void): () => void {
+  const listener = (cause: unknown): void => {
+    // A failed commit also rejects a promise internal to lmdb. The caller of the write reports the failure.
+    if (cause instanceof Error && 'commitError' in cause) return void commitReason(cause);
+    fail(
+      new SeqError({
+        code: 'BUG',
+        message: cause instanceof Error ? cause.message : String(cause),
+        why: 'something happened that the program rules out',
+        changed: 'unknown',
+        next: [advice('start it again: the store and the cluster are as they were'), advice('report it with the log')],
+        cause,
+      }),
+    );
+  };
+  process.on('uncaughtException', listener).on('unhandledRejection', listener);
+  return () => void process.off('uncaughtException', listener).off('unhandledRejection', listener);
+}
