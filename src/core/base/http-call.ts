@@ -33,6 +33,12 @@ export interface HttpCall {
   /** Time limit until the whole answer has arrived. */
   limitMs: number;
   connectMs: number;
+  /**
+   * Both limits begin anew at each step, so they bound a standstill and not the call. The system takes the last part of
+   * a body long before it has arrived: allow for that with `transferMs`.
+   */
+  sliding?: boolean;
+  onStep?: (step: CallStep) => void;
   maxReplyBytes: number;
   signal?: AbortSignal;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
@@ -41,10 +47,14 @@ export interface HttpCall {
   onHang?: () => void;
 }
 
+/** A call begins with `reused`, or with `connecting` (once for each of its stages) and `connected`. */
+export type CallStep = 'reused' | 'connecting' | 'connected' | 'sent' | 'continued' | 'received';
+
+/** `timedOut`: a limit has ended the call. */
 export type HttpAnswer =
   | { outcome: 'answered'; status: number; headers: IncomingHttpHeaders; body: Buffer }
-  | { outcome: 'not-sent'; why: string }
-  | { outcome: 'unknown'; why: string };
+  | { outcome: 'not-sent'; why: string; timedOut?: true }
+  | { outcome: 'unknown'; why: string; timedOut?: true };
 
 /** No trusted authority has signed the certificate. Waiting does not change that. */
 const UNTRUSTED = new Set([
@@ -57,6 +67,16 @@ const UNTRUSTED = new Set([
 ]);
 export const TRUST_IT = 'name the authority that signed it (--http-ca FILE, SEQ_HTTP_CA)';
 
+/** A larger body is written piece by piece where its progress matters. */
+const PIECE_BYTES = 64 * 1024;
+/** 64 kbit/s. */
+const SLOWEST_BYTES_PER_MS = 8;
+
+/** How long these bytes take on a very slow line. */
+export function transferMs(bytes: number): number {
+  return Math.floor(bytes / SLOWEST_BYTES_PER_MS);
+}
+
 export class Agents {
   readonly http: HttpAgent;
   readonly https: HttpsAgent;
@@ -64,6 +84,11 @@ export class Agents {
   constructor(tls: ClientTls = {}, maxSockets = 8) {
     this.http = new HttpAgent({ keepAlive: true, maxSockets });
     this.https = new HttpsAgent({ keepAlive: true, maxSockets, ...tls });
+  }
+  /** A firewall that has forgotten one idle connection has forgotten the others too. */
+  dropIdle(): void {
+    for (const { freeSockets } of [this.http, this.https])
+      for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
   }
   close(): void {
     this.http.destroy();
@@ -123,6 +148,7 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     let deadline: NodeJS.Timeout | undefined;
     let connected = false;
     let taken = false;
+    let isReused = false;
     let settled = false;
     const settle = (answer: HttpAnswer) => {
       if (settled) return;
@@ -133,15 +159,27 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
       resolve(answer);
       if (answer.outcome !== 'answered') request.destroy();
     };
-    const failed = (why: string) => settle(connected ? { outcome: 'unknown', why } : { outcome: 'not-sent', why });
+    const failed = (why: string) => settle({ outcome: connected ? 'unknown' : 'not-sent', why });
+    let steps = 0;
+    const stepped = (step: CallStep) => {
+      if (settled) return;
+      call.onStep?.(step);
+      if (!call.sliding) return;
+      steps += 1;
+      deadline?.refresh();
+      if (!connected) connecting?.refresh();
+    };
     const aborted = () => failed(whyAborted(call.signal!));
     // Timers run before sockets are read. After this process was busy, what has arrived meanwhile is read first.
-    const late = (why: string, isOver: () => boolean) =>
+    const late = (why: string, isOver: () => boolean) => {
+      const stepsBefore = steps;
       setImmediate(() => {
-        if (settled || isOver()) return;
+        if (settled || isOver() || steps > stepsBefore) return;
         if (taken) call.onHang?.();
-        failed(why);
+        if (isReused) call.agents?.dropIdle();
+        settle({ outcome: connected ? 'unknown' : 'not-sent', why, timedOut: true });
       });
+    };
     // The limits begin when the request has its socket: the wait behind this process's other calls is not the host's.
     request.on('socket', (socket) => {
       if (settled) return;
@@ -150,15 +188,25 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
         call.limitMs,
       );
       // A socket that another request has just left is not marked as reused.
-      connected = request.reusedSocket || socket.bytesRead > 0;
+      isReused = request.reusedSocket || socket.bytesRead > 0;
+      connected = isReused;
+      stepped(isReused ? 'reused' : 'connecting');
       if (connected) return;
       connecting = setTimeout(
         () => late(`connecting to ${target.host} took longer than ${call.connectMs} ms`, () => connected),
         call.connectMs,
       );
-      if (call.onHang) socket.once('connect', () => (taken = true));
-      socket.once(target.protocol === 'https:' ? 'secureConnect' : 'connect', () => (connected = true));
+      socket.once('lookup', () => stepped('connecting'));
+      socket.once('connect', () => {
+        taken = true;
+        stepped('connecting');
+      });
+      socket.once(target.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
+        connected = true;
+        stepped('connected');
+      });
     });
+    request.on('continue', () => stepped('continued'));
     request.on('error', (error: Error & { code?: string }) => {
       const remedy = UNTRUSTED.has(error.code ?? '') ? `: ${TRUST_IT}` : '';
       failed(`the connection to ${target.host} failed: ${error.message || error.code}${remedy}`);
@@ -166,7 +214,9 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     request.on('response', (response: IncomingMessage) => {
       const chunks: Buffer[] = [];
       let size = 0;
+      stepped('received');
       response.on('data', (chunk: Buffer) => {
+        stepped('received');
         size += chunk.length;
         if (size > call.maxReplyBytes)
           failed(`the answer of ${target.host} is larger than ${call.maxReplyBytes} bytes`);
@@ -183,7 +233,17 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
       );
     });
     call.signal?.addEventListener('abort', aborted, { once: true });
-    request.end(call.body);
+    if (call.sliding && call.body) writeInPieces(request, call.body, () => stepped('sent'));
+    else request.end(call.body);
+  });
+}
+
+function writeInPieces(request: ClientRequest, body: Buffer, onSent: () => void): void {
+  if (body.length <= PIECE_BYTES) return void request.end(body, onSent);
+  request.write(body.subarray(0, PIECE_BYTES), (error) => {
+    if (error || request.destroyed) return;
+    onSent();
+    writeInPieces(request, body.subarray(PIECE_BYTES), onSent);
   });
 }
 
