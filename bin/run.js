@@ -22,11 +22,12 @@ if (isForCoreutils(argv)) {
   (misused ? process.stderr : process.stdout).write(quick);
   if (misused) process.exitCode = 1;
 } else {
+  const descriptors = argv[0] === 'lock' ? (await import('./descriptors.js')).inheritedDescriptors() : [];
   keepCompiled();
   await nameHomeAndShell();
   const { main } = await built();
   // Only `false` means a signal: an older build of dist/ returns nothing.
-  if ((await main({ argv, root, defaulted, end: (code) => process.exit(code) })) === false) endBySignal();
+  if ((await main({ argv, root, defaulted, descriptors, end: (code) => process.exit(code) })) === false) endBySignal();
   // All output has left the process. A socket to a node that hangs must not keep the process alive.
   process.exit();
 }

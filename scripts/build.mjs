@@ -278,7 +278,8 @@ function prepareDev() {
     if (!existsSync(join(home, name))) symlinkSync(join('..', name), join(home, name));
   // Copied, not linked: the lab starts this program again, and it must find this dist/ beside it.
   mkdirSync(join(home, 'bin'), { recursive: true });
-  for (const name of ['run.js', 'hand-over.js']) copyFileSync(join(root, 'bin', name), join(home, 'bin', name));
+  for (const name of ['run.js', 'hand-over.js', 'descriptors.js'])
+    copyFileSync(join(root, 'bin', name), join(home, 'bin', name));
 }
 
 // Builds beside dist and then swaps. A command that runs meanwhile finds either all old files or all new ones.

@@ -4,7 +4,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js';
 import { usageError } from '../cli/support/failure.js';
 import { asDuration, asLane } from '../cli/config/settings.js';
-import { Interrupted } from '../cli/support/interrupt.js';
+import { Interrupted, noteCtrlCKey } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
 import { watchedLane, type WatchedLane as Lane } from '../cli/compose/watched-lane.js';
 import type { Cluster } from '../cli/compose/open-cluster.js';
@@ -195,6 +195,7 @@ export default class Watch extends SeqCommand {
 
   private endBy(end: SessionEnd): void {
     const { reason } = this.signal as { reason: unknown };
+    if (end === 'interrupt') noteCtrlCKey();
     process.exitCode =
       end === 'interrupt' ? EXIT.sigint : end === 'signal' && reason instanceof Interrupted ? reason.exit : EXIT.ok;
   }

@@ -108,6 +108,46 @@ describe('the command', () => {
     expect([await run.closed, isAlive(pid!)]).toEqual([3, false]);
   });
 
+  const STEP = `sh -c 'echo "step $$"; exec sleep 600 >&- 2>&-'`;
+  // prettier-ignore
+  test.each([
+    ['SIGTERM, a step under timeout',            `timeout 600 ${STEP}; :`,                             'SIGTERM', 143, false],
+    ['SIGHUP, the command exits with 0',         `trap 'exit 0' HUP; setsid ${STEP} & wait`,           'SIGHUP',  0,   false],
+    ['SIGTERM, a step without mark and session', `env -i setsid ${STEP} & wait`,                       'SIGTERM', 143, false],
+    ['the command is killed, a step lacks mark', `env -i timeout 600 ${STEP} & read -r a; kill -9 $$`, 'input',   137, false],
+    ['a normal exit',                            `setsid ${STEP} & read -r a; exit 0`,                 'input',   0,   true],
+  ] as const)('lock: %s → what has left the process group survives only a normal exit', async (_, script, end, code, survives) => {
+    const run = lock(await cluster(), script);
+    const [, step] = await run.says(/step (\d+)\n/);
+    afterTest(() => void (isAlive(step!) && process.kill(Number(step), 'SIGKILL')));
+    if (end === 'input') run.child.stdin.end();
+    else run.kill(end);
+    expect([await run.ended, isAlive(step!)]).toEqual([code, survives]);
+  });
+
+  test('lock: the command has the descriptors that it has without seq, and no others', async () => {
+    const words = [process.execPath, bin, 'lock', 'job', ...flagsOf(await cluster()), ...PATIENT, '--'];
+    // 5 and 6 are the two ends of one pipe, as the jobserver of make has them.
+    const opened = 'exec 3</dev/null 5< <(:) 6>/dev/fd/5 9>&1 12< <(echo twelve) 63</dev/null';
+    const script = `${opened}; "$@" sh -c 'ls /proc/$$/fd; cat /dev/fd/12'; exit`;
+    const seen = (before: string[]): string =>
+      String(spawnSync('bash', ['-c', script, 'bash', ...before], { env: environment(newHome()) }).stdout);
+    expect(seen(words)).toBe(seen([]));
+    expect(seen([])).toContain('twelve');
+  });
+
+  test('lock: inside its own job, also below another lock → LOCK_NESTED; a detached successor waits', async () => {
+    const nodes = await cluster();
+    const inner = (name: string, ...more: string[]): string =>
+      [process.execPath, bin, 'lock', name, ...flagsOf(nodes), ...PATIENT, ...more, '--'].join(' ');
+    const steps = [`${inner('other')} ${inner('job')} true`, `${inner('job', '--no-wait')} true`];
+    const script = `${steps.map((step) => `${step}; echo $?`).join('; ')}; setsid -f ${inner('job')} echo next; read -r a`;
+    const run = lock(nodes, script);
+    await run.says(/LOCK_NESTED: lock job [^]*LOCK_BUSY[^]*waiting: lock job/, 'stderr');
+    run.child.stdin.end('\n');
+    expect([await run.closed, run.stdout]).toEqual([0, '64\n75\nnext\n']);
+  });
+
   test('lock: on a terminal the command reads /dev/tty, and gets one SIGINT for one Ctrl-C', async () => {
     const nodes = await cluster();
     const script = `trap 'echo INT' INT; echo ready; read -r a </dev/tty; echo again; read -r a </dev/tty; echo "got $a"`;

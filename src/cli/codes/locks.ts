@@ -23,6 +23,11 @@ export const LOCKS = {
     ],
     todo: ['seq status', 'run the command again, if it can be repeated', 'raise --ttl where short outages are common'],
   },
+  LOCK_NESTED: {
+    meaning: 'The command of seq lock asked for the lock that it runs under. The inner command was not started.',
+    causes: ['a script takes its own lock, and was started under that lock', 'two scripts use one name'],
+    todo: ['take the lock in one place only', 'give the inner lock another name'],
+  },
   LOCKS_PAUSED: {
     meaning:
       'No new lock is granted, because the nodes cannot rule out a lease that they do not know. That ends by itself ' +

@@ -1,18 +1,18 @@
 // Joins a lease (core/lock) to the nodes and to the command that `seq lock` runs.
 import { hostname } from 'node:os';
 import { systemTime, type Deadlines } from '../../core/adapters/lock/job-processes.js';
-import { Job, type JobEnd } from '../../core/adapters/lock/job.js';
+import { Job, runsUnder, type JobEnd } from '../../core/adapters/lock/job.js';
 import { EXIT } from '../../core/base/errors.js';
 import { familyOf, generationOf } from '../../core/format/generation.js';
 import { levelOf } from '../../core/format/level.js';
 import { hintLaneOf } from '../../core/format/lock-names.js';
-import { isDenied, notGranted, obstacleText, upgradeUnfinished } from '../../core/lock/errors.js';
+import { isDenied, lockNested, notGranted, obstacleText, upgradeUnfinished } from '../../core/lock/errors.js';
 import { acquire, Lease, type Obstacle } from '../../core/lock/lease.js';
 import { LockNodes } from '../../core/lock/lock-nodes.js';
 import type { Operator } from '../../core/nodes/audit-record.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import { givenEnvironment } from '../support/environment.js';
+import { givenDescriptors, givenEnvironment } from '../support/environment.js';
 import { divertSignals, endAsInterrupted } from '../support/interrupt.js';
 import { requireCluster } from './lanes.js';
 import { acceptedViews, type Cluster } from './open-cluster.js';
@@ -37,7 +37,7 @@ const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2
 /** A re-admission that is under way may delay the exit this long. Short commands would never finish one otherwise. */
 const FINISH_MS = 10_000;
 
-/** Throws LOCK_BUSY, LOCKS_PAUSED or NO_QUORUM when the wait is over. */
+/** Throws LOCK_BUSY, LOCKS_PAUSED or NO_QUORUM when the wait is over, and LOCK_NESTED when it would never be. */
 export async function waitForLock(request: LockRequest): Promise<HeldLock> {
   const { name, ttlMs, operator, signal } = request;
   const giveUpAt = systemClock.now() + request.waitMs;
@@ -50,6 +50,7 @@ export async function waitForLock(request: LockRequest): Promise<HeldLock> {
     if (agreedLevel === 1 && levelOf(acceptedViews(cluster)) > 1) throw upgradeUnfinished();
     const nodes = lockNodesOf(cluster, request);
     const isFinal = (obstacle: Obstacle): boolean => {
+      if (obstacle.state === 'held' && runsUnder(obstacle.holder.owner, process.env)) throw lockNested(name);
       if (isDenied(obstacle) || wasRecovered(obstacle, cluster)) return true;
       if (obstacle.state === told || obstacle.state === 'contended' || request.waitMs === 0) return false;
       told = obstacle.state;
@@ -75,7 +76,7 @@ export async function runLocked(
 ): Promise<JobEnd & { released: boolean }> {
   if (signal.aborted) await lease.release().then(() => signal.throwIfAborted());
   const env = { ...givenEnvironment(), SEQUENCER_LOCK: name, SEQUENCER_FENCE: lease.fence };
-  const job = new Job(words, env, deadlinesOf(lease));
+  const job = new Job({ words, env, descriptors: givenDescriptors(), owner: lease.owner }, deadlinesOf(lease));
   let sawCtrlC = false;
   const restore = divertSignals(PASSED_ON, (received) => {
     sawCtrlC ||= received === 'SIGINT' && job.isFromTerminal(received);

@@ -8,11 +8,11 @@ import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
 import { masked } from '../../core/adapters/log/redact.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
-import { noteDefaulted } from '../support/environment.js';
+import { noteDefaulted, noteDescriptors } from '../support/environment.js';
 import { toSeqError, usageError } from '../support/failure.js';
 import { GLOBAL_FLAGS } from '../support/flags.js';
 import { anyThreadHangs } from '../support/hung-threads.js';
-import { listenForSignals } from '../support/interrupt.js';
+import { listenForSignals, passCtrlCToShell } from '../support/interrupt.js';
 import { flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/output.js';
 import { commandFirst } from '../support/meant.js';
 import { envelope } from '../present/envelope.js';
@@ -27,6 +27,8 @@ export interface Launch {
   root: string;
   /** Variables that were not set, and that the launcher has given a value. */
   defaulted?: readonly string[];
+  /** The file descriptors above standard error that the process was started with. */
+  descriptors?: readonly number[];
   /** Ends the process at once: only for a second Ctrl-C. */
   end(code: number): void;
 }
@@ -35,8 +37,9 @@ export interface Launch {
  * Resolves when the answer has left the process and process.exitCode is set. False: a thread waits for a disk, and only
  * a signal ends the process.
  */
-export async function main({ argv, root, defaulted = [], end }: Launch): Promise<boolean> {
+export async function main({ argv, root, defaulted = [], descriptors = [], end }: Launch): Promise<boolean> {
   noteDefaulted(defaulted);
+  noteDescriptors(descriptors);
   watchStreams();
   listenForSignals(end);
   try {
@@ -45,6 +48,7 @@ export async function main({ argv, root, defaulted = [], end }: Launch): Promise
     await report(thrown, argv);
   }
   await flushed();
+  passCtrlCToShell();
   return !anyThreadHangs();
 }
 

@@ -9,6 +9,7 @@ import { shellLine } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import { shellWord } from '../../core/base/step-lines.js';
 import { withoutSecrets } from './node-url.js';
+import { noteCtrlCKey } from './interrupt.js';
 import { terminalWrap } from './terminal-wrap.js';
 
 /** How many digits of a digest a person types. */
@@ -120,6 +121,7 @@ async function askTerminal(text: string, signal: AbortSignal): Promise<string | 
     reader.once('close', () => resolve(null));
     // readline catches Ctrl-C itself: pass it on to the process.
     reader.once('SIGINT', () => {
+      noteCtrlCKey();
       process.kill(process.pid, 'SIGINT');
     });
     reader.question(question, (answer) => {

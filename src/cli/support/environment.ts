@@ -10,3 +10,14 @@ export function noteDefaulted(names: readonly string[]): void {
 export function givenEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !defaulted.includes(name)));
 }
+
+let descriptors: readonly number[] = [];
+
+export function noteDescriptors(numbers: readonly number[]): void {
+  descriptors = numbers;
+}
+
+/** The file descriptors above standard error with which `seq lock` was started. */
+export function givenDescriptors(): readonly number[] {
+  return descriptors;
+}

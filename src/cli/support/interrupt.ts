@@ -1,6 +1,7 @@
 // Signals and deadlines as one AbortSignal. The first Ctrl-C (or SIGTERM, SIGHUP) cancels. The second one ends the
 // process at once.
 import { EXIT, type ExitCode } from '../../core/base/errors.js';
+import { isCalledByShell, sharesGroupWithParent } from './calling-shell.js';
 
 export class Interrupted extends Error {
   constructor(
@@ -20,6 +21,7 @@ export class DeadlinePassed extends Error {
 }
 
 const EXITS = { SIGINT: EXIT.sigint, SIGTERM: EXIT.sigterm, SIGHUP: EXIT.sighup } as const;
+const OWN_GROUP = 0;
 const controller = new AbortController();
 
 /** Aborted by the first signal, with an Interrupted as reason. */
@@ -41,22 +43,43 @@ export function divertSignals(names: readonly NodeJS.Signals[], listener: (name:
   return () => void (isDiverted = false);
 }
 
+let sawSigint = false;
+let readCtrlC = false;
+
+/** Ctrl-C was read as a key. A terminal in raw mode sends no signal, so the calling script has got none. */
+export function noteCtrlCKey(): void {
+  readCtrlC = true;
+}
+
 /** When this process ends, it dies of SIGINT. Only then does a shell give up its loop or script after Ctrl-C. */
 export function endAsInterrupted(): void {
-  process.once('exit', () => {
-    process.removeAllListeners('SIGINT');
-    process.kill(process.pid, 'SIGINT');
+  process.once('exit', () => dieOfSigint(process.pid));
+}
+
+/** As `endAsInterrupted`, if SIGINT has ended the command and a shell waits. Call it last: no later listener runs. */
+export function passCtrlCToShell(): void {
+  process.once('exit', (code) => {
+    if (code !== EXIT.sigint || !isCalledByShell()) return;
+    if (readCtrlC && sharesGroupWithParent()) dieOfSigint(OWN_GROUP);
+    else if (sawSigint) dieOfSigint(process.pid);
   });
+}
+
+function dieOfSigint(target: number): void {
+  process.removeAllListeners('SIGINT');
+  process.kill(target, 'SIGINT');
 }
 
 /** `end` ends the process at once with that code. bin/run.js provides it: nothing in src ends the process. */
 export function listenForSignals(end: (code: number) => void): void {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
+      sawSigint ||= name === 'SIGINT';
       if (isDiverted) return;
       if (name === 'SIGHUP' && hangup !== null) return hangup();
-      if (controller.signal.aborted) end(EXITS[name]);
-      else controller.abort(new Interrupted(name, EXITS[name]));
+      if (!controller.signal.aborted) return controller.abort(new Interrupted(name, EXITS[name]));
+      passCtrlCToShell();
+      end(EXITS[name]);
     });
   }
 }

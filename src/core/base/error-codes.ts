@@ -125,6 +125,7 @@ export const ERROR_CODES = {
   LOCKS_PAUSED: null,
   LOCK_BUSY: null,
   LOCK_LOST: 'tryAgain',
+  LOCK_NESTED: 'usage',
   LOCK_STUCK: null,
   MALFORMED: null,
   MALFORMED_BLOCK: 'data',

@@ -10,6 +10,7 @@ export interface ProcessStat {
   isDead: boolean;
   parent: number;
   group: number;
+  session: number;
   /** The foreground process group of its terminal; -1 without a terminal. */
   foreground: number;
   /** In ticks since boot. It tells the process from a later one with the same id. */
@@ -40,8 +41,24 @@ export function statOf(pid: number): ProcessStat | null {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const letter = fields[0] ?? 'X';
   const isDead = letter === 'Z' || letter === 'X';
-  const [parent, group, foreground] = [Number(fields[1]), Number(fields[2]), Number(fields[5])];
-  return { pid, letter, isDead, parent, group, foreground, startedAt: fields[19] ?? '' };
+  return {
+    pid,
+    letter,
+    isDead,
+    parent: Number(fields[1]),
+    group: Number(fields[2]),
+    session: Number(fields[3]),
+    foreground: Number(fields[5]),
+    startedAt: fields[19] ?? '',
+  };
+}
+
+/** The parent of this process, its parent, and so on. */
+export function ancestors(): number[] {
+  const found: number[] = [];
+  for (let one = statOf(process.ppid); one !== null && !found.includes(one.pid); one = statOf(one.parent))
+    found.push(one.pid);
+  return found;
 }
 
 export function bootId(): string {

@@ -69,6 +69,16 @@ export function notGranted(name: string, obstacle: Obstacle): SeqError {
   return new SeqError({ ...facts, code: 'LOCK_BUSY', exit: EXIT.tryAgain, why, next: [seq('status'), wait] });
 }
 
+export function lockNested(name: string): SeqError {
+  return new SeqError({
+    code: 'LOCK_NESTED',
+    message: `lock ${name} is held by the seq lock that this command runs under`,
+    why: 'the holder waits for its command, so the two would wait for each other for ever',
+    changed: 'nothing',
+    next: [advice('run the inner command without seq lock, or under a lock of another name')],
+  });
+}
+
 export function lockLost(name: string, fence: string, refusals: readonly NodeAnswer<unknown>[]): SeqError {
   return new SeqError({
     code: 'LOCK_LOST',

@@ -1,6 +1,6 @@
 // The processes of the command that `seq lock` runs, and their end at a deadline. `seq` and its guard each have one of
 // these, so the command ends in time while either of them runs. Without a terminal the command leads a process group.
-// On Linux, its descendants and whoever inherited its mark are found too, also outside of that group.
+// On Linux, its session, its descendants and whoever inherited its mark are found too, also outside of that group.
 import { kill, processIds, readProc, statOf, type ProcessStat } from '../../base/processes.js';
 
 export interface JobIdentity {
@@ -35,6 +35,11 @@ export class JobProcesses {
   private ending: Promise<void> | undefined;
 
   constructor(readonly identity: JobIdentity) {}
+
+  /** Notes the descendants while their parents live: one that has cleared its environment has no other tie. */
+  remember(): void {
+    this.targets('all');
+  }
 
   /** SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left. A second call joins the first. */
   end(killAt: () => number, reach: 'group' | 'all' = 'all'): Promise<void> {
@@ -77,7 +82,7 @@ export class JobProcesses {
     const family = new Set(
       all.filter(
         (one) =>
-          (pid > 0 && (hasGroup ? one.group : one.pid) === pid) ||
+          (pid > 0 && (hasGroup ? one.session : one.pid) === pid) ||
           this.known.get(one.pid) === one.startedAt ||
           readProc(`${one.pid}/environ`).includes(`${mark}=`),
       ),

@@ -1,11 +1,12 @@
 // Runs the command of `seq lock` as if `seq` were not there, and ends it before its lease can have ended. On a terminal
 // the command stays in the process group of `seq`: a group of its own would need a session of its own in Node, and so
 // lose /dev/tty, Ctrl-C and Ctrl-Z.
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { ancestors } from '../../base/processes.js';
 import type { GuardOrder } from './guard.js';
 import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from './job-processes.js';
 
@@ -13,12 +14,24 @@ import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from '
 export type JobEnd =
   { outcome: 'exited'; code: number } | { outcome: 'lost' } | { outcome: 'not-started'; error: Error };
 
+export interface JobCommand {
+  words: readonly string[];
+  env: NodeJS.ProcessEnv;
+  /** The file descriptors above standard error that the command inherits. */
+  descriptors: readonly number[];
+  /** The owner token of the lease. */
+  owner: string;
+}
+
+const MARK = 'SEQUENCER_JOB_';
 const GUARD = fileURLToPath(new URL('./guard.js', import.meta.url));
 const GUARD_AGAIN_MS = 100;
 /** What the command has left behind in its process group gets this long between SIGTERM and SIGKILL. */
 const LEFTOVER_MS = 2000;
 /** A terminal sends these to its whole foreground group, so the command has got them already. */
 const FROM_TERMINAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
+/** These ask a command to end. However it then exits, its steps may have been left unfinished. */
+const ENDING: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'];
 
 export class Job {
   readonly ended: Promise<JobEnd>;
@@ -28,12 +41,13 @@ export class Job {
   private timer: NodeJS.Timeout | undefined;
   private isLost = false;
   private isOver = false;
+  private wasInterrupted = false;
 
-  constructor(words: readonly string[], env: NodeJS.ProcessEnv, deadlines: Deadlines) {
-    const mark = `SEQUENCER_JOB_${randomBytes(8).toString('hex').toUpperCase()}`;
+  constructor(command: JobCommand, deadlines: Deadlines) {
+    const mark = `${MARK}${randomBytes(8).toString('hex').toUpperCase()}`;
     this.processes = new JobProcesses({ mark, pid: 0, hasGroup: !hasTerminal() });
     this.deadlines = deadlines;
-    this.ended = this.run(words, { ...env, [mark]: '1' }).finally(() => {
+    this.ended = this.run(command).finally(() => {
       this.isOver = true;
       clearTimeout(this.timer);
       this.guard?.kill('SIGKILL');
@@ -50,15 +64,17 @@ export class Job {
   /** Passes on a signal that `seq` has got. */
   forward(signal: NodeJS.Signals): void {
     const { pid, hasGroup } = this.processes.identity;
-    if (pid === 0 || this.isOver || this.isFromTerminal(signal)) return;
-    send([hasGroup ? -pid : pid], signal);
+    if (pid === 0 || this.isOver) return;
+    this.wasInterrupted ||= ENDING.includes(signal);
+    if (signal !== 'SIGWINCH') this.processes.remember();
+    if (!this.isFromTerminal(signal)) send([hasGroup ? -pid : pid], signal);
   }
 
   isFromTerminal(signal: NodeJS.Signals): boolean {
     return !this.processes.identity.hasGroup && FROM_TERMINAL.includes(signal) && isInForeground();
   }
 
-  private async run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<JobEnd> {
+  private async run({ words: [command, ...args], env, descriptors, owner }: JobCommand): Promise<JobEnd> {
     const { identity } = this.processes;
     let code: number;
     try {
@@ -66,16 +82,22 @@ export class Job {
       const guard = this.startGuard();
       if (guard.pid === undefined) await exitOf(guard);
       if (systemTime() >= this.deadlines.stopAt) return { outcome: 'lost' };
-      const child = spawn(command!, args, { stdio: 'inherit', detached: identity.hasGroup, env });
+      const child = spawn(command!, args, {
+        stdio: stdioWith(descriptors),
+        detached: identity.hasGroup,
+        env: { ...env, [identity.mark]: `${process.pid} ${owner}` },
+      });
       identity.pid = child.pid ?? 0;
       this.watch();
       code = await exitOf(child);
+      this.wasInterrupted ||= child.signalCode !== null;
     } catch (error) {
       return { outcome: 'not-started', error: error as Error };
     }
     const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
     const killAt = systemTime() + LEFTOVER_MS;
-    await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), isLost ? 'all' : 'group');
+    const reach = isLost || this.wasInterrupted ? 'all' : 'group';
+    await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), reach);
     return isLost ? { outcome: 'lost' } : { outcome: 'exited', code };
   }
 
@@ -114,6 +136,23 @@ export class Job {
     this.tellGuard();
     return guard;
   }
+}
+
+/**
+ * True when this process is a part of the command that runs under the lease of `owner`. One that was detached from that
+ * command is not: the command does not wait for it.
+ */
+export function runsUnder(owner: string, env: NodeJS.ProcessEnv): boolean {
+  const above = ancestors();
+  return Object.entries(env).some(([name, value = '']) => {
+    const [pid, marked] = value.split(' ');
+    return name.startsWith(MARK) && marked === owner && (above.length === 0 || above.includes(Number(pid)));
+  });
+}
+
+function stdioWith(descriptors: readonly number[]): StdioOptions {
+  const length = Math.max(2, ...descriptors) + 1;
+  return Array.from({ length }, (_, number) => (number <= 2 || descriptors.includes(number) ? number : 'ignore'));
 }
 
 function exitOf(child: ChildProcess): Promise<number> {
