@@ -31,6 +31,7 @@ export class FleetLanes implements LaneSource {
   private readonly fits: (lane: string) => boolean;
   /** Null until the registry was asked for. */
   private listed: Lanes | null = null;
+  private knowsLanes = false;
 
   constructor(private readonly host: HostParts) {
     const { settings, ports, instance, lanes, turns } = host;
@@ -62,7 +63,7 @@ export class FleetLanes implements LaneSource {
   }
 
   isListed(): boolean {
-    return this.listed !== null;
+    return this.knowsLanes;
   }
 
   isClosed(lane: string): boolean {
@@ -107,6 +108,8 @@ export class FleetLanes implements LaneSource {
       const read = await keepAndTell(this.home.now, known, ports.log, 'warn');
       // An entry is never taken back. What is missing was deleted by hand, and is written again.
       this.take(read === null ? known : mergeLanes([known, read.lanes]), hold.isToBeHeld(views));
+      // A list that could not be read is not an empty one.
+      this.knowsLanes = read !== null || (this.knowsLanes && lanes.size > 0);
       if (read !== null) {
         copy.keep(this.listed!);
         if (lanes.size === 0 && !toldEmpty)
