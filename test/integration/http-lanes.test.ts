@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { fetch } from '../support/openapi.js';
 import { directoryOf } from '../support/http-server.js';
 
 const KIB = 1024;

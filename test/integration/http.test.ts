@@ -14,6 +14,7 @@ import { readTokenFile, TokenFile } from '../../src/core/adapters/serve/tokens.j
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../support/http-server.js';
 import { makeAuthority } from '../support/certificates.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { fetch } from '../support/openapi.js';
 import { isLoopback } from '../../src/core/base/loopback.js';
 
 const running: HttpServer[] = [];

@@ -23,7 +23,7 @@ export function directoryOf(apis: readonly SequencerApi[], maxBlockBytes = 1024)
     get: (lane) => all().find(({ name }) => name === lane)?.api,
     list,
     maxBlockBytes: () => maxBlockBytes,
-    wanted: () => list().length,
+    wanted: (fits) => list().filter(({ name }) => fits?.(name) ?? true).length,
     failed: () => 0,
     isListed: () => true,
     isClosed: () => false,

@@ -45,7 +45,7 @@ const ARROWS: Record<string, string> = {
   'core/adapters/store': '',
   'core/adapters/produce': '',
   'core/adapters/snapshot': '',
-  'core/adapters/serve': 'core/host',
+  'core/adapters/serve': 'core/fleet core/host',
   'core/adapters/log': '',
   'core/adapters/lock': '',
   'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',

@@ -2,7 +2,9 @@
 // the keys that a child took, then the child's data. The layout lets the de-duplication window be rebuilt from blocks
 // alone. Reading never throws: bytes that match neither format exactly are `malformed`.
 import * as crypto from 'node:crypto';
+import { SeqError } from '../base/errors.js';
 import type { Item } from '../base/ports.js';
+import { advice } from '../base/steps.js';
 
 /** Longest key of an item, in bytes of UTF-8. Empty keys do not exist: key length 0 means an item without a key. */
 export const MAX_KEY_BYTES = 256;
@@ -129,6 +131,38 @@ export function decodeBlockData(data: Uint8Array): BlockContent {
     if (error instanceof Malformed) return { format: 'malformed', why: error.message };
     throw error;
   }
+}
+
+/**
+ * The items of a block one at a time, or why its data is malformed. A block of 1 MiB may hold half a million items,
+ * which as objects take far more memory than the block.
+ */
+export function eachItemOf(data: Uint8Array): Iterable<Item | TakenItem> | string {
+  const bytes = asBuffer(data);
+  if (startsWith(bytes, ITEMS_TAG) && itemCountOf(bytes) > 0) return checkedItems(bytes);
+  const content = decodeBlockData(bytes);
+  if (content.format === 'malformed') return content.why;
+  return content.format === 'items' ? content.items : content.taken;
+}
+
+function* checkedItems(bytes: Buffer): Iterable<Item> {
+  const cursor = { at: ITEMS_TAG.length };
+  for (let left = readVarint(bytes, cursor); left > 0; left--) {
+    const keyAt = pass(bytes, cursor, readVarint(bytes, cursor));
+    const key = keyAt === cursor.at ? undefined : bytes.toString('utf8', keyAt, cursor.at);
+    const dataAt = pass(bytes, cursor, readVarint(bytes, cursor));
+    yield { key, data: bytes.subarray(dataAt, cursor.at) };
+  }
+}
+
+export function blockUnreadable(height: number, why: string): SeqError {
+  return new SeqError({
+    code: 'BLOCK_UNREADABLE',
+    message: `the data of block ${height} cannot be cut into items`,
+    why,
+    changed: 'nothing',
+    next: [advice('read the blocks and decode their data yourself, or use the version of seq that wrote them')],
+  });
 }
 
 /** Keyed items of a block with their digests; none when the data is malformed. */

@@ -20,11 +20,11 @@ export interface LaneDirectory {
   list(): { name: string; api: SequencerApi }[];
   /** The block size that this lane has agreed on. The lane runs here. */
   maxBlockBytes(lane: string): number;
-  /** How many named lanes should run here. */
-  wanted(): number;
+  /** How many named lanes should run here: of all, or of those that fit. */
+  wanted(fits?: (lane: string) => boolean): number;
   /** How many of those have failed, and wait for their next attempt. */
   failed(): number;
-  /** False until the process has read which lanes there are. */
+  /** False until the process has read which lanes there are, and while it has none and cannot read the list. */
   isListed(): boolean;
   /** Whether `seq lane rm` has closed or removed the lane. */
   isClosed(lane: string): boolean;

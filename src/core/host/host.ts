@@ -209,7 +209,7 @@ export class Host {
       list: () =>
         lanes.running().flatMap((one) => (one.name === '' ? [] : { name: one.name, api: one.lane.sequencer })),
       maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
-      wanted: () => lanes.size,
+      wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),
       failed: () => lanes.failed,
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),

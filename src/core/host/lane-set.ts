@@ -67,6 +67,11 @@ export class LaneSet<L extends RunningLane> {
     return this.wanted.size - (this.wanted.has('') ? 1 : 0);
   }
 
+  /** How many of those fit. */
+  count(fits: (lane: string) => boolean): number {
+    return [...this.wanted].filter((name) => name !== '' && fits(name)).length;
+  }
+
   /** How many of those have failed, and wait for their next attempt. */
   get failed(): number {
     const waiting = [...this.slots].filter(([, { running, failures }]) => running === null && failures > 0);

@@ -41,6 +41,9 @@ export interface PeerRange {
 const MAX_OTHER_BYTES = 64 * 1024;
 const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
 
+/** A feed that ends with one of these may go on elsewhere, or with the token that has replaced its own. */
+const SAYS_NOTHING_OF_BLOCKS: ReadonlySet<string> = new Set(['LANE_MOVED', 'TOKEN_NEEDED', 'TOKEN_SCOPE']);
+
 type Failure = 'PEER_UNREACHABLE' | 'PEER_LACKS_BLOCKS' | 'PEER_SPOKE_GARBAGE' | 'CHAIN_MISMATCH';
 
 function peerError(url: string, code: Failure, message: string, why: string): SeqError {
@@ -98,7 +101,7 @@ async function* linked(
       if (error)
         throw peerError(
           range.url,
-          error.code === 'LANE_MOVED' ? 'PEER_UNREACHABLE' : 'PEER_LACKS_BLOCKS',
+          SAYS_NOTHING_OF_BLOCKS.has(error.code) ? 'PEER_UNREACHABLE' : 'PEER_LACKS_BLOCKS',
           `its feed ended after block ${height}: ${error.message}`,
           error.why,
         );

@@ -59,6 +59,10 @@ export function unavailable(code: ErrorCode, message: string, why: string, retry
   });
 }
 
+export function stopping(): HttpError {
+  return unavailable('STOPPING', 'this sequencer is stopping', 'ask another one');
+}
+
 export function outcomeUnknown(why: string, keyed: boolean): HttpFailure {
   return {
     status: 504,

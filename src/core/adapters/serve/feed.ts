@@ -1,12 +1,36 @@
-// Committed blocks as JSON: the block at one height, or a live feed of lines (I10: only committed blocks). A feed holds
-// at most one encoded block beside the buffers of its socket. The next block is read when the reader has taken the last
-// one.
-import type { ServerResponse } from 'node:http';
+// Writes committed blocks to a reader, in the form of its route (I10: only committed blocks). A feed holds one block
+// and one piece of its text beside the buffers of its socket. The next piece is made when the reader has taken the
+// last one.
 import { once } from 'node:events';
+import type { ServerResponse } from 'node:http';
+import type { FastifyReply } from 'fastify';
+import { quorumOf } from '../../base/config.js';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
-import { envelope, failureFrom } from './envelope.js';
-import { movedLine, onMoved } from './moved.js';
 import { asBuffer } from '../../format/items.js';
+import type { Height } from '../../protocol/types.js';
+import { envelope, failureFrom, unavailable, type HttpFailure } from './envelope.js';
+import { movedLine, onMoved } from './moved.js';
+import type { Pace } from './pace.js';
+import { NDJSON } from './routes.js';
+
+/** A reader shows that it is alive by taking this much. */
+export const PIECE_BYTES: number = 64 * 1024;
+
+export interface FeedForm {
+  type: string;
+  /** Sent with the headers. */
+  opening?: string;
+  /** Sent while there is no block. A reader who gets heartbeats relies on them: see `whyCutOff`. */
+  heartbeat?: string;
+  /** The status of a feed that is complete without any text, where it is not 200. */
+  emptyStatus?: number;
+  /** Each piece is whole lines. */
+  piecesOf(block: CommittedBlock): Iterable<string>;
+  /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. */
+  failed(failure: HttpFailure): string;
+  moved(status: SequencerStatus, from: Height): string;
+  stopped?(): string;
+}
 
 export function blockLine(block: CommittedBlock): string {
   const { data } = block;
@@ -19,77 +43,181 @@ export function blockLine(block: CommittedBlock): string {
   );
 }
 
+/** It has no heartbeat, because released readers take every line for a block. */
+export const BLOCK_FEED: FeedForm = {
+  type: NDJSON,
+  piecesOf: (block) => [`${blockLine(block)}\n`],
+  failed: (failure) => `${JSON.stringify(envelope(failure))}\n`,
+  moved: movedLine,
+};
+
 export interface FeedOptions {
-  from: number;
-  /** Ends after this height. Without it the feed is live. */
-  to?: number;
+  from: Height;
+  /** Ends after this height. Infinity: the feed is live. */
+  to: Height;
   /** A reader that takes nothing for this long is dropped. */
   stallMs: number;
+  heartbeatMs: number;
+  pace: Pace;
+  /** Throws when the reader's token does not allow the feed any more. */
+  authorize(): void;
   /** Aborted when the server closes. */
-  signal: AbortSignal;
+  closing: AbortSignal;
   /** Aborted when the process is drained. The feed ends when its lane has moved. */
-  draining?: AbortSignal | undefined;
+  draining: AbortSignal | undefined;
 }
 
-/**
- * Writes the feed until its end, the reader's end or the server's. Resolves when the response is finished; rejects
- * only before its first byte.
- */
-export async function writeFeed(api: SequencerApi, response: ServerResponse, options: FeedOptions): Promise<void> {
-  const gone = new AbortController();
-  const stop = () => gone.abort();
-  response.once('close', stop);
-  options.signal.addEventListener('abort', stop, { once: true });
-  if (options.signal.aborted) stop();
-  const start = () => {
-    if (response.headersSent) return;
-    response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' });
-    response.flushHeaders();
-  };
-  let from = options.from;
-  let moved: SequencerStatus | undefined;
-  const unwatch =
-    options.draining &&
-    onMoved(api, options.draining, (status) => {
-      moved = status;
-      stop();
+export function feedHeaders({ type }: Pick<FeedForm, 'type'>): Record<string, string> {
+  // Without the last one, nginx holds lines back until its buffer is full.
+  return { 'content-type': type, 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
+}
+
+export class Feed {
+  readonly #over = new AbortController();
+  readonly #response: ServerResponse;
+  /** The first height that is not written whole. */
+  #next: Height;
+  #moved: SequencerStatus | undefined;
+  #failure: { error: unknown } | undefined;
+  #isWriting = false;
+  /** Heartbeat intervals that have ended since the last block. */
+  #rested = 0;
+  #hasWritten = false;
+  #wasCutOff = false;
+
+  constructor(
+    private readonly api: SequencerApi,
+    private readonly reply: FastifyReply,
+    private readonly form: FeedForm,
+    private readonly options: FeedOptions,
+  ) {
+    this.#response = reply.raw;
+    this.#next = options.from;
+  }
+
+  /** Resolves at the end of the feed, of the reader or of the server. Rejects only before its first byte. */
+  async run(): Promise<void> {
+    const { closing, draining, heartbeatMs } = this.options;
+    const stop = (): void => this.#over.abort();
+    this.#response.once('close', stop);
+    closing.addEventListener('abort', stop, { once: true });
+    if (closing.aborted || this.reply.request.raw.socket.destroyed) stop();
+    const unwatch =
+      draining &&
+      onMoved(this.api, draining, (status) => {
+        this.#moved = status;
+        stop();
+      });
+    const beats = setInterval(() => this.#beat(), heartbeatMs);
+    await this.#copy().catch((error: unknown) => {
+      if (!this.#over.signal.aborted) this.#fail(error);
     });
-  const blocks = api.follow(options.from, gone.signal)[Symbol.asyncIterator]();
-  try {
-    // The first block may be refused (below the store), and that must become a status. So wait for it, unless it does
-    // not exist yet.
-    let next = blocks.next();
-    if (options.from > api.status().height) {
-      next.catch(() => {});
-      start();
-    }
-    while (!gone.signal.aborted) {
-      const { done, value } = await next;
-      if (done || gone.signal.aborted) break;
-      start();
-      from = value.height + 1;
-      if (!response.write(`${blockLine(value)}\n`)) await drained(response, options.stallMs, gone.signal);
-      if (options.to !== undefined && value.height >= options.to) break;
-      next = blocks.next();
-    }
-    start();
-    if (moved && from <= (options.to ?? Infinity)) response.write(movedLine(moved, from));
-  } catch (error) {
-    if (!response.headersSent && !gone.signal.aborted) throw error;
-    if (!gone.signal.aborted) response.write(`${JSON.stringify(envelope(failureFrom(error)))}\n`);
-  } finally {
+    clearInterval(beats);
     unwatch?.();
-    options.signal.removeEventListener('abort', stop);
+    closing.removeEventListener('abort', stop);
     stop();
-    // Not awaited: a source that hangs while it cleans up must not keep the response open.
-    void Promise.resolve(blocks.return?.()).catch(() => {});
-    if (response.headersSent) response.end();
+    this.#end();
+  }
+
+  async #copy(): Promise<void> {
+    const { from, to, pace } = this.options;
+    const { signal } = this.#over;
+    const { height } = this.api.status();
+    const blocks = this.api.follow(from, signal)[Symbol.asyncIterator]();
+    try {
+      // The first block may be refused (below the store), and that must become a status. So the headers wait for it,
+      // unless it does not exist yet.
+      if (from > height) this.#start();
+      while (this.#next <= to && !signal.aborted) {
+        const { done, value: block } = await blocks.next();
+        if (done || signal.aborted) return;
+        if (to > height) this.#start();
+        for (const piece of this.form.piecesOf(block)) {
+          this.options.authorize();
+          if (signal.aborted) return;
+          await this.#write(piece);
+          await pace.turn();
+        }
+        this.#next = block.height + 1;
+        this.#rested = 0;
+        // Neither a stored block nor one without items lets the event loop turn by itself.
+        await pace.turn();
+      }
+    } finally {
+      // Not awaited: a source that hangs while it cleans up must not keep the response open.
+      void Promise.resolve(blocks.return?.()).catch(() => {});
+    }
+  }
+
+  #start(status = 200): void {
+    if (this.#response.headersSent) return;
+    this.reply.headers(feedHeaders(this.form)).hijack();
+    this.#response.writeHead(status, this.reply.getHeaders() as Record<string, string>).flushHeaders();
+    this.#response.socket?.setKeepAlive(true, 30_000);
+    if (this.form.opening !== undefined) this.#response.write(this.form.opening);
+  }
+
+  /** A piece is written whole also when the feed ends meanwhile, so that the last line begins on a line of its own. */
+  async #write(piece: string): Promise<void> {
+    this.#start();
+    this.#isWriting = true;
+    this.#hasWritten = true;
+    const bytes = Buffer.from(piece);
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+      if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
+    this.#isWriting = false;
+  }
+
+  async #drained(): Promise<void> {
+    // The reader takes no data, so a clean end would not reach it either. Its connection's end aborts the signal.
+    const stalled = setTimeout(() => this.#drop(), this.options.stallMs);
+    await once(this.#response, 'drain', { signal: this.#over.signal }).catch(() => undefined);
+    clearTimeout(stalled);
+  }
+
+  #beat(): void {
+    const { heartbeat } = this.form;
+    try {
+      this.options.authorize();
+      if (heartbeat === undefined || this.#isWriting || this.#response.writableNeedDrain) return;
+      const status = this.api.status();
+      const why = this.#rested++ > 0 ? whyCutOff(status) : undefined;
+      if (why !== undefined && this.#wasCutOff) throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
+      this.#wasCutOff = why !== undefined;
+      this.#start();
+      if (!this.#hasWritten) this.#response.write(heartbeat);
+      this.#hasWritten = false;
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#over.abort();
+  }
+
+  #end(): void {
+    if (this.#failure && !this.#response.headersSent) throw this.#failure.error;
+    const isComplete = this.#next > this.options.to;
+    this.#start(isComplete ? this.form.emptyStatus : undefined);
+    this.#response.setTimeout(this.options.stallMs, () => this.#drop());
+    this.#response.end(isComplete ? undefined : this.#lastLine());
+  }
+
+  #lastLine(): string | undefined {
+    if (this.#failure) return this.form.failed(failureFrom(this.#failure.error));
+    return this.#moved ? this.form.moved(this.#moved, this.#next) : this.form.stopped?.();
+  }
+
+  #drop(): void {
+    this.reply.request.raw.socket.destroy();
   }
 }
 
-async function drained(response: ServerResponse, stallMs: number, signal: AbortSignal): Promise<void> {
-  // The reader takes no data, so a clean end would not reach it either. Its connection's end aborts the signal.
-  const stalled = setTimeout(() => response.destroy(), stallMs);
-  await once(response, 'drain', { signal }).catch(() => undefined);
-  clearTimeout(stalled);
+/** A heartbeat says that the lane rests. A sequencer that cannot know this sends its readers to another one. */
+function whyCutOff({ nodes, height, seenHeight }: SequencerStatus): string | undefined {
+  if (seenHeight > height) return `its store stays at block ${height}, and the nodes have block ${seenHeight}`;
+  const answering = nodes.filter(({ state }) => state !== 'unknown' && state !== 'refused').length;
+  return answering < quorumOf(nodes.length) ? `only ${answering} of ${nodes.length} nodes answer it` : undefined;
 }

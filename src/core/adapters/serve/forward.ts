@@ -8,11 +8,14 @@ export const ID_HEADER = 'seq-id';
 /** Receipts of a full batch are far smaller. A larger answer does not come from a sequencer. */
 const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 
-/** `signal` is aborted (with the reason) when the caller gives up, or when another leader is seen. */
-export function forward(to: Omit<HttpCall, 'path' | 'method' | 'maxReplyBytes'>): Promise<HttpAnswer> {
+/**
+ * `signal` is aborted (with the reason) when the caller gives up, or when another leader is seen. `chain` is named,
+ * because a sequencer of another lane may have taken the leader's address, and this token is valid there too.
+ */
+export function forward(chain: string, to: Omit<HttpCall, 'path' | 'method' | 'maxReplyBytes'>): Promise<HttpAnswer> {
   return httpCall({
     ...to,
-    path: '/v1/submit',
+    path: `/v1/submit?chain=${encodeURIComponent(chain)}`,
     method: 'POST',
     headers: { ...to.headers, [HOP_HEADER]: '1' },
     maxReplyBytes: MAX_REPLY_BYTES,

@@ -36,7 +36,9 @@ export function readForwarded(answer: Answered, leader: { id: string; url: strin
   // Another sequencer that took the items in is their leader by now.
   if (by !== undefined && by !== leader.id && answer.status === 503)
     return { outcome: 'refused', refusal: otherAddress(leader, String(by)) };
-  const error = answer.status === 503 ? sequencerErrorOf(parseObject(answer.body)) : undefined;
+  const error = [421, 503].includes(answer.status) ? sequencerErrorOf(parseObject(answer.body)) : undefined;
+  if (error?.code === 'WRONG_CLUSTER')
+    return { outcome: 'refused', refusal: otherAddress(leader, 'a sequencer of another chain') };
   const code = NOT_TAKEN.find((one) => one === error?.code);
   return error && code
     ? { outcome: 'refused', refusal: unavailable(code, error.message, error.why, 500) }

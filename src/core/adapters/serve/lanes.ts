@@ -8,19 +8,27 @@ import { HELD_LANE } from '../../format/process-lane.js';
 import { HttpError } from './envelope.js';
 import { refuseMoved } from './moved.js';
 
-export const LANE_PREFIX = '/v1/lanes/:lane';
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
+
+/** The lanes that a request's token may read. Undefined: all. */
+export type ReadableLanes = (request: FastifyRequest) => ((lane: string) => boolean) | undefined;
 
 /** `/lanes/LANE/v1/submit` is `/v1/lanes/LANE/submit`. */
 export function laneUrl(url: string): string {
   return url.startsWith('/lanes/') ? url.replace(ADDRESS, '/v1/lanes/$1') : url;
 }
 
-/** The lane of a request below LANE_PREFIX. Throws 404 for one that does not run here. */
+/** Undefined: the path names no lane. */
+export function laneInPath({ params }: FastifyRequest): string | undefined {
+  const lane = (params as { lane?: string } | null)?.lane;
+  return lane === HELD_LANE ? '' : lane;
+}
+
+/** The lane of a request whose path names one. Throws 404 for one that does not run here. */
 export function laneOf(directory: LaneDirectory) {
   return (request: FastifyRequest): SequencerApi => {
     const { lane } = request.params as { lane: string };
-    const name = lane === HELD_LANE ? '' : lane;
+    const name = laneInPath(request)!;
     // A fleet only holds the default lane: it can be read, and takes no items.
     const api = name === '' && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
     if (api !== undefined && name !== '' && directory.draining?.aborted) refuseMoved(request, api);
@@ -57,14 +65,18 @@ export function laneNeeded(): never {
   });
 }
 
-export function lanesRoute(app: FastifyInstance, directory: LaneDirectory): void {
-  app.get('/v1/lanes', async () => ({
-    wanted: directory.wanted(),
-    lanes: directory.list().map(({ name, api }) => {
-      const { role, epoch, fence, height, leader, ready, why } = api.status();
-      return { lane: name, role, epoch, fence, height, leader: leader?.id ?? null, ready, why };
-    }),
-  }));
+export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, readable: ReadableLanes): void {
+  app.get('/v1/lanes', async (request) => {
+    const fits = readable(request);
+    const shown = directory.list().filter(({ name }) => fits?.(name) ?? true);
+    return {
+      wanted: directory.wanted(fits),
+      lanes: shown.map(({ name, api }) => {
+        const { role, epoch, fence, height, leader, ready, why } = api.status();
+        return { lane: name, role, epoch, fence, height, leader: leader?.id ?? null, ready, why };
+      }),
+    };
+  });
 }
 
 export interface LaneCounts {

@@ -7,11 +7,16 @@ import { envelope, HttpError, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 
 /** The routes that need the leader, or would keep this process waiting. */
-const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|query|sync)(?:\?.*)?)$/;
+const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|items|query|sync)(?:\?.*)?)$/;
 
-/** Null while the lane is led here, or by nobody that this process knows. `path`: below `/v1` of the lane. */
-function movedFailure({ id, lane, role, leader }: SequencerStatus, path: string): HttpFailure | null {
-  if (role === 'leader' || role === 'promoting' || leader === null || leader.id === id) return null;
+/** False while the lane is led here, or by nobody that this process knows. */
+function hasMoved({ id, role, leader }: SequencerStatus): boolean {
+  return role !== 'leader' && role !== 'promoting' && leader !== null && leader.id !== id;
+}
+
+/** For a lane that has moved. `path`: below `/v1` of the lane. */
+export function movedFailure({ id, lane, leader: seen }: SequencerStatus, path: string): HttpFailure {
+  const leader = seen!;
   const location = `${leader.url.replace(/\/+$/, '')}/v1${path}`;
   return {
     ...(leader.url === ''
@@ -29,14 +34,14 @@ function movedFailure({ id, lane, role, leader }: SequencerStatus, path: string)
 export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
   const path = SENT_ON.exec(request.url)?.[1];
   if (path === undefined || request.headers[HOP_HEADER] !== undefined) return;
-  const failure = movedFailure(api.status(), path);
-  if (failure !== null) throw new HttpError(failure);
+  const status = api.status();
+  if (hasMoved(status)) throw new HttpError(movedFailure(status, path));
 }
 
 /** The last line of a feed that goes on elsewhere at `from`. It is an error, too, for readers that know only those. */
-export function movedLine(status: SequencerStatus, from: number): string | null {
+export function movedLine(status: SequencerStatus, from: number): string {
   const failure = movedFailure(status, `/blocks?from=${from}`);
-  return failure && `${JSON.stringify({ moved: { ...failure.facts, from }, ...envelope(failure) })}\n`;
+  return `${JSON.stringify({ moved: { ...failure.facts, from }, ...envelope(failure) })}\n`;
 }
 
 /** Calls `moved` when the process drains and the lane has another leader. Returns a function that stops it. */
@@ -47,7 +52,7 @@ export function onMoved(
 ): () => void {
   let stop = (): void => draining.removeEventListener('abort', watch);
   const check = (status: SequencerStatus): void => {
-    if (movedFailure(status, '') !== null) moved(status);
+    if (hasMoved(status)) moved(status);
   };
   const watch = (): void => {
     stop = api.onLeadership(check);

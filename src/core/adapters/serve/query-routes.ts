@@ -4,21 +4,27 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
-import { cursorLost, parseCursor, type Cursor } from '../../format/cursor.js';
+import { parseCursor } from '../../format/cursor.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
 import { BodyReader } from './body.js';
-import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
+import { HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
 import { refuseOtherChain } from './other-chain.js';
-import { ReadIndex, type ReadIndexOptions } from './read-index.js';
+import type { Pace } from './pace.js';
+import type { ReadIndex } from './read-index.js';
 import type { Shares } from './shares.js';
 import { withoutByteOrderMark } from './submission.js';
 
-export interface QueryRouteOptions extends ReadIndexOptions {
+export interface QueryRouteOptions {
   /** Who answers this request. Throws for a lane that does not run here. */
   apiOf(request: FastifyRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
+  indexOf(api: SequencerApi): ReadIndex;
+  authorize(request: FastifyRequest): void;
+  pace: Pace;
+  /** How long a read waits for the child. */
+  readMs: number;
   /** Each read that waits holds a connection, so they must leave most connections to submissions. */
   reads: { shares: Shares; mostOfLane: number };
 }
@@ -65,18 +71,18 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
 export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): void {
   const { apiOf, prefix, readMs, reads } = options;
   const lanes = new WeakMap<SequencerApi, LaneReads>();
-  const bodies = new BodyReader();
+  const bodies = new BodyReader(options.pace);
 
   async function counted<T>(request: FastifyRequest, read: (api: SequencerApi, lane: LaneReads) => Promise<T>) {
     const api = apiOf(request);
     refuseOtherChain(request, api);
     if (!lanes.has(api)) {
       const { id, lane } = api.status();
-      lanes.set(api, { id, lane, index: new ReadIndex(api, options) });
+      lanes.set(api, { id, lane, index: options.indexOf(api) });
     }
     const lane = lanes.get(api)!;
     if (!reads.shares.hasRoom(lane.lane, 1, reads.mostOfLane))
-      throw failure(lane, { outcome: 'busy', why: `${reads.shares.total} reads wait already` });
+      throw failure(lane, { outcome: 'busy', why: "reads that wait fill this lane's share of the connections" });
     reads.shares.add(lane.lane, 1);
     try {
       return await read(api, lane);
@@ -100,6 +106,8 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
     counted(request, ({ machine }, lane) =>
       bodies
         .hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
+          // A slow body may have outlived its token.
+          options.authorize(request);
           const json = queryOf(body);
           if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
           const { after } = request.query as { after?: unknown };
@@ -122,17 +130,8 @@ async function leastHeight(after: unknown, index: ReadIndex): Promise<Height> {
   if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
   const cursor = parseCursor(typeof after === 'string' ? after : '');
   if (typeof cursor === 'string') throw malformed(`after is no height, and ${cursor}`, 'pass the height of a receipt');
-  await requireCursor(cursor, index);
+  await index.requireCursor(cursor);
   return cursor.height;
-}
-
-/** The nodes are asked only when this store lacks the cursor's block. Only they can prove that it is lost. */
-async function requireCursor(cursor: Cursor, index: ReadIndex): Promise<void> {
-  if ((await index.hashAt(cursor.height).catch(() => '')) === cursor.hash) return;
-  const head = (await index.sync()).height;
-  const found = head < cursor.height ? { head } : { hash: await index.hashAt(cursor.height) };
-  if ('hash' in found && found.hash === cursor.hash) return;
-  throw new HttpError({ ...failureFrom(cursorLost(cursor, found)), status: 409 });
 }
 
 /** The body as one line. It is not written anew, so that its numbers keep their digits. */

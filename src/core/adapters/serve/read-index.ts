@@ -4,11 +4,12 @@
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { cursorLost, type Cursor } from '../../format/cursor.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { unavailable } from './envelope.js';
+import { failureFrom, HttpError, unavailable } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 
-export interface ReadIndexOptions {
+interface ReadIndexOptions {
   /** How long a read waits for a leader, and then for this store. */
   readMs: number;
   connectMs: number;
@@ -25,6 +26,15 @@ export interface Head {
 /** After a failed confirmation, unless another leader is seen sooner. */
 const PAUSE_MS = 100;
 const MAX_REPLY_BYTES = 64 * 1024;
+
+/** Gives each lane one index, for all its readers. */
+export function readIndexes(options: ReadIndexOptions): (api: SequencerApi) => ReadIndex {
+  const indexes = new WeakMap<SequencerApi, ReadIndex>();
+  return (api) => {
+    if (!indexes.has(api)) indexes.set(api, new ReadIndex(api, options));
+    return indexes.get(api)!;
+  };
+}
 
 export class ReadIndex {
   /** The round that has not begun. A read may join only that one: an earlier one may miss a later receipt. */
@@ -48,8 +58,20 @@ export class ReadIndex {
     }
   }
 
+  /**
+   * Resolves when this store has the cursor's block. Otherwise the nodes are asked, because only they can prove that it
+   * is lost. Throws 409 CURSOR_LOST, BLOCK_TRIMMED, or 503.
+   */
+  async requireCursor(cursor: Cursor): Promise<void> {
+    if ((await this.hashAt(cursor.height).catch(() => undefined)) === cursor.hash) return;
+    const head = (await this.sync()).height;
+    const found = head < cursor.height ? { head } : { hash: await this.hashAt(cursor.height) };
+    if ('hash' in found && found.hash === cursor.hash) return;
+    throw new HttpError({ ...failureFrom(cursorLost(cursor, found)), status: 409 });
+  }
+
   /** The hash of a block, once this store has it. Throws 503 when it does not come in time. */
-  async hashAt(height: Height): Promise<Hash> {
+  private async hashAt(height: Height): Promise<Hash> {
     const { api } = this;
     const { readMs } = this.options;
     const status = api.status();

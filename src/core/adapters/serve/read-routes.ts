@@ -1,36 +1,20 @@
-// The HTTP routes for reading: blocks, the confirmed head, and the status.
+// The HTTP routes for reading: one block, the confirmed head, and the status.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
-import { blockLine, writeFeed } from './feed.js';
-import { envelope, failureFrom, HttpError, malformed, unavailable } from './envelope.js';
-import { ID_HEADER } from './forward.js';
+import { blockLine } from './feed.js';
+import { failureFrom, HttpError, malformed, unavailable } from './envelope.js';
 import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
-import type { Shares } from './shares.js';
 
 export interface ReadRouteOptions {
   /** Who answers this request. Throws for a lane that does not run here. */
   apiOf(request: FastifyRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
-  /** The feeds that are being served now: how many, and their weight by lane. */
-  feeds: { open: number; shares: Shares };
   limitsOf(api: SequencerApi): HttpLimits;
   headMs: number;
-  stallMs: number;
-  /** Aborted when the server closes: ends live feeds. */
+  /** Aborted when the server closes. */
   closing: AbortSignal;
-  draining(): AbortSignal | undefined;
-}
-
-/** The path of a feed ends so. */
-export const FEED_ROUTE = '/blocks';
-/** What the feeds of one lane may weigh together. A feed of larger blocks weighs more. */
-const FEEDS_WEIGHT = 1 << 20;
-
-interface FeedQuery {
-  from?: string;
-  to?: string;
 }
 
 /** Digits only (`1e3` and `0x10` are not heights), from 1, within 2^53−1. */
@@ -43,7 +27,6 @@ export function heightOf(text: unknown, name: string): number {
 
 export function readRoutes(app: FastifyInstance, options: ReadRouteOptions): void {
   blockRoute(app, options);
-  feedRoutes(app, options);
   headRoute(app, options);
   statusRoute(app, options);
 }
@@ -64,54 +47,6 @@ function blockRoute(app: FastifyInstance, { apiOf, prefix, closing }: ReadRouteO
       next: [`GET /v1/blocks?from=${height} waits for it`],
       facts,
     });
-  });
-}
-
-/** Throws what is wrong with the heights that a feed is asked for. */
-function rangeOf({ from: first, to: last }: FeedQuery): { from: number; to?: number } {
-  const from = heightOf(first, 'from');
-  if (last === undefined) return { from };
-  const to = heightOf(last, 'to');
-  if (to < from) throw malformed('to is below from', 'a feed goes upwards');
-  return { from, to };
-}
-
-function feedRoutes(app: FastifyInstance, options: ReadRouteOptions): void {
-  const { apiOf, prefix, feeds, limitsOf, closing, stallMs } = options;
-  const path = `${prefix}${FEED_ROUTE}`;
-  // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.
-  app.head<{ Querystring: FeedQuery }>(path, async (request, reply) => {
-    apiOf(request as FastifyRequest);
-    rangeOf(request.query);
-    return reply.type('application/x-ndjson').header('cache-control', 'no-store').send();
-  });
-  app.get<{ Querystring: FeedQuery }>(path, { exposeHeadRoute: false }, async (request, reply) => {
-    const api = apiOf(request as FastifyRequest);
-    const range = rangeOf(request.query);
-    if (closing.aborted) throw unavailable('STOPPING', 'this sequencer is stopping', 'ask another one');
-    const { lane } = api.status();
-    const { maxFeeds } = limitsOf(api);
-    const weight = Math.floor(FEEDS_WEIGHT / maxFeeds);
-    if (!feeds.shares.hasRoom(lane, weight, FEEDS_WEIGHT))
-      throw unavailable('TOO_MANY_FEEDS', `${feeds.open} feeds are being served`, 'each holds memory of its own', 5000);
-    feeds.shares.add(lane, weight);
-    feeds.open += 1;
-    try {
-      reply.hijack();
-      reply.raw.setHeader(ID_HEADER, api.status().id);
-      reply.raw.socket?.setKeepAlive(true, 30_000);
-      await writeFeed(api, reply.raw, { ...range, stallMs, signal: closing, draining: options.draining() });
-    } catch (error) {
-      // The response is hijacked: Fastify does not answer for us any more.
-      const failure = failureFrom(error);
-      if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(api) };
-      reply.raw
-        .writeHead(failure.status, { 'content-type': 'application/json' })
-        .end(JSON.stringify(envelope(failure)));
-    } finally {
-      feeds.open -= 1;
-      feeds.shares.add(lane, -weight);
-    }
   });
 }
 
@@ -154,7 +89,7 @@ function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRout
 }
 
 /** What a 404 says of the store: its head, and the height below its first block. */
-function rangeFacts(api: SequencerApi): { head: number; floor: number } {
+export function rangeFacts(api: SequencerApi): { head: number; floor: number } {
   const { height, firstHeight = 1 } = api.status();
   return { head: height, floor: firstHeight - 1 };
 }

@@ -66,6 +66,11 @@ export class RecentSubmissions {
     return this.records[0]?.receivedMs ?? null;
   }
 
+  /** The same for a caller who must not learn when other lanes were busy. */
+  sinceMsOf(lane: string): number | null {
+    return this.records.find((record) => record.lane === lane)?.receivedMs ?? null;
+  }
+
   /** The submissions of an item, the newest last. Its position finds an item without a key, too. */
   find(lane: string, wanted: { key?: string; height?: number; index?: number }): SubmittedItem[] {
     const found: SubmittedItem[] = [];

@@ -2,10 +2,10 @@
 // cost, and how requests end. When the process stops, every request and every live feed is finished or cut within a
 // bound. It knows nothing about Redis or the protocol.
 import { Agents, type ClientTls } from '../../base/http-call.js';
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { Server as TlsServer, type TLSSocket } from 'node:tls';
+import type { Duplex } from 'node:stream';
+import { Server as TlsServer } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { SeqEvent } from '../../base/events.js';
@@ -17,21 +17,29 @@ import { ID_HEADER } from './forward.js';
 import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
-import { LANE_PREFIX, laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js';
+import { feedRoutes } from './feed-routes.js';
+import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
+import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes } from './load.js';
+import { openApiText } from './openapi/document.js';
+import { Pace } from './pace.js';
+import { readIndexes } from './read-index.js';
+import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
+import { limitSlowBodies } from './slow-bodies.js';
+import { TokenAccess } from './token-access.js';
+import { laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
 import { queryRoutes } from './query-routes.js';
-import { FEED_ROUTE, readRoutes } from './read-routes.js';
+import { readRoutes } from './read-routes.js';
 import { RecentSubmissions } from './recent-submissions.js';
 import { healthRoutes } from './health-routes.js';
-import type { HttpToken, Scope } from './tokens.js';
+import type { HttpToken } from './tokens.js';
 import { Shares } from './shares.js';
 import { snapshotRoutes } from './snapshot-routes.js';
 import { submitRoute } from './submit-route.js';
 import { termsRoute } from './terms-route.js';
 import { traceRoute } from './trace-route.js';
-import { isLoopback } from '../../base/loopback.js';
 
 export interface HttpServerOptions {
   lanes: LaneDirectory;
@@ -66,10 +74,12 @@ interface Bounds {
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
   headMs: number;
-  /** A request (headers and body) that has not arrived completely by then is cut. */
+  /** A request is cut when its headers take this long, or when its body stops arriving for this long. */
   requestMs: number;
   /** A feed reader that takes nothing for this long is dropped. */
   stallMs: number;
+  /** A feed of items that has sent nothing for this long sends a heartbeat. */
+  heartbeatMs: number;
   loopAgeLimitMs: number;
   /** Time that close() gives requests under way. */
   closeMs: number;
@@ -86,19 +96,25 @@ export const DEFAULT_BOUNDS: Bounds = {
   headMs: 5000,
   requestMs: 30_000,
   stallMs: 120_000,
+  heartbeatMs: 5000,
   loopAgeLimitMs: 10_000,
   closeMs: 2000,
   connections: mostConnections(),
   adminConnections: 64,
 };
 
-const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
+/** In one turn of the event loop: the time for all that readers ask for, and the time for parsing large submissions. */
+const READING_SLICE_MS = 5;
+const PARSING_SLICE_MS = 50;
 
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const READ_CONNECTIONS = 64;
 
 /** Each submission that waits holds a connection. Those of one lane leave an eighth of the connections to others. */
 const WAITING_GREED = 7;
+
+/** Node's code for a request that did not arrive in time. */
+const TIMED_OUT = 'ERR_HTTP_REQUEST_TIMEOUT';
 
 /** How long the last answer on a connection has to reach its caller. */
 const LINGER_MS = 1000;
@@ -123,7 +139,10 @@ export interface HttpServer {
 
 /** Listens, or throws SeqError 78 (HTTP_NOT_LOOPBACK, PORT_IN_USE, HTTP_ADDRESS). */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const protection = { token: tokensOf(options) !== undefined, tls: options.tls !== undefined };
+  const tokens = tokensOf(options);
+  const access = new TokenAccess(tokens, options.lanes);
+  const { authorize, readable } = access;
+  const protection = { token: tokens !== undefined, tls: options.tls !== undefined };
   checkListen(options.listen, protection);
   if (options.admin) checkListen(options.admin, protection, '--admin');
   const bounds: Bounds = { ...DEFAULT_BOUNDS, ...options.bounds };
@@ -135,40 +154,39 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   });
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   const closing = new AbortController();
-  const app = createApp(options, bounds, bounds.connections, true);
+  const app = createApp(options, access, bounds, true);
+  const pace = new Pace(READING_SLICE_MS);
+  paceCostlyRoutes(app, pace);
   const feeds = { open: 0, shares: new Shares() };
   // A lane that is alone has nobody to leave connections to.
   const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
   const submissions = { shares: new Shares(WAITING_GREED), mostOfLane, answeredAt: -Infinity };
-  const bodies = new BodyReader();
+  const bodies = new BodyReader(new Pace(PARSING_SLICE_MS));
   const recent = new RecentSubmissions();
   const outgoing = {
     connectMs: bounds.connectMs,
-    outgoingToken: () => tokensOf(options)?.()[0].token,
+    outgoingToken: () => tokens?.()[0].token,
     ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
   };
   const reads = { shares: new Shares(), mostOfLane: Math.ceil(bounds.connections / 4) };
   const agents = new Agents({}, READ_CONNECTIONS);
   app.addHook('onClose', () => agents.close());
+  const readMs = Math.max(bounds.headMs, bounds.holdMs);
+  const indexOf = readIndexes({ ...outgoing, agents, readMs });
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
   for (const one of [
     { prefix: '/v1', apiOf: () => directory.only ?? laneNeeded() },
     { prefix: LANE_PREFIX, apiOf: laneOf(directory) },
   ]) {
-    const shared = { ...one, limitsOf, metrics };
-    readRoutes(app, {
-      ...shared,
-      feeds,
-      headMs: bounds.headMs,
-      stallMs: bounds.stallMs,
-      closing: closing.signal,
-      draining: () => directory.draining,
-    });
-    queryRoutes(app, { ...one, ...outgoing, agents, reads, readMs: Math.max(bounds.headMs, bounds.holdMs) });
+    const shared = { ...one, limitsOf, metrics, authorize, closing: closing.signal };
+    const { headMs, stallMs, heartbeatMs } = bounds;
+    readRoutes(app, { ...shared, headMs });
+    feedRoutes(app, { ...shared, feeds, indexOf, pace, stallMs, heartbeatMs, draining: () => directory.draining });
+    queryRoutes(app, { ...shared, indexOf, pace, reads, readMs });
     termsRoute(app, one);
-    traceRoute(app, { ...one, recent });
-    snapshotRoutes(app, { ...one, stallMs: bounds.stallMs });
+    traceRoute(app, { ...one, recent, readable });
+    snapshotRoutes(app, { ...shared, stallMs });
     submitRoute(app, {
       ...shared,
       bodies,
@@ -179,8 +197,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       ...outgoing,
     });
   }
-  lanesRoute(app, directory);
-  const admin = options.admin ? createApp(options, bounds, bounds.adminConnections, false) : undefined;
+  lanesRoute(app, directory, readable);
+  let description: Buffer | undefined;
+  app.get('/v1/openapi.json', async (_request, reply) =>
+    reply.type('application/json').send((description ??= Buffer.from(openApiText()))),
+  );
+  const admin = options.admin ? createApp(options, access, bounds, false) : undefined;
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
@@ -212,14 +234,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 }
 
 function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
-  app.addHook('onResponse', ({ method, routeOptions }, reply, done) => {
+  app.addHook('onResponse', (request, reply, done) => {
+    const { method, routeOptions } = request;
     // A path that is no route of ours, or a method that nobody knows, must not become a label.
     const route = routeOptions.url ?? 'none';
     metrics.answered({
       route,
       method: route === 'none' ? '' : method,
       status: reply.raw.statusCode,
-      ms: route.endsWith(FEED_ROUTE) && method === 'GET' ? null : reply.elapsedTime,
+      ms: routeOf(request)?.kind === 'feed' && method === 'GET' ? null : reply.elapsedTime,
     });
     done();
   });
@@ -259,8 +282,8 @@ function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean)
 
 function createApp(
   options: HttpServerOptions,
+  access: TokenAccess,
   bounds: Bounds,
-  connections: number,
   asksClients: boolean,
 ): FastifyInstance {
   // Says who answers: an address may lead to another sequencer than the one that announced it.
@@ -270,7 +293,8 @@ function createApp(
     forceCloseConnections: 'idle' as const,
     // Fastify's own 503 is not our JSON: callers would take it for a proxy's. The routes say STOPPING themselves.
     return503OnClosing: false,
-    requestTimeout: bounds.requestMs,
+    // A body may take any time while it moves: see limitSlowBodies.
+    requestTimeout: 0,
     // Longer than the 60 s of common balancers: the side that waits for answers must not be the one that closes.
     keepAliveTimeout: 75_000,
     routerOptions: { maxParamLength: 64 },
@@ -278,50 +302,38 @@ function createApp(
     frameworkErrors: (error: Error, _request: unknown, reply: unknown) => {
       sendFailure((reply as FastifyReply).header(ID_HEADER, id), error);
     },
-    clientErrorHandler(error: Error & { code?: string }, socket: import('node:stream').Duplex) {
-      if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
-      const [status, code]: readonly [string, ErrorCode] =
-        error.code === 'HPE_HEADER_OVERFLOW'
-          ? ['431 Request Header Fields Too Large', 'HEADERS_TOO_LARGE']
-          : error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-            ? ['408 Request Timeout', 'REQUEST_TIMEOUT']
-            : ['400 Bad Request', 'MALFORMED'];
-      const body = JSON.stringify(
-        envelope({
-          status: 0,
-          code,
-          message: 'the request could not be read',
-          why: error.message,
-          next: [],
-          retryable: code === 'REQUEST_TIMEOUT',
-        }),
-      );
-      socket.end(
-        `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nContent-Type: application/json\r\nContent-Length: ` +
-          `${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
-      );
-      // Without this the caller keeps the half-closed connection as long as it likes.
-      setTimeout(() => socket.destroy(), LINGER_MS).unref();
-    },
+    clientErrorHandler: (error: Error & { code?: string }, socket: Duplex) => refuseUnread(socket, id, error),
   };
   const http = {
     maxHeaderSize: 16 * 1024,
-    headersTimeout: Math.min(10_000, bounds.requestMs),
+    headersTimeout: bounds.requestMs,
     connectionsCheckingInterval: 1000,
   };
   const app = (options.tls
-    ? Fastify({ ...shared, https: { ...http, ...secureContext(options.tls, asksClients), handshakeTimeout: 10_000 } })
+    ? Fastify({
+        ...shared,
+        https: { ...http, ...secureContext(options.tls, asksClients), handshakeTimeout: bounds.requestMs },
+      })
     : Fastify({ ...shared, http })) as unknown as FastifyInstance;
-  limitConnections(app.server, connections, options.tls !== undefined);
+  limitConnections(app.server, asksClients ? bounds.connections : bounds.adminConnections, options.tls !== undefined);
+  limitSlowBodies(app.server, bounds.requestMs, (socket) =>
+    refuseUnread(socket, id, { code: TIMED_OUT, message: 'its body stopped arriving' }),
+  );
+  app.addHook('onRoute', ({ method, url }) => {
+    for (const one of [method].flat())
+      if (routeAt(one, url) === undefined) throw new Error(`${one} ${url} is not in the table of routes.ts`);
+  });
   // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
-  const guards = guardsOf(options, asksClients);
+  const guards = guardsOf(options, access, asksClients);
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);
     for (const guard of guards) guard(request);
     done();
   });
+  limitPipelining(app);
+  limitUnsentAnswers(app);
   app.setErrorHandler((error, _request, reply) => {
     sendFailure(reply, error);
   });
@@ -333,25 +345,7 @@ function createApp(
         code: 'NO_ROUTE',
         message: `there is no ${request.method} ${request.url.slice(0, 200)}`,
         why: 'the path or the method is not one of ours',
-        next: [
-          'POST /v1/submit',
-          'GET /v1/blocks/HEIGHT',
-          'GET /v1/blocks?from=HEIGHT',
-          'POST /v1/query',
-          'GET /v1/sync',
-          'GET /v1/head',
-          'GET /v1/status',
-          'GET /v1/terms',
-          'GET /v1/trace?key=KEY',
-          'GET /v1/snapshots',
-          'POST /v1/snapshots',
-          'GET /v1/lanes',
-          'POST /v1/lanes/LANE/submit',
-          'GET /livez',
-          'GET /readyz',
-          'GET /leader',
-          'GET /metrics',
-        ],
+        next: ROUTES.map((route) => `${route.method} ${pathsOf(route)[0]!.replace(/:(\w+)/, '{$1}')}`),
         retryable: false,
       }),
     );
@@ -359,11 +353,41 @@ function createApp(
   return app;
 }
 
+/** Answers a request that never reached a route, or whose body will not reach it, and closes its connection. */
+function refuseUnread(socket: Duplex, id: string, error: { code?: string; message: string }): void {
+  if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
+  const [status, code]: readonly [string, ErrorCode] =
+    error.code === 'HPE_HEADER_OVERFLOW'
+      ? ['431 Request Header Fields Too Large', 'HEADERS_TOO_LARGE']
+      : error.code === TIMED_OUT
+        ? ['408 Request Timeout', 'REQUEST_TIMEOUT']
+        : ['400 Bad Request', 'MALFORMED'];
+  const body = JSON.stringify(
+    envelope({
+      status: 0,
+      code,
+      message: 'the request could not be read',
+      why: error.message,
+      next: [],
+      retryable: code === 'REQUEST_TIMEOUT',
+    }),
+  );
+  socket.end(
+    `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nContent-Type: application/json\r\nContent-Length: ` +
+      `${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
+  );
+  // Without this the caller keeps the half-closed connection as long as it likes.
+  setTimeout(() => socket.destroy(), LINGER_MS).unref();
+}
+
 /** The access checks of the routes. Each throws its refusal. */
-function guardsOf(options: HttpServerOptions, asksClients: boolean): ((request: FastifyRequest) => void)[] {
-  const tokens = tokensOf(options);
+function guardsOf(
+  options: HttpServerOptions,
+  access: TokenAccess,
+  asksClients: boolean,
+): ((request: FastifyRequest) => void)[] {
   const guards = asksClients && options.tls?.clientCa !== undefined ? [requireCertificate] : [];
-  if (tokens !== undefined) return [...guards, authorize(tokens)];
+  if (tokensOf(options) !== undefined) return [...guards, access.authorize];
   // A certificate is proof of the name already.
   return [...guards, refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
 }
@@ -381,93 +405,7 @@ function sendFailure(reply: FastifyReply, error: unknown): void {
 }
 
 function tokensOf({ token, tokens }: HttpServerOptions): HttpServerOptions['tokens'] {
-  return tokens ?? (token === undefined ? undefined : () => [{ token, scopes: ['submit', 'read', 'metrics'] }]);
-}
-
-/** What a caller needs to be allowed for. Null: every token will do. A submitter has to find the leader first. */
-function scopeOf({ method, url }: FastifyRequest): Scope | null {
-  const path = url.split('?', 1)[0]!;
-  if (/^\/v1(\/lanes\/[^/]+)?\/(status|head)$/.test(path)) return null;
-  if (path === '/metrics' || path === '/readyz' || path === '/leader') return 'metrics';
-  return method === 'POST' && !/^\/v1(\/lanes\/[^/]+)?\/query$/.test(path) ? 'submit' : 'read';
-}
-
-function authorize(tokens: NonNullable<HttpServerOptions['tokens']>) {
-  const digest = (text: string) => createHash('sha256').update(text).digest();
-  return (request: FastifyRequest): void => {
-    if (request.url === '/livez') return;
-    const given = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];
-    // Digests are compared, so the time reveals neither the content nor the length of the token.
-    const asked = given === undefined ? null : digest(given);
-    const known = asked && tokens().filter(({ token }) => timingSafeEqual(asked, digest(token)));
-    const scope = scopeOf(request);
-    if (known?.some(({ scopes }) => scope === null || scopes.includes(scope))) return;
-    if (known && known.length > 0)
-      throw new HttpError({
-        status: 403,
-        code: 'TOKEN_SCOPE',
-        message: `this token is not for ${request.method} ${request.url.split('?', 1)[0]!.slice(0, 100)}`,
-        why: `it is for ${known[0]!.scopes.join(', ')}; this needs ${scope}`,
-        next: ['send another token', `or add ${scope} to its line in the file of --http-token-file`],
-        retryable: false,
-      });
-    throw new HttpError({
-      status: 401,
-      code: 'TOKEN_NEEDED',
-      message: given === undefined ? 'a bearer token is needed' : 'the bearer token is wrong',
-      why: 'this server listens with --http-token-file',
-      next: ['send Authorization: Bearer TOKEN'],
-      retryable: false,
-    });
-  };
-}
-
-function requireCertificate({ raw }: FastifyRequest): void {
-  const { authorized, authorizationError } = raw.socket as TLSSocket;
-  if (authorized) return;
-  throw new HttpError({
-    status: 403,
-    code: 'CERTIFICATE_NEEDED',
-    message: "a certificate of this server's authority is needed",
-    why: `the caller showed none that counts: ${String(authorizationError)}`,
-    next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
-    retryable: false,
-  });
-}
-
-/**
- * Without a token, loopback is the only protection, and every web page that is open on this machine can reach loopback.
- * Browsers send an Origin, programs do not.
- */
-function refuseBrowsers(request: FastifyRequest): void {
-  if (request.method === 'GET' || request.method === 'HEAD' || request.headers.origin === undefined) return;
-  throw new HttpError({
-    status: 403,
-    code: 'BROWSER_REFUSED',
-    message: 'requests from web pages are not taken',
-    why: 'without a token any page open on this machine could submit items',
-    next: ['run with --http-token-file and send the token'],
-    retryable: false,
-  });
-}
-
-/**
- * Without a token the port is open to this machine alone. A web page can give its own name this machine's address, and
- * then read what the port answers. So only the names of loopback are answered. Health probes are the exception: a
- * supervisor or a balancer sends its own name for the host, and their answers hold nothing of the chain.
- */
-function refuseOtherNames(request: FastifyRequest): void {
-  if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
-  const { host } = request.headers;
-  if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
-  const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
-  if (isLoopback(name.toLowerCase())) return;
-  throw new HttpError({
-    status: 403,
-    code: 'HOST_REFUSED',
-    message: `this port does not answer for the host name ${JSON.stringify(host.slice(0, 100))}`,
-    why: 'without a token it is for this machine alone, under the names localhost, 127.0.0.1 and [::1]',
-    next: ['name 127.0.0.1 in the request', 'or run with --http-token-file and send the token'],
-    retryable: false,
-  });
+  if (tokens !== undefined || token === undefined) return tokens;
+  const fixed: [HttpToken] = [{ token, scopes: ['submit', 'read', 'metrics'] }];
+  return () => fixed;
 }

@@ -13,11 +13,13 @@ const MOST_DOWNLOADS = 8;
 export interface SnapshotRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
   prefix: string;
+  authorize(request: FastifyRequest): void;
   /** A reader that takes nothing for this long is dropped. */
   stallMs: number;
 }
 
-export function snapshotRoutes(app: FastifyInstance, { apiOf, prefix, stallMs }: SnapshotRouteOptions): void {
+export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptions): void {
+  const { apiOf, prefix, authorize, stallMs } = options;
   const path = `${prefix}/snapshots`;
   let downloads = 0;
 
@@ -61,12 +63,20 @@ export function snapshotRoutes(app: FastifyInstance, { apiOf, prefix, stallMs }:
   app.get(`${path}/:id/content`, { exposeHeadRoute: false }, async (request, reply) => {
     const { snapshots, id } = await wanted(request);
     if (downloads >= MOST_DOWNLOADS)
-      throw unavailable('BUSY', `${downloads} snapshots are being downloaded`, 'more would slow down commits');
+      throw unavailable('BUSY', 'too many snapshots are being downloaded', 'more would slow down commits');
     downloads++;
-    const content = Readable.from(snapshots.content(id), { objectMode: false }).once('close', () => downloads--);
+    const chunks = whileAllowed(snapshots.content(id), () => authorize(request));
+    const content = Readable.from(chunks, { objectMode: false }).once('close', () => downloads--);
     reply.raw.setTimeout(stallMs, () => reply.raw.destroy());
     return reply.type('application/octet-stream').send(content);
   });
+}
+
+async function* whileAllowed<T>(chunks: AsyncIterable<T>, authorize: () => void): AsyncIterable<T> {
+  for await (const chunk of chunks) {
+    authorize();
+    yield chunk;
+  }
 }
 
 function asOwnFault(error: unknown): never {

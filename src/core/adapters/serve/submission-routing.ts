@@ -294,7 +294,17 @@ async function passOn(
   gone.addEventListener('abort', left, { once: true });
   try {
     if (gone.aborted) left();
-    return await forward({ url: leader.url, body, headers, limitMs, connectMs, signal: broken.signal, token, tls });
+    const { cluster, lane } = api.status();
+    return await forward(`${cluster}/${lane}`, {
+      url: leader.url,
+      body,
+      headers,
+      limitMs,
+      connectMs,
+      signal: broken.signal,
+      token,
+      tls,
+    });
   } finally {
     stop();
     clearTimeout(succeeded);

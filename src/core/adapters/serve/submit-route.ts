@@ -7,13 +7,14 @@
 // OUTCOME_UNKNOWN, never as a failure.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
-import { BodyReader } from './body.js';
+import { SMALL_BODY_BYTES, type BodyReader } from './body.js';
 import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { RecentSubmissions } from './recent-submissions.js';
+import { NDJSON } from './routes.js';
 import type { Shares } from './shares.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
 import { parseBatch } from './submission-batch.js';
@@ -23,6 +24,7 @@ import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Who answers this request. Throws for a lane that does not run here. */
   apiOf(request: FastifyRequest): SequencerApi;
+  authorize(request: FastifyRequest): void;
   /** In front of the path. */
   prefix: string;
   /** Shared by all paths of the server: it bounds what they hold together. */
@@ -34,9 +36,6 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
   submissions: { shares: Shares; mostOfLane: number; answeredAt: number };
 }
-
-const NDJSON = 'application/x-ndjson';
-const SMALL_BODY_BYTES = 64 * 1024;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
   const { apiOf, prefix, bodies, limitsOf, metrics, recent, submissions } = options;
@@ -71,6 +70,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     // malformed item is reported as malformed.
     if (isLarge(request)) refuseInVain(api.status(), hopped);
     return bodies.hold(request.raw, routing, async (sent) => {
+      // A slow body may have outlived its token.
+      options.authorize(request);
       if (!batch) refuseUndeclaredBatch(sent, type);
       const { items, body, keysInHeader } = batch
         ? parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits)

@@ -1,21 +1,33 @@
 // Bearer tokens and their scopes. A token file has a line for each token: the token, then its scopes. A token without a
-// scope is valid for every route. The file is read again when it changes, so tokens are replaced while the server runs:
-// add the new one below on every sequencer, move it to the top, remove the old one.
+// scope is valid for every route, and `read:t-*` is a scope for the lanes that fit. The file is read again when it
+// changes, so tokens are replaced while the server runs: add the new one below on every sequencer, move it to the top,
+// remove the old one.
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { shellWord } from '../../base/step-lines.js';
 import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
+import { lanePattern } from '../../fleet/pattern.js';
+import { HELD_LANE } from '../../format/process-lane.js';
 
 const SCOPES = ['submit', 'read', 'metrics'] as const;
 export type Scope = (typeof SCOPES)[number];
 
 export interface HttpToken {
   token: string;
+  /** For every lane. */
   scopes: readonly Scope[];
+  laneScopes?: readonly LaneScope[];
 }
 
-const MOST_BYTES = 64 * 1024;
+interface LaneScope {
+  scope: Scope;
+  pattern: string;
+  fits(lane: string): boolean;
+}
+
+/** Room for a token for each of 10,000 lanes. */
+const MOST_BYTES = 1024 * 1024;
 const RETRY_MS = 500;
 
 /** The first line's token, for a caller. Throws SeqError 78. */
@@ -96,11 +108,15 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
     .filter((line) => line !== '' && !line.startsWith('#'))
     .map((line): HttpToken => {
       const [token = '', words, ...rest] = line.split(/\s+/);
-      const scopes = words === undefined ? [...SCOPES] : words.split(',');
-      if (/^[\x21-\x7e]{8,4096}$/.test(token) && rest.length === 0 && scopes.every(isScope)) return { token, scopes };
+      const named = words?.split(',') ?? SCOPES;
+      const scopes = named.filter(isScope);
+      const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
+      const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
+      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes };
       throw refuse(
         `the token file ${path} does not hold a token in each line`,
-        `a line is at least 8 printable ASCII characters, and then, if wanted, some of ${SCOPES.join(',')}`,
+        `a line is at least 8 printable ASCII characters, and then, if wanted, some of ${SCOPES.join(',')}; ` +
+          'submit and read may name lanes, as in submit:t-*,read:t-1',
       );
     });
   if (first === undefined) throw refuse(`the token file ${path} does not hold a token`, 'it has no line');
@@ -127,6 +143,18 @@ function stepsFor(path: string, cause: string | undefined): NextStep[] {
     ];
   const remedy = cause === 'EACCES' ? `let user ${process.getuid?.()} read the file` : 'correct the file';
   return [program('ls', '-ld', resolve(path)), advice(remedy)];
+}
+
+/** Metrics and health tell of all lanes, so that scope has no pattern. */
+function laneScopeOf(word: string): LaneScope | undefined {
+  const [, scope, pattern] = /^(submit|read):(.+)$/.exec(word) ?? [];
+  if (scope === undefined || pattern === undefined || !isScope(scope)) return undefined;
+  if (pattern === HELD_LANE) return { scope, pattern, fits: (lane) => lane === '' };
+  try {
+    return { scope, pattern, fits: lanePattern(pattern) };
+  } catch {
+    return undefined;
+  }
 }
 
 function isScope(word: string): word is Scope {

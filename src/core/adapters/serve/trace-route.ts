@@ -7,15 +7,17 @@ import type { SequencerApi } from '../../base/ports.js';
 import { malformed } from './envelope.js';
 import { heightOf } from './read-routes.js';
 import type { RecentSubmissions } from './recent-submissions.js';
+import type { ReadableLanes } from './lanes.js';
 import type { TraceAnswer, WantedItem } from '../../format/trace.js';
 
 interface TraceRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
   prefix: string;
   recent: RecentSubmissions;
+  readable: ReadableLanes;
 }
 
-export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent }: TraceRouteOptions): void {
+export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent, readable }: TraceRouteOptions): void {
   app.get<{ Querystring: Record<string, string> }>(`${prefix}/trace`, async (request): Promise<TraceAnswer> => {
     const api = apiOf(request as FastifyRequest);
     const { id, lane, role } = api.status();
@@ -24,7 +26,7 @@ export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent }: Trac
       lane,
       role,
       nowMs: Date.now(),
-      rememberedSinceMs: recent.sinceMs,
+      rememberedSinceMs: readable(request as FastifyRequest) ? recent.sinceMsOf(lane) : recent.sinceMs,
       ...trace(api, wantedOf(request.query), recent),
     };
   });

@@ -1,0 +1,135 @@
+// The routes whose answers may never end: `GET /v1/blocks` and `GET /v1/items`. They share a lane's places for feeds.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { SequencerApi } from '../../base/ports.js';
+import { parseCursor, type Cursor } from '../../format/cursor.js';
+import type { Height } from '../../protocol/types.js';
+import { failureFrom, HttpError, malformed, stopping, unavailable } from './envelope.js';
+import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions } from './feed.js';
+import { AS_EVENTS, AS_LINES, itemFeed } from './item-feed.js';
+import type { HttpLimits } from './limits.js';
+import { refuseOtherChain } from './other-chain.js';
+import type { ReadIndex } from './read-index.js';
+import { heightOf, rangeFacts } from './read-routes.js';
+import { EVENT_STREAM } from './routes.js';
+import type { Shares } from './shares.js';
+
+export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
+  /** Who answers this request. Throws for a lane that does not run here. */
+  apiOf(request: FastifyRequest): SequencerApi;
+  /** In front of every path. */
+  prefix: string;
+  /** The feeds that are being served now: how many, and their weight by lane. */
+  feeds: { open: number; shares: Shares };
+  limitsOf(api: SequencerApi): HttpLimits;
+  indexOf(api: SequencerApi): ReadIndex;
+  authorize(request: FastifyRequest): void;
+  draining(): AbortSignal | undefined;
+}
+
+interface Range {
+  from: Height;
+  to: Height;
+  after?: Cursor;
+}
+
+/** What the feeds of one lane may weigh together. A feed of larger blocks weighs more. */
+const FEEDS_WEIGHT = 1 << 20;
+
+export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): void {
+  const { apiOf, prefix } = options;
+  const method = ['GET', 'HEAD'];
+
+  app.route({
+    method,
+    url: `${prefix}/blocks`,
+    async handler(request, reply) {
+      const api = apiOf(request);
+      const { from, to } = request.query as Record<string, unknown>;
+      await serve(api, reply, BLOCK_FEED, rangeOf(from, to), options);
+    },
+  });
+
+  app.route({
+    method,
+    url: `${prefix}/items`,
+    async handler(request, reply) {
+      const framing = request.headers.accept?.toLowerCase().includes(EVENT_STREAM) ? AS_EVENTS : AS_LINES;
+      try {
+        const api = apiOf(request);
+        refuseOtherChain(request, api);
+        const range = itemRangeOf(request);
+        await serve(api, reply, itemFeed(framing, range.after, range.to), range, options);
+      } catch (error) {
+        // An EventSource gives up for good at an error status, and loses its token when it follows a redirect. It
+        // connects again when a feed ends.
+        const failure = failureFrom(error);
+        const isFollowed = failure.location !== undefined && request.headers.authorization === undefined;
+        if (framing !== AS_EVENTS || !failure.retryable || isFollowed) throw error;
+        const form = itemFeed(framing, undefined, Infinity);
+        await reply.headers(feedHeaders(form)).send(`${form.opening}${form.failed(failure)}`);
+      }
+    },
+  });
+}
+
+/** Throws what is wrong with the heights that a feed is asked for. */
+function rangeOf(first: unknown, last: unknown): Range {
+  const from = heightOf(first, 'from');
+  const to = last === undefined ? Infinity : heightOf(last, 'to');
+  if (to < from) throw malformed('to is below from', 'a feed goes upwards');
+  return { from, to };
+}
+
+function itemRangeOf({ query, headers }: FastifyRequest): Range {
+  const { from, after, to } = query as Record<string, unknown>;
+  if (from !== undefined && after !== undefined)
+    throw malformed('from and after are both given', 'a feed begins at a height, or behind a cursor');
+  const range = rangeOf(from ?? '1', to);
+  // An EventSource connects again with its first URL.
+  const resumed = headers['last-event-id'];
+  const given = resumed || after;
+  if (given === undefined) return range;
+  const cursor = parseCursor(typeof given === 'string' ? given : '');
+  if (typeof cursor === 'string')
+    throw malformed(`${resumed ? 'Last-Event-ID' : 'after'} ${cursor}`, 'it is the cursor of an item, unchanged', [
+      'to begin at the first block, leave it out',
+    ]);
+  return { from: cursor.height, to: range.to, after: cursor };
+}
+
+async function serve(
+  api: SequencerApi,
+  reply: FastifyReply,
+  form: FeedForm,
+  { from, to, after }: Range,
+  options: FeedRouteOptions,
+): Promise<void> {
+  const { request } = reply;
+  // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.
+  if (request.method === 'HEAD') return reply.headers(feedHeaders(form)).send();
+  const { feeds, closing } = options;
+  if (closing.aborted) throw stopping();
+  const { lane } = api.status();
+  const weight = Math.floor(FEEDS_WEIGHT / options.limitsOf(api).maxFeeds);
+  if (!feeds.shares.hasRoom(lane, weight, FEEDS_WEIGHT))
+    throw unavailable(
+      'TOO_MANY_FEEDS',
+      "this lane's share of the feeds is taken",
+      'each holds memory of its own',
+      5000,
+    );
+  feeds.shares.add(lane, weight);
+  feeds.open += 1;
+  try {
+    if (after) await options.indexOf(api).requireCursor(after);
+    const authorize = (): void => options.authorize(request);
+    await new Feed(api, reply, form, { ...options, from, to, authorize, draining: options.draining() }).run();
+  } catch (error) {
+    const failure = failureFrom(error);
+    if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(api) };
+    throw new HttpError(failure);
+  } finally {
+    feeds.open -= 1;
+    feeds.shares.add(lane, -weight);
+  }
+}

@@ -1,0 +1,58 @@
+// The checks of a caller that need no token: its certificate, and what protects a port on loopback from web pages.
+// Each throws its refusal.
+import type { TLSSocket } from 'node:tls';
+import type { FastifyRequest } from 'fastify';
+import { isLoopback } from '../../base/loopback.js';
+import { HttpError } from './envelope.js';
+
+const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
+
+export function requireCertificate({ raw }: FastifyRequest): void {
+  const { authorized, authorizationError } = raw.socket as TLSSocket;
+  if (authorized) return;
+  throw new HttpError({
+    status: 403,
+    code: 'CERTIFICATE_NEEDED',
+    message: "a certificate of this server's authority is needed",
+    why: `the caller showed none that counts: ${String(authorizationError)}`,
+    next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
+    retryable: false,
+  });
+}
+
+/**
+ * Without a token, loopback is the only protection, and every web page that is open on this machine can reach loopback.
+ * Browsers send an Origin, programs do not.
+ */
+export function refuseBrowsers(request: FastifyRequest): void {
+  if (request.method === 'GET' || request.method === 'HEAD' || request.headers.origin === undefined) return;
+  throw new HttpError({
+    status: 403,
+    code: 'BROWSER_REFUSED',
+    message: 'requests from web pages are not taken',
+    why: 'without a token any page open on this machine could submit items',
+    next: ['run with --http-token-file and send the token'],
+    retryable: false,
+  });
+}
+
+/**
+ * Without a token the port is open to this machine alone. A web page can give its own name this machine's address, and
+ * then read what the port answers. So only the names of loopback are answered. Health probes are the exception: a
+ * supervisor or a balancer sends its own name for the host, and their answers hold nothing of the chain.
+ */
+export function refuseOtherNames(request: FastifyRequest): void {
+  if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
+  const { host } = request.headers;
+  if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
+  const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
+  if (isLoopback(name.toLowerCase())) return;
+  throw new HttpError({
+    status: 403,
+    code: 'HOST_REFUSED',
+    message: `this port does not answer for the host name ${JSON.stringify(host.slice(0, 100))}`,
+    why: 'without a token it is for this machine alone, under the names localhost, 127.0.0.1 and [::1]',
+    next: ['name 127.0.0.1 in the request', 'or run with --http-token-file and send the token'],
+    retryable: false,
+  });
+}

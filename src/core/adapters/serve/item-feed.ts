@@ -1,0 +1,78 @@
+// The text of `GET /v1/items` (docs/HTTP.md): each item with its cursor, as a line of NDJSON or as a server-sent event.
+import { isUtf8 } from 'node:buffer';
+import type { CommittedBlock, Item, SequencerStatus } from '../../base/ports.js';
+import { cursorText, type Cursor } from '../../format/cursor.js';
+import { asBuffer, blockUnreadable, eachItemOf, type TakenItem } from '../../format/items.js';
+import type { Height } from '../../protocol/types.js';
+import { envelope, stopping, type HttpFailure } from './envelope.js';
+import { PIECE_BYTES, type FeedForm } from './feed.js';
+import { movedFailure } from './moved.js';
+import { EVENT_STREAM, NDJSON } from './routes.js';
+
+interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'heartbeat' | 'emptyStatus'> {
+  item(json: string, cursor: string): string;
+  error(json: string): string;
+}
+
+export const AS_LINES: Framing = {
+  type: NDJSON,
+  heartbeat: '\n',
+  item: (json) => `${json}\n`,
+  error: (json) => `${json}\n`,
+};
+
+export const AS_EVENTS: Framing = {
+  type: EVENT_STREAM,
+  // A reader connects again after this many ms. Its default is several seconds.
+  opening: 'retry: 1000\n\n',
+  heartbeat: ':\n\n',
+  // The only answer after which an EventSource does not connect again, and which is no error.
+  emptyStatus: 204,
+  item: (json, cursor) => `id: ${cursor}\ndata: ${json}\n\n`,
+  error: (json) => `event: error\ndata: ${json}\n\n`,
+};
+
+export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height): FeedForm {
+  const failed = (failure: HttpFailure): string => framing.error(JSON.stringify(envelope(failure)));
+  /** The cursor of the last item that was written. */
+  let reached = after && cursorText(after, after.index);
+  return {
+    ...framing,
+    *piecesOf(block: CommittedBlock): Iterable<string> {
+      const items = eachItemOf(block.data);
+      if (typeof items === 'string') throw blockUnreadable(block.height, items);
+      const skipped = block.height === after?.height ? after.index : -1;
+      let piece = '';
+      let index = -1;
+      for (const item of items) {
+        if (++index <= skipped) continue;
+        piece += framing.item(itemJson(block, index, item), cursorText(block, index));
+        if (piece.length < PIECE_BYTES) continue;
+        yield piece;
+        reached = cursorText(block, index);
+        piece = '';
+      }
+      if (piece !== '') yield piece;
+      if (index > skipped) reached = cursorText(block, index);
+    },
+    failed,
+    moved(status: SequencerStatus, from: Height): string {
+      const start = reached === undefined ? `from=${from}` : `after=${reached}`;
+      return failed(movedFailure(status, `/items?${start}${to === Infinity ? '' : `&to=${to}`}`));
+    },
+    // Behind a proxy, a feed that was cut may look like one that is complete.
+    stopped: () => failed(stopping().failure),
+  };
+}
+
+function itemJson(block: CommittedBlock, index: number, item: Item | TakenItem): string {
+  const key = item.key === undefined ? 'null' : JSON.stringify(item.key);
+  const place = `"height":${block.height},"index":${index},"key":${key},"timestamp":${block.timestamp}`;
+  return `{${place},"cursor":"${cursorText(block, index)}",${contentOf(item)}}`;
+}
+
+function contentOf(item: Item | TakenItem): string {
+  if (!('data' in item)) return `"digest":"${item.digest}"`;
+  const bytes = asBuffer(item.data);
+  return isUtf8(bytes) ? `"data":${JSON.stringify(bytes.toString())}` : `"base64":"${bytes.toString('base64')}"`;
+}

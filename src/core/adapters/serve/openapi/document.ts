@@ -1,0 +1,103 @@
+// Makes the OpenAPI 3.1 document from the table of routes. schemas/openapi.json is the same text.
+import { LANE_PREFIX, NDJSON, pathsOf, ROUTES, type Answer, type Content, type Route } from '../routes.js';
+import { named, SCHEMAS, text, whole, type Schema } from './schemas.js';
+
+const ERRORS: Record<number, string> = {
+  307: 'LANE_MOVED: this process is being drained. Location has the new address.',
+  400: 'The request is malformed.',
+  401: 'TOKEN_NEEDED.',
+  403: 'The token is not for this route or this lane, or the caller is refused for another reason.',
+  404: 'There is no such lane, block or snapshot here. BLOCK_TRIMMED: the block was removed.',
+  408: 'REQUEST_TIMEOUT: the request stopped arriving.',
+  409: 'KEY_CONFLICT, CURSOR_LOST, NO_SNAPSHOTS or STATE_DIVERGED.',
+  413: 'The item, the batch or the body is too large.',
+  415: 'ENCODED_BODY: bodies are not compressed.',
+  421: 'WRONG_CLUSTER, or LANE_MOVED to a sequencer without an address.',
+  422: 'The child refused the item or the query, or failed at it.',
+  501: 'NO_STATE_MACHINE: no child of this sequencer answers queries.',
+  503: 'Nothing was done. Send the request again after Retry-After, to any sequencer.',
+  504: 'OUTCOME_UNKNOWN: the items may be sequenced. Send them again with the same keys.',
+};
+const ERROR_HEADERS: Record<number, Answer['headers']> = {
+  307: { Location: text() },
+  503: { 'Retry-After': whole('Seconds.') },
+};
+
+const NEEDS: Record<Route['needs'], string> = {
+  submit: 'A token needs the scope submit.',
+  read: 'A token needs the scope read.',
+  metrics: 'A token needs the scope metrics.',
+  token: 'A token needs no particular scope.',
+  nothing: 'It needs no token.',
+};
+
+export function openApiText(): string {
+  const paths: Record<string, Record<string, unknown>> = {};
+  for (const route of ROUTES)
+    for (const path of pathsOf(route)) {
+      const operations = (paths[path.replace(/:(\w+)/g, '{$1}')] ??= {});
+      operations[route.method.toLowerCase()] = operationOf(route, path.startsWith(LANE_PREFIX));
+    }
+  const document = {
+    openapi: '3.1.0',
+    info: {
+      title: 'seq',
+      version: '1',
+      description:
+        'The HTTP interface of a sequencer. Later releases add routes and fields, and remove none. The schema of ' +
+        `${NDJSON} describes one line. /lanes/{lane}/v1/… is the same as /v1/lanes/{lane}/….`,
+      license: { name: 'MIT', identifier: 'MIT' },
+    },
+    servers: [{ url: '/' }],
+    // Only a sequencer with --http-token-file asks for a token.
+    security: [{ bearer: [] }, {}],
+    paths,
+    components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } }, schemas: SCHEMAS },
+  };
+  return `${JSON.stringify(document, null, 2)}\n`;
+}
+
+function operationOf(route: Route, namesLane: boolean): object {
+  const lane = { lane: text('The default lane is _default.') };
+  const parameters = Object.entries(namesLane ? { ...lane, ...route.parameters } : (route.parameters ?? {}));
+  return {
+    operationId: namesLane ? `${route.id}InLane` : route.id,
+    summary: route.summary,
+    description: NEEDS[route.needs],
+    security: route.needs === 'nothing' ? [] : undefined,
+    parameters: parameters.map(([name, schema]) => parameterOf(name, schema)),
+    requestBody: route.body && { required: true, content: contentOf(route.body) },
+    responses: mapValues(answersOf(route), ({ description, content, headers }) => ({
+      description,
+      headers: headers && mapValues(headers, (schema) => ({ schema })),
+      content: content && contentOf(content),
+    })),
+  };
+}
+
+function answersOf({ needs, ofLane, errors = [], answers, body }: Route): Record<string, Answer> {
+  const content: Content = { 'application/json': named('Error') };
+  // A batch of which no item is committed has an error in each line.
+  if (body?.[NDJSON]) content[NDJSON] = named('Error');
+  const statuses = [...errors];
+  if (needs !== 'nothing') statuses.push(401, 403);
+  if (ofLane) statuses.push(400, 404, 503);
+  const all: Record<string, Answer> = { ...answers, default: { description: 'Another error.', content } };
+  for (const status of statuses)
+    all[status] = { description: ERRORS[status]!, content, headers: ERROR_HEADERS[status] };
+  return all;
+}
+
+function parameterOf(written: string, { description, ...schema }: Schema): object {
+  const place = written.startsWith('?') ? 'query' : /^[A-Z]/.test(written) ? 'header' : 'path';
+  const required = place === 'path' || written.endsWith('!');
+  return { name: written.replace(/[?!]/g, ''), in: place, required, description, schema };
+}
+
+function contentOf(content: Content): object {
+  return mapValues(content, (schema) => ({ schema }));
+}
+
+function mapValues<T>(values: Record<string, T>, change: (value: T) => object): object {
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, change(value)]));
+}

@@ -1,0 +1,200 @@
+// The JSON that the routes take and give, as JSON Schema. A later release may add fields and values, so no object is
+// closed and the lists of states and codes are not enumerated. The tests fail on a field that is missing here.
+export type Schema = Readonly<Record<string, unknown>>;
+
+export const text = (description?: string): Schema => ({ type: 'string', description });
+export const whole = (description?: string): Schema => ({ type: 'integer', minimum: 0, description });
+export const named = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
+export const HEIGHT: Schema = { type: 'integer', format: 'int64', minimum: 1, maximum: Number.MAX_SAFE_INTEGER };
+
+const number = (description?: string): Schema => ({ type: 'number', description });
+const flag = (description?: string): Schema => ({ type: 'boolean', description });
+const list = (items: Schema): Schema => ({ type: 'array', items });
+const orNull = (schema: Schema): Schema => ({ ...schema, type: [schema['type'], 'null'] });
+const base64 = (description: string): Schema => ({ type: 'string', contentEncoding: 'base64', description });
+/** Without the format, generators of typed languages choose 32 bits. */
+const long = (description?: string): Schema => ({ ...whole(description), format: 'int64' });
+
+/** A name that ends with `?` is optional. */
+function object(fields: Record<string, Schema>): Schema {
+  const properties = Object.entries(fields).map(([name, schema]) => [name.replace(/\?$/, ''), schema]);
+  const required = Object.keys(fields).filter((name) => !name.endsWith('?'));
+  return { type: 'object', properties: Object.fromEntries(properties), required };
+}
+
+const HASH: Schema = { type: 'string', pattern: '^[0-9a-f]{64}$' };
+const TIME = long('ms since 1970');
+const FENCE = text('The fencing token of a term. Compare two of them as text.');
+const ROLE = text('follower, promoting, leader or stopping');
+const SEEN_LEADER = orNull(object({ id: text(), epoch: long(), url: text() }));
+const SNAPSHOT = { id: text(), height: long(), digest: text() };
+
+export const SCHEMAS: Record<string, Schema> = {
+  Error: object({
+    error: object({
+      code: text('`seq explain CODE` describes it.'),
+      message: text(),
+      why: text(),
+      next: list(text()),
+      retryable: flag('The same request may be sent again.'),
+      'line?': whole('The line of a batch, from 1.'),
+      'limit?': long('The limit that was exceeded.'),
+      'head?': long('The highest block of this sequencer.'),
+      'floor?': long('The height below its first block.'),
+      'firstHeight?': long('BLOCK_TRIMMED: the first block that is kept.'),
+      'leader?': text('LANE_MOVED: who leads the lane now.'),
+      'url?': text('LANE_MOVED: the new address of the lane, or an empty text.'),
+    }),
+    'moved?': object({ leader: text(), url: text(), from: long() }),
+  }),
+  NewItem: {
+    ...object({ 'key?': text('1 to 256 bytes of printable text.'), 'data?': text(), 'base64?': base64('Any bytes.') }),
+    description: 'It has either data or base64.',
+    additionalProperties: false,
+  },
+  Receipt: object({
+    height: long(),
+    index: whole(),
+    epoch: long(),
+    'fence?': FENCE,
+    'result?': { description: "With wait=result: the child's result for the item, any JSON value." },
+    'resultUnknown?': text('With wait=result: why there is no result. The item is committed.'),
+    'resultCode?': text('The same reason as a code.'),
+    'askAgain?': flag('Submitting the same key again may give the result.'),
+  }),
+  Item: object({
+    height: long(),
+    index: whole(),
+    key: orNull(text()),
+    timestamp: TIME,
+    cursor: text('Opaque. Save it with what was made of the item, and pass it as `after`.'),
+    'data?': text('The bytes of the item, where they are UTF-8.'),
+    'base64?': base64('The bytes of the item otherwise.'),
+    'digest?': { ...HASH, description: 'In place of the bytes, with --producer exec: their SHA-256.' },
+  }),
+  Block: object({
+    height: long(),
+    hash: HASH,
+    parent: HASH,
+    timestamp: TIME,
+    epoch: long('No fencing token.'),
+    data: base64('The data of the block.'),
+  }),
+  Head: object({ height: long(), hash: HASH, epoch: long() }),
+  Synced: object({ height: long(), hash: HASH }),
+  Answer: object({
+    height: long('The state was the one after this block.'),
+    answer: { description: 'Any JSON value.' },
+  }),
+  Status: object({
+    id: text(),
+    role: ROLE,
+    cluster: text(),
+    lane: text('Empty for the default lane.'),
+    height: long('The highest synced block of its store.'),
+    hash: HASH,
+    'firstHeight?': long('The lowest block of its store.'),
+    'keysFrom?': long('The lowest block that its remembered keys need.'),
+    'keysWholeAt?': long('Below this height the store may lack remembered keys.'),
+    epoch: long('0 unless it holds a term.'),
+    'fence?': FENCE,
+    leaseMs: number(),
+    leader: SEEN_LEADER,
+    seenHeight: long('The highest committed block that it has seen on the nodes.'),
+    ready: flag('It could lead.'),
+    why: text('Why it is not ready.'),
+    blocked: text('Why it could not be promoted although it is ready.'),
+    nodes: list(object({ id: text(), state: text(), why: text() })),
+    'config?': text(),
+    'lossless?': text(),
+    inbox: object({ items: whole(), bytes: long(), limitBytes: long() }),
+    startedAtMs: number(),
+    loopAgeMs: number(),
+    limits: object({
+      maxBlockBytes: whole(),
+      maxItemBytes: whole(),
+      maxKeyBytes: whole(),
+      maxBatchItems: whole(),
+      maxBodyBytes: whole(),
+    }),
+    features: list(text()),
+  }),
+  Terms: object({
+    terms: list(
+      object({
+        epoch: long(),
+        leader: text('Empty when this sequencer did not see who led.'),
+        heightFrom: long(),
+        heightTo: long(),
+        firstAt: TIME,
+        lastAt: TIME,
+        trimmed: flag('The term may have begun earlier.'),
+        gapBeforeMs: orNull(number()),
+      }),
+    ),
+  }),
+  Trace: object({
+    id: text(),
+    lane: text(),
+    role: ROLE,
+    nowMs: number(),
+    rememberedSinceMs: orNull(number('Earlier submissions to this port are forgotten.')),
+    key: orNull(text()),
+    item: orNull(object({ height: long(), index: whole() })),
+    damaged: flag('What this store remembers of the key is being repaired.'),
+    block: orNull(object({ height: long(), hash: HASH, epoch: long(), timestamp: TIME, items: orNull(whole()) })),
+    times: orNull(object({ proposedMs: orNull(number()), committedMs: orNull(number()), syncedMs: orNull(number()) })),
+    submissions: list(
+      object({
+        receivedMs: number(),
+        from: text('client or sequencer'),
+        forwardedTo: orNull(text()),
+        answeredMs: orNull(number()),
+        answer: orNull(text('committed, duplicate, forwarded, or the code of an error')),
+      }),
+    ),
+  }),
+  Snapshots: object({ snapshots: list(object(SNAPSHOT)) }),
+  TakenSnapshot: object({ ...SNAPSHOT, files: whole(), bytes: long() }),
+  Manifest: object({
+    format: whole(),
+    cluster: text(),
+    lane: text(),
+    height: long(),
+    hash: HASH,
+    by: text(),
+    'version?': text('The version of the child that wrote it.'),
+    folders: list(text()),
+    files: list(object({ path: text(), bytes: long(), sha256: HASH })),
+  }),
+  Lanes: object({
+    wanted: whole('How many lanes should run here.'),
+    lanes: list(
+      object({
+        lane: text(),
+        role: ROLE,
+        epoch: long(),
+        'fence?': FENCE,
+        height: long(),
+        leader: orNull(text()),
+        ready: flag(),
+        why: text(),
+      }),
+    ),
+  }),
+  Live: object({ live: flag(), loopAgeMs: number(), limitMs: number(), pid: whole() }),
+  Ready: object({
+    ready: flag(),
+    why: text(),
+    'lanes?': object({ wanted: whole(), running: whole(), ready: whole() }),
+  }),
+  Leader: object({
+    leader: flag(),
+    id: text(),
+    'epoch?': long(),
+    'fence?': FENCE,
+    'leaseMs?': number(),
+    'seen?': SEEN_LEADER,
+    'lanes?': object({ led: whole(), running: whole() }),
+  }),
+};

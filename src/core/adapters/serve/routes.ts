@@ -1,0 +1,320 @@
+// Every route of the HTTP server: who may call it, what it takes and what it answers. Access checks, the list in a 404
+// and the OpenAPI document are made from this table, and the server does not start with a route that is missing here.
+import type { FastifyRequest } from 'fastify';
+import { HEIGHT, named, text, whole, type Schema } from './openapi/schemas.js';
+import type { Scope } from './tokens.js';
+
+export const LANE_PREFIX = '/v1/lanes/:lane';
+export const NDJSON = 'application/x-ndjson';
+export const EVENT_STREAM = 'text/event-stream';
+
+/** Schemas by media type. That of NDJSON describes one line. */
+export type Content = Record<string, Schema>;
+
+export interface Answer {
+  description: string;
+  content?: Content;
+  headers?: Record<string, Schema>;
+}
+
+export interface Route {
+  /** Its name in generated clients. */
+  id: string;
+  method: 'GET' | 'POST';
+  /** With `ofLane`, the part below `/v1` and below LANE_PREFIX. */
+  path: string;
+  ofLane?: true;
+  /** `token`: every token for the lane will do, because a submitter has to find the leader first. */
+  needs: Scope | 'token' | 'nothing';
+  /** `feed`: the answer may never end. `costly`: it may take milliseconds of processor time, so it waits its turn. */
+  kind?: 'feed' | 'costly';
+  summary: string;
+  /** By the name in `path`, and as `?name` or `Header-Name`. A name that ends with `!` is required. */
+  parameters?: Record<string, Schema>;
+  body?: Content;
+  answers: Record<number, Answer>;
+  /** The statuses of its errors, besides those that every route has. */
+  errors?: number[];
+}
+
+const BYTES: Content = { 'application/octet-stream': { type: 'string', format: 'binary' } };
+const json = (name: string): Content => ({ 'application/json': named(name) });
+const lines = (name: string): Content => ({ [NDJSON]: { anyOf: [named(name), named('Error')] } });
+const ok = (description: string, name: string): Route['answers'] => ({ 200: { description, content: json(name) } });
+const height = (description: string): Schema => ({ ...HEIGHT, description });
+const batchName = (description: string): Schema => ({ ...text(description), pattern: '^[\\w.-]{1,64}$' });
+const health = (yes: string, no: string, name: string): Route['answers'] => ({
+  ...ok(yes, name),
+  503: { description: no, content: json(name) },
+});
+
+const CHAIN = text('CLUSTER/LANE. A sequencer of another chain answers 421 WRONG_CLUSTER.');
+const TO = height('The last height. Without it the feed is live.');
+const SUBMIT_PARAMETERS = {
+  'Idempotency-Key': text("The item's key. With NDJSON, the lines without a key get keys that are made from it."),
+  '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child's result of each item." },
+  '?chain': CHAIN,
+};
+const RECEIPT_HEADERS = {
+  'seq-duplicates': whole('How many of the items had been sequenced before.'),
+  'seq-leader': text('The sequencer to which the request was forwarded.'),
+};
+const SUBMISSION: Pick<Route, 'method' | 'ofLane' | 'needs' | 'body' | 'answers' | 'errors'> = {
+  method: 'POST',
+  ofLane: true,
+  needs: 'submit',
+  body: { ...BYTES, [NDJSON]: named('NewItem') },
+  answers: {
+    200: {
+      description: 'All items are committed: one receipt, or a line for each item.',
+      content: { ...json('Receipt'), [NDJSON]: named('Receipt') },
+      headers: RECEIPT_HEADERS,
+    },
+    207: { description: 'Some items are committed.', content: lines('Receipt'), headers: RECEIPT_HEADERS },
+  },
+  errors: [307, 408, 409, 413, 415, 421, 422, 504],
+};
+
+export const ROUTES: readonly Route[] = [
+  {
+    ...SUBMISSION,
+    id: 'submit',
+    path: '/submit',
+    summary: 'Sequence one item, or a line of NDJSON for each of many',
+    parameters: { ...SUBMIT_PARAMETERS, '?batch': batchName('A name by which a later batch can follow this one.') },
+  },
+  {
+    ...SUBMISSION,
+    id: 'submitAfter',
+    path: '/submit/after',
+    summary: 'Sequence items behind an earlier batch that has no answer yet',
+    parameters: { ...SUBMIT_PARAMETERS, '?batch!': batchName('This batch.'), '?after!': batchName('The one before.') },
+  },
+  {
+    id: 'followItems',
+    method: 'GET',
+    path: '/items',
+    ofLane: true,
+    needs: 'read',
+    kind: 'feed',
+    summary: 'Read items with their cursors, each once and in order',
+    parameters: {
+      '?from': height('The first height. Without from and after it is 1.'),
+      '?after': text('The cursor of the last item that the reader has.'),
+      '?to': TO,
+      '?chain': CHAIN,
+      'Last-Event-ID': text('A cursor. It takes the place of from and after.'),
+    },
+    answers: {
+      200: {
+        description: 'One item a line. An empty line is a heartbeat, and an error is the last line.',
+        content: {
+          ...lines('Item'),
+          [EVENT_STREAM]: text("An event's data is an Item and its id the cursor. An event named error has an Error."),
+        },
+      },
+      204: { description: 'Server-sent events only: no item is left up to the last height.' },
+    },
+    errors: [307, 409, 421],
+  },
+  {
+    id: 'query',
+    method: 'POST',
+    path: '/query',
+    ofLane: true,
+    needs: 'read',
+    summary: "Ask the application's child",
+    parameters: {
+      '?after': text('A height or a cursor that the state must include. Without it the read is linearizable.'),
+      '?chain': CHAIN,
+    },
+    body: { 'application/json': { description: 'Any JSON value of up to 1 MiB, nested at most 60 deep.' } },
+    answers: ok("The child's answer.", 'Answer'),
+    errors: [307, 408, 409, 413, 421, 422, 501],
+  },
+  {
+    id: 'sync',
+    method: 'GET',
+    path: '/sync',
+    ofLane: true,
+    needs: 'read',
+    summary: 'Wait until this sequencer and its child have all that was committed before the request',
+    parameters: { '?chain': CHAIN },
+    answers: ok('The block that they have reached.', 'Synced'),
+    errors: [307, 421],
+  },
+  {
+    id: 'getBlock',
+    method: 'GET',
+    path: '/blocks/:height',
+    ofLane: true,
+    needs: 'read',
+    kind: 'costly',
+    summary: 'Read one block',
+    parameters: { height: HEIGHT },
+    answers: ok('The block.', 'Block'),
+  },
+  {
+    id: 'followBlocks',
+    method: 'GET',
+    path: '/blocks',
+    ofLane: true,
+    needs: 'read',
+    kind: 'feed',
+    summary: 'Read blocks in order',
+    parameters: { '?from!': height('The first height.'), '?to': TO },
+    answers: { 200: { description: 'One block a line. An error is the last line.', content: lines('Block') } },
+    errors: [307, 421],
+  },
+  {
+    id: 'getHead',
+    method: 'GET',
+    path: '/head',
+    ofLane: true,
+    needs: 'token',
+    summary: 'Ask the leader for the head, confirmed on a quorum',
+    parameters: {
+      '?synced': { type: 'boolean', description: "false: do not wait for the sync of the leader's store." },
+      '?chain': CHAIN,
+    },
+    answers: ok('The head.', 'Head'),
+    errors: [307, 421],
+  },
+  {
+    id: 'getStatus',
+    method: 'GET',
+    path: '/status',
+    ofLane: true,
+    needs: 'token',
+    summary: 'What this sequencer knows of itself and of the nodes',
+    answers: ok('Its status and its limits.', 'Status'),
+  },
+  {
+    id: 'listTerms',
+    method: 'GET',
+    path: '/terms',
+    ofLane: true,
+    needs: 'read',
+    kind: 'costly',
+    summary: "The terms that this sequencer's store shows",
+    parameters: { '?below': height('Only terms with blocks below it.'), '?limit': { type: 'integer', minimum: 1 } },
+    answers: ok('Up to 100 terms, the newest first.', 'Terms'),
+  },
+  {
+    id: 'trace',
+    method: 'GET',
+    path: '/trace',
+    ofLane: true,
+    needs: 'read',
+    kind: 'costly',
+    summary: 'What this sequencer knows of one item, by its key or by its position',
+    parameters: { '?key': text(), '?height': HEIGHT, '?index': whole() },
+    answers: ok('item is null when it is not in the chain here.', 'Trace'),
+  },
+  {
+    id: 'listSnapshots',
+    method: 'GET',
+    path: '/snapshots',
+    ofLane: true,
+    needs: 'read',
+    summary: 'The snapshots that this sequencer gives out',
+    answers: ok('The newest first.', 'Snapshots'),
+  },
+  {
+    id: 'takeSnapshot',
+    method: 'POST',
+    path: '/snapshots',
+    ofLane: true,
+    needs: 'submit',
+    summary: "Take a snapshot of the child's state",
+    answers: ok('The snapshot.', 'TakenSnapshot'),
+    errors: [409],
+  },
+  {
+    id: 'getManifest',
+    method: 'GET',
+    path: '/snapshots/:id',
+    ofLane: true,
+    needs: 'read',
+    kind: 'costly',
+    summary: 'The manifest of a snapshot',
+    parameters: { id: text() },
+    answers: ok('Its files.', 'Manifest'),
+  },
+  {
+    id: 'downloadSnapshot',
+    method: 'GET',
+    path: '/snapshots/:id/content',
+    ofLane: true,
+    needs: 'read',
+    summary: 'Download a snapshot',
+    parameters: { id: text() },
+    answers: { 200: { description: 'The bytes of its files, in the order of the manifest.', content: BYTES } },
+  },
+  {
+    id: 'listLanes',
+    method: 'GET',
+    path: '/v1/lanes',
+    needs: 'read',
+    kind: 'costly',
+    summary: 'The named lanes that run here',
+    answers: ok('Those that the token may read.', 'Lanes'),
+  },
+  {
+    id: 'getOpenApi',
+    method: 'GET',
+    path: '/v1/openapi.json',
+    needs: 'token',
+    summary: 'This document',
+    answers: { 200: { description: 'OpenAPI 3.1.', content: { 'application/json': { type: 'object' } } } },
+  },
+  {
+    id: 'isLive',
+    method: 'GET',
+    path: '/livez',
+    needs: 'nothing',
+    summary: 'Whether the process runs, whatever Redis does',
+    answers: health('Its main loop turns.', 'Its main loop stood still.', 'Live'),
+  },
+  {
+    id: 'isReady',
+    method: 'GET',
+    path: '/readyz',
+    needs: 'metrics',
+    summary: 'Whether it could lead',
+    answers: health('It could.', 'It could not; why says what is missing.', 'Ready'),
+  },
+  {
+    id: 'isLeader',
+    method: 'GET',
+    path: '/leader',
+    needs: 'metrics',
+    summary: 'Whether it leads',
+    answers: health('It leads, or leads one of its lanes.', 'It does not.', 'Leader'),
+  },
+  {
+    id: 'getMetrics',
+    method: 'GET',
+    path: '/metrics',
+    needs: 'metrics',
+    kind: 'costly',
+    summary: 'Metrics for Prometheus',
+    answers: { 200: { description: 'The text format.', content: { 'text/plain': text() } } },
+  },
+];
+
+/** The paths of a route, in the router's notation. */
+export function pathsOf({ path, ofLane }: Route): string[] {
+  return ofLane ? [`/v1${path}`, `${LANE_PREFIX}${path}`] : [path];
+}
+
+const BY_PATH = new Map(ROUTES.flatMap((route) => pathsOf(route).map((path) => [`${route.method} ${path}`, route])));
+
+export function routeAt(method: string, path: string | undefined): Route | undefined {
+  return BY_PATH.get(`${method === 'HEAD' ? 'GET' : method} ${path}`);
+}
+
+/** The route that the router chose. The text of the URL decides nothing, because one path has many spellings. */
+export function routeOf(request: FastifyRequest): Route | undefined {
+  return routeAt(request.method, request.routeOptions.url);
+}

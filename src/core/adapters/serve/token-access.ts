@@ -1,0 +1,94 @@
+// Decides whether a request's bearer token allows its route and its lane. The answer depends on the token and on the
+// name of the lane alone, so a token learns nothing of other lanes, not even whether they exist.
+import { createHash } from 'node:crypto';
+import type { FastifyRequest } from 'fastify';
+import type { LaneDirectory } from '../../host/directory.js';
+import { HttpError } from './envelope.js';
+import { laneInPath, type ReadableLanes } from './lanes.js';
+import { routeOf } from './routes.js';
+import type { HttpToken, Scope } from './tokens.js';
+
+export class TokenAccess {
+  #indexed: readonly HttpToken[] | undefined;
+  /** By digest, so that the time of a look-up reveals neither the content nor the length of a token. */
+  readonly #byDigest = new Map<string, HttpToken[]>();
+
+  /** `tokens`: those that are taken now. Undefined: this server asks for none. */
+  constructor(
+    private readonly tokens: (() => readonly HttpToken[]) | undefined,
+    private readonly directory: LaneDirectory,
+  ) {}
+
+  /** Throws 401 or 403. A request that lasts is checked again, because the token file may change meanwhile. */
+  readonly authorize = (request: FastifyRequest): void => {
+    if (this.tokens === undefined) return;
+    const route = routeOf(request);
+    if (route?.needs === 'nothing') return;
+    const lines = this.#linesOf(request, this.tokens());
+    if (route === undefined) return;
+    const scope = route.needs === 'token' ? undefined : route.needs;
+    // Undefined: the route tells nothing of a lane, or only of those that `readable` allows.
+    const lane = route.ofLane ? (laneInPath(request) ?? this.#onlyLane()) : undefined;
+    if (lines.some((line) => allows(line, scope, lane))) return;
+    const granted = lines.flatMap(({ scopes, laneScopes = [] }) => [
+      ...scopes,
+      ...laneScopes.map((one) => `${one.scope}:${one.pattern}`),
+    ]);
+    const lacksLane = lines.some((line) => allows(line, scope, undefined));
+    const needed = lacksLane ? `${scope ?? 'a scope'} for this lane` : scope;
+    throw new HttpError({
+      status: 403,
+      code: 'TOKEN_SCOPE',
+      message: `this token is not for ${request.method} ${request.url.split('?', 1)[0]!.slice(0, 100)}`,
+      why: `it is for ${granted.join(', ').slice(0, 300)}; this needs ${needed}`,
+      next: ['send another token', `or add ${needed} to its line in the file of --http-token-file`],
+      retryable: false,
+    });
+  };
+
+  readonly readable: ReadableLanes = (request) => {
+    if (this.tokens === undefined) return undefined;
+    const lines = this.#linesOf(request, this.tokens());
+    if (lines.some(({ scopes }) => scopes.includes('read'))) return undefined;
+    return (lane) => lines.some((line) => allows(line, 'read', lane));
+  };
+
+  #onlyLane(): string | undefined {
+    return this.directory.only && this.directory.status().lane;
+  }
+
+  /** The lines of the token file that have the request's token. Throws 401 when there is none. */
+  #linesOf(request: FastifyRequest, tokens: readonly HttpToken[]): HttpToken[] {
+    if (tokens !== this.#indexed) {
+      this.#indexed = tokens;
+      this.#byDigest.clear();
+      for (const line of tokens) {
+        const digest = digestOf(line.token);
+        this.#byDigest.set(digest, [...(this.#byDigest.get(digest) ?? []), line]);
+      }
+    }
+    const given = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];
+    const lines = given === undefined ? undefined : this.#byDigest.get(digestOf(given));
+    if (lines) return lines;
+    throw new HttpError({
+      status: 401,
+      code: 'TOKEN_NEEDED',
+      message: given === undefined ? 'a bearer token is needed' : 'the bearer token is wrong',
+      why: 'this server listens with --http-token-file',
+      next: ['send Authorization: Bearer TOKEN'],
+      retryable: false,
+    });
+  }
+}
+
+/** An undefined scope is any scope, and an undefined lane is any lane. */
+function allows({ scopes, laneScopes = [] }: HttpToken, scope: Scope | undefined, lane: string | undefined): boolean {
+  const isWanted = (one: Scope): boolean => scope === undefined || one === scope;
+  return (
+    scopes.some(isWanted) || laneScopes.some((one) => isWanted(one.scope) && (lane === undefined || one.fits(lane)))
+  );
+}
+
+function digestOf(token: string): string {
+  return createHash('sha256').update(token).digest('base64');
+}

@@ -1,0 +1,169 @@
+// GET /v1/items over real sockets: the lines, where a feed begins, how it ends, and an EventSource that is not ours.
+import { EventSource } from 'eventsource';
+import { expect, onTestFinished, test } from 'vitest';
+import { cursorText } from '../../src/core/format/cursor.js';
+import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items.js';
+import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
+import { directoryOf } from '../support/http-server.js';
+
+const EVENTS = { accept: 'text/event-stream' };
+
+/** Block 1: a b. Block 2: nothing. Block 3: c d. */
+function chain(api = new FakeSequencer()) {
+  pushItems(api, 'a', 'b');
+  pushItems(api);
+  pushItems(api, 'c', 'd');
+  const cursor = (height: number, index: number) => cursorText(api.block(height)!, index);
+  return { api, cursors: { a: cursor(1, 0), b: cursor(1, 1), c: cursor(3, 0), d: cursor(3, 1) } };
+}
+
+/** The data of each item, or the code of an error. */
+function saidIn(text: string): string {
+  const lines = text.replace(/^(id|event|retry|):.*$/gm, '').replace(/^data: /gm, '');
+  return linesOf(lines)
+    .map((line) => line.data ?? line.error.code)
+    .join(' ');
+}
+
+test('items: text, other bytes, and the items of a producing child → data, base64, digest', async () => {
+  const api = new FakeSequencer();
+  const text = '\ufeff"ü"\r\n\0';
+  const first = api.push(encodeItems([{ key: 'k"1', data: Buffer.from(text) }, { data: Buffer.from([0xff]) }]));
+  const digest = itemDigest(Buffer.from('x'));
+  const second = api.push(encodeExec([{ key: 'k2', digest }], Buffer.from('of the child')));
+  const feed = await openFeed(`${(await serveLanes(api)).url}/v1/items?from=1&to=2`);
+  expect(linesOf(await feed.ended)).toEqual([
+    { height: 1, index: 0, key: 'k"1', timestamp: 1000, cursor: cursorText(first, 0), data: text },
+    { height: 1, index: 1, key: null, timestamp: 1000, cursor: cursorText(first, 1), base64: '/w==' },
+    { height: 2, index: 0, key: 'k2', timestamp: 1001, cursor: cursorText(second, 0), digest },
+  ]);
+});
+
+const { cursors } = chain();
+const otherHash = (cursor: string) => cursor.replace(/\w{64}$/, '0'.repeat(64));
+test.each([
+  ['no start', '', undefined, 200, 'a b c d'],
+  ['a height', 'from=2', undefined, 200, 'c d'],
+  ['a cursor inside a block', `after=${cursors.a}`, undefined, 200, 'b c d'],
+  ['a cursor at the end of a block', `after=${cursors.b}`, undefined, 200, 'c d'],
+  ['Last-Event-ID and a height', 'from=1', cursors.c, 200, 'd'],
+  ['Last-Event-ID and a cursor', `after=${cursors.a}`, cursors.b, 200, 'c d'],
+  ['an empty Last-Event-ID', 'from=3', '', 200, 'c d'],
+  ['a cursor of another block', `after=${otherHash(cursors.a)}`, undefined, 409, 'CURSOR_LOST'],
+  ['a cursor above the head', `after=${cursors.d.replace('-3-', '-9-')}`, undefined, 409, 'CURSOR_LOST'],
+  ['a lost Last-Event-ID', 'from=1', otherHash(cursors.c), 409, 'CURSOR_LOST'],
+  ['both starts', `from=1&after=${cursors.a}`, undefined, 400, 'MALFORMED'],
+  ['an empty cursor', 'after=', undefined, 400, 'MALFORMED'],
+  ['a height as a cursor', 'after=3', undefined, 400, 'MALFORMED'],
+  ['a start above the end', 'from=4', undefined, 400, 'MALFORMED'],
+  ['another chain', 'chain=other.1/', undefined, 421, 'WRONG_CLUSTER'],
+])('items: %s → the same as lines and as events, alone and in a fleet', async (_, query, resumed, status, said) => {
+  const bounds = { headMs: 50 };
+  const alone = await serveLanes(chain().api, { bounds });
+  const fleet = await serveLanes([chain(laneNamed('t-1')).api], { bounds });
+  for (const path of [`${alone.url}/v1`, `${fleet.url}/v1/lanes/t-1`, `${fleet.url}/lanes/t-1/v1`])
+    for (const form of [{}, EVENTS]) {
+      const headers = resumed === undefined ? form : { ...form, 'last-event-id': resumed };
+      const feed = await openFeed(`${path}/items?to=3&${query}`, headers);
+      expect([feed.status, saidIn(await feed.ended)]).toEqual([status, said]);
+    }
+});
+
+test('items: a block that is trimmed, and one of an unknown format → each by its name', async () => {
+  const { api } = chain();
+  api.blocks.shift();
+  api.floor = 1;
+  api.push(Buffer.from('seq/later/9'));
+  const { url } = await serveLanes(api);
+  for (const start of ['from=1', `after=${cursors.a}`]) {
+    const feed = await openFeed(`${url}/v1/items?${start}`);
+    expect([feed.status, linesOf(await feed.ended)]).toMatchObject([
+      404,
+      [{ error: { code: 'BLOCK_TRIMMED', firstHeight: 2 } }],
+    ]);
+  }
+  expect(saidIn(await (await openFeed(`${url}/v1/items?from=2`)).ended)).toBe('c d BLOCK_UNREADABLE');
+});
+
+test('items: a cursor above a store that lags, or whose head is not confirmed → never CURSOR_LOST', async () => {
+  const [ahead, behind] = [chain().api, new FakeSequencer()];
+  pushItems(behind, 'a', 'b');
+  const { url } = await serveLanes(behind, { bounds: { headMs: 50 } });
+  const asked = async (headers = {}) => {
+    const feed = await openFeed(`${url}/v1/items?after=${cursors.c}&to=3`, headers);
+    return [feed.status, saidIn(await feed.ended)];
+  };
+  behind.head = ahead.head;
+  expect(await asked()).toEqual([503, 'STATE_NOT_READY']);
+  behind.head = async () => ({ confirmed: false, why: 'no quorum' });
+  expect(await asked()).toEqual([503, 'NOT_CONFIRMED']);
+  // An EventSource would give up at a 503.
+  expect(await asked(EVENTS)).toEqual([200, 'NOT_CONFIRMED']);
+  for (const { data } of ahead.blocks.slice(1)) behind.push(data);
+  expect(await asked()).toEqual([200, 'd']);
+});
+
+test.each([
+  ['lines', {}, /^\n\n/],
+  ['events', EVENTS, /^retry: 1000\n\n:\n\n:\n\n/],
+])('items as %s: a resting lane → heartbeats, then the next item; a stop → STOPPING', async (_, form, beats) => {
+  const { api } = chain();
+  const server = await serveLanes(api, { bounds: { heartbeatMs: 10, closeMs: 60_000 } });
+  const feed = await openFeed(`${server.url}/v1/items?after=${cursors.d}`, form);
+  expect(feed.headers.get('x-accel-buffering')).toBe('no');
+  await until(() => beats.test(feed.text()), 'two heartbeats');
+  pushItems(api, 'e');
+  await until(() => feed.text().includes('"e"'), 'the item');
+  void server.close();
+  expect(saidIn(await feed.ended)).toBe('e STOPPING');
+});
+
+test.each([
+  ['no node answers it', { nodes: [{ id: 'r1', state: 'unknown' as const, why: 'no answer' }] }],
+  ['its store does not follow', { seenHeight: 9 }],
+])('items: %s → the feed ends, so that the reader asks another sequencer', async (_, state) => {
+  const { api } = chain();
+  api.state = state;
+  const { url } = await serveLanes(api, { bounds: { heartbeatMs: 10 } });
+  expect(saidIn(await (await openFeed(`${url}/v1/items`)).ended)).toBe('a b c d STATE_NOT_READY');
+});
+
+test('items: the lane is drained → the last line, and then a redirect, name where to go on', async () => {
+  const { api } = chain(laneNamed('t-1'));
+  const drain = new AbortController();
+  const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: drain.signal } });
+  const feed = await openFeed(`${url}/lanes/t-1/v1/items`);
+  await until(() => feed.text().includes('"d"'), 'the items');
+  const there = 'http://127.0.0.1:1/lanes/t-1';
+  api.become({ lane: 't-1', role: 'follower', leader: { id: 'seq-b', epoch: 8, url: there } });
+  drain.abort();
+  const { error } = linesOf(await feed.ended).at(-1);
+  expect([error.code, error.next]).toEqual([
+    'LANE_MOVED',
+    [`send the same request to ${there}/v1/items?after=${cursors.d}`],
+  ]);
+  const { status, headers } = await fetch(`${url}/lanes/t-1/v1/items?from=2`, { redirect: 'manual' });
+  expect([status, headers.get('location')]).toEqual([307, `${there}/v1/items?from=2`]);
+});
+
+test('items: an EventSource meets a full server, a stop and the last height → each item once, and it ends', async () => {
+  const { api } = chain();
+  const first = await serveLanes(api, { limits: { maxFeeds: 1 } });
+  await openFeed(`${first.url}/v1/blocks?from=1`);
+  const source = new EventSource(`${first.url}/v1/items?from=1&to=4`);
+  onTestFinished(() => source.close());
+  const [got, errors]: [string[], string[]] = [[], []];
+  source.addEventListener('message', ({ data }) => got.push(JSON.parse(data).data));
+  source.addEventListener('error', (event) => errors.push(String((event as { data?: string }).data)));
+  await until(() => errors.join().includes('TOO_MANY_FEEDS'), 'the refusal');
+  await first.close();
+  const listen = { host: '127.0.0.1', port: first.port };
+  const second = await serveLanes(api, { listen });
+  await until(() => got.length === 4, 'the first items');
+  await second.close();
+  pushItems(api, 'e');
+  await serveLanes(api, { listen });
+  await until(() => source.readyState === source.CLOSED, 'its end');
+  expect(got.join(' ')).toBe('a b c d e');
+});

@@ -1,0 +1,125 @@
+// What one request may cost: the event loop keeps turning, memory stays bounded, and a slow caller is not cut off.
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Pace } from '../../src/core/adapters/serve/pace.js';
+import { encodeItems } from '../../src/core/format/items.js';
+import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { openFeed, pushItems, serveLanes } from '../support/http-callers.js';
+import { fetch } from '../support/openapi.js';
+
+/** It reads nothing until the test does. */
+function call(port: number, text: string): Socket {
+  const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+  onTestFinished(() => void socket.destroy());
+  socket.write(text);
+  return socket;
+}
+const get = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+
+const DEEP = '['.repeat(400_000) + ']'.repeat(400_000);
+const WIDE = `[${'{},'.repeat(200_000)}0]`;
+test.each([
+  ['a deep query', 'query', 'application/json', DEEP, 400],
+  ['a deep query that never closes', 'query', 'application/json', DEEP.slice(0, 400_000), 400],
+  ['a deep line', 'submit', 'application/x-ndjson', `{"data":${DEEP}}`, 400],
+  ['a wide line', 'submit', 'application/x-ndjson', `{"data":${WIDE}}`, 400],
+  ['a batch that is not declared', 'submit', 'application/json', `{"a":${DEEP}}\n{"a":${WIDE}}`, 400],
+  ['one deep item', 'submit', 'application/json', `{"a":${DEEP}}`, 200],
+])('load: %s → answered without being parsed', async (_, route, type, body, status) => {
+  const { url } = await serveLanes(new FakeSequencer());
+  const parse = vi.spyOn(JSON, 'parse');
+  onTestFinished(() => parse.mockRestore());
+  const response = await fetch(`${url}/v1/${route}`, { method: 'POST', body, headers: { 'content-type': type } });
+  expect([response.status, parse.mock.calls.filter(([text]) => text.length > 100_000).length]).toEqual([status, 0]);
+});
+
+test('pace: three workers that never wait → they take turns, and the event loop turns between them', async () => {
+  const pace = new Pace(0);
+  const order: string[] = [];
+  let isOver = false;
+  const turn = (): void => {
+    if (order.at(-1) !== '|') order.push('|');
+    if (!isOver) setImmediate(turn);
+  };
+  setImmediate(turn);
+  const work = async (name: string): Promise<void> => {
+    for (let step = 0; step < 2; step++) {
+      await pace.turn();
+      order.push(name);
+    }
+  };
+  await Promise.all(['a', 'b', 'c'].map(work));
+  isOver = true;
+  expect(order.join('')).toBe('a|b|c|a|b|c');
+});
+
+test('load: a feed passes over blocks without items, which never end → other requests are answered', async () => {
+  const api = new FakeSequencer();
+  pushItems(api);
+  api.block = (height) => ({ ...api.blocks[0]!, height });
+  const { url } = await serveLanes(api);
+  await openFeed(`${url}/v1/items`);
+  expect((await fetch(`${url}/livez`)).status).toBe(200);
+});
+
+test('load: a reader of items stalls → few blocks are read for it, and then it is dropped', async () => {
+  const api = new FakeSequencer();
+  const block = api.push(encodeItems(Array.from({ length: 200_000 }, () => ({ data: Buffer.from('x') }))));
+  let highest = 0;
+  api.block = (height) => ({ ...block, height: (highest = height) });
+  const server = await serveLanes(api, { bounds: { stallMs: 200 } });
+  call(server.port, get('/v1/items'));
+  await until(() => highest > 0 && server.callers().readers === 0, 'the end of the feed');
+  expect(highest).toBe(1);
+});
+
+test('load: feeds that wait behind another on their connection, which closes → their places are free again', async () => {
+  const server = await serveLanes(new FakeSequencer());
+  const socket = call(server.port, get('/v1/items').repeat(3));
+  await until(() => server.callers().readers === 3, 'three feeds');
+  socket.destroy();
+  await until(() => server.callers().readers === 0, 'no feed');
+});
+
+test('load: 1,000 large blocks are asked for and never read → the connection is cut before most are made', async () => {
+  const api = new FakeSequencer();
+  api.push(Buffer.alloc(1024 * 1024));
+  const reads = vi.spyOn(api, 'block');
+  const { url, port } = await serveLanes(api);
+  call(port, get('/v1/blocks/1').repeat(1000));
+  await until(() => reads.mock.calls.length > 0, 'the first block');
+  // It waits its turn behind them.
+  expect((await fetch(`${url}/v1/terms`)).status).toBe(200);
+  expect(reads.mock.calls.length).toBeLessThan(150);
+});
+
+test('load: requests are pipelined without end behind one that waits → only a bounded number is begun', async () => {
+  const api = new FakeSequencer();
+  const begun = vi.fn(() => new Promise<never>(() => undefined));
+  api.head = begun;
+  const { port } = await serveLanes(api, { bounds: { headMs: 600_000 } });
+  call(port, get('/v1/head').repeat(5000));
+  await until(() => begun.mock.calls.length > 4096, 'the bound');
+  const other = call(port, get('/v1/status') + get('/v1/head'));
+  let said = '';
+  other.on('data', (chunk: Buffer) => (said += chunk.toString()));
+  await until(() => said.includes('BUSY'), 'the refusal of another pipelined request');
+  expect([said.slice(0, 12), begun.mock.calls.length]).toEqual(['HTTP/1.1 200', 4097]);
+});
+
+test.each([
+  ['moves for three times the limit', 1000, 'HTTP/1.1 200'],
+  ['trickles', 1, 'HTTP/1.1 408'],
+])('slow: a body that %s', async (_, bytes, answer) => {
+  const { port } = await serveLanes(new FakeSequencer(), { bounds: { requestMs: 400 } });
+  const socket = call(port, 'POST /v1/submit HTTP/1.1\r\nHost: localhost\r\nContent-Length: 60000\r\n\r\n');
+  const answered = once(socket, 'data');
+  // The pauses are the slow line. The server counts its own timers in this process, so a busy machine delays both.
+  for (let sent = 0; sent < 60_000 && socket.bytesRead === 0; sent += bytes) {
+    socket.write('x'.repeat(bytes));
+    await sleep(20);
+  }
+  expect(String((await answered)[0]).slice(0, 12)).toBe(answer);
+});
