@@ -70,7 +70,7 @@ test('stepdown: the leader does not know such a request → its words, and nothi
   const ran = await runSeq(newHome(), ['stepdown', ...flagsOf(servers), ...LONG], {
     during: async () => {
       const request = await until('the request', async () => (await view(servers.r1)).request ?? undefined);
-      await answerRequest(nodes, request, 'refused: no requests of that kind', 'seq-a', systemClock);
+      await answerRequest(nodes, request, { is: 'refused', why: 'no requests of that kind' }, 'seq-a', systemClock);
     },
   });
   expect((JSON.parse(ran.stdout) as Document).error, ran.stdout).toMatchObject({

@@ -4,6 +4,7 @@
 import { pause } from '../nodes/pause.js';
 import type { EmitEvent } from '../base/events.js';
 import type { ChainStore, Clock, NodePort } from '../base/ports.js';
+import { answerText, type LeaderAnswer } from '../format/leader-answer.js';
 import { memberOf } from '../protocol/configuration.js';
 import { counts } from '../protocol/node-progress.js';
 import { isDone, isUnderWay, whyNoChange as refusalOf, whyNotNoted } from '../protocol/reconfigure.js';
@@ -30,6 +31,9 @@ export interface LeaderRequestsOptions {
   driver(): TermDriver | null;
   stepdown(driver: TermDriver, request: LeaderRequest): void;
 }
+
+const TAKEN: LeaderAnswer = { is: 'taken' };
+const refused = (why: string): LeaderAnswer => ({ is: 'refused', why });
 
 export class LeaderRequests {
   private readonly handled: string[] = [];
@@ -64,23 +68,30 @@ export class LeaderRequests {
       return;
     this.handled.push(request.id);
     if (this.handled.length > 64) this.handled.shift();
-    const outcome =
-      request.kind === 'stepdown'
-        ? 'done'
-        : request.kind === 'admit'
-          ? this.admitAnew(request, driver)
-          : request.kind === 'replace'
-            ? request.to === ''
-              ? await this.tryAddress(request)
-              : this.replaceNode(request, driver)
-            : request.kind === 'repair'
-              ? await this.repair(request, driver)
-              : request.kind === 'resize' || request.kind === 'set'
-                ? await this.changeMembers(request, driver)
-                : `refused: this version of seq does not carry out requests of kind ${request.kind}`;
-    this.options.emit({ type: 'request', id: request.id, kind: request.kind, outcome, by: request.by });
-    await answerRequest(this.options.membership.nodes, request, outcome, this.options.id, this.options.clock);
+    const answer = await this.carryOut(request, driver);
+    const { emit, membership, id, clock } = this.options;
+    emit({ type: 'request', id: request.id, kind: request.kind, outcome: answerText(answer), by: request.by });
+    await answerRequest(membership.nodes, request, answer, id, clock);
     if (request.kind === 'stepdown') this.options.stepdown(driver, request);
+  }
+
+  private carryOut(request: LeaderRequest, driver: TermDriver): LeaderAnswer | Promise<LeaderAnswer> {
+    switch (request.kind) {
+      case 'stepdown':
+        // The term ends once the answer is on the nodes.
+        return { is: 'done' };
+      case 'admit':
+        return this.admitAnew(request, driver);
+      case 'replace':
+        return request.to === '' ? this.tryAddress(request) : this.replaceNode(request, driver);
+      case 'repair':
+        return this.repair(request, driver);
+      case 'resize':
+      case 'set':
+        return this.changeMembers(request, driver);
+      default:
+        return refused(`this version of seq does not carry out requests of kind ${request.kind}`);
+    }
   }
 
   /**
@@ -103,25 +114,22 @@ export class LeaderRequests {
     }
   }
 
-  private admitAnew(request: LeaderRequest, driver: TermDriver): string {
+  private admitAnew(request: LeaderRequest, driver: TermDriver): LeaderAnswer {
     const node = this.options.nodes.findIndex((one) => one.id === request.to);
     const plan = admitPlan(request.plan);
-    if (node < 0 || !plan)
-      return (
-        'refused: ' +
-        `${node < 0 ? `there is no node ${request.to}` : 'the request does not say which memory is meant'}`
-      );
-    if (!this.options.readmit) return 'refused: this leader was started with --no-readmit';
+    if (node < 0) return refused(`there is no node ${request.to}`);
+    if (!plan) return refused('the request does not say which memory is meant');
+    if (!this.options.readmit) return refused('this leader was started with --no-readmit');
     const track = driver.state.nodes[node];
     if (track?.incarnation !== plan.incarnation)
-      return `refused: ${request.to} bears the memory ${track?.incarnation || 'of nobody'}, not ${plan.incarnation}`;
+      return refused(`${request.to} bears the memory ${track?.incarnation || 'of nobody'}, not ${plan.incarnation}`);
     driver.damaged(node, plan.incarnation, plan.why);
-    return 'taken';
+    return TAKEN;
   }
 
   /** One repair at a time. A second operator is told that the first repair is under way. */
-  private async repair(request: LeaderRequest, driver: TermDriver): Promise<string> {
-    if (this.repairing !== '') return `refused: a repair asked for by ${this.repairing} is under way`;
+  private async repair(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
+    if (this.repairing !== '') return { is: 'busy', by: this.repairing };
     this.repairing = request.by;
     try {
       const { nodes, store, clock } = this.options;
@@ -132,70 +140,71 @@ export class LeaderRequests {
   }
 
   /** One change of the members, or of the agreed settings, at a time. It is done when the configuration says so. */
-  private async changeMembers(request: LeaderRequest, driver: TermDriver): Promise<string> {
+  private async changeMembers(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
     const { readmit, membership } = this.options;
     const change = changeOfRequest(request);
-    if (change === null) return 'refused: the request does not say what is to change';
+    if (change === null) return refused('the request does not say what is to change');
     const { configuration } = driver.state;
-    if (configuration === null) return 'refused: no configuration is known';
+    if (configuration === null) return refused('no configuration is known');
     const waits = isUnderWay(driver.state, change) ? whyNotNoted(driver.state) : '';
-    if (waits !== '') return `taken, and waits: ${waits}`;
-    if (isDone(configuration, change) || isUnderWay(driver.state, change)) return 'taken';
-    if (change.kind === 'add' && !readmit) return 'refused: this leader was started with --no-readmit';
+    if (waits !== '') return { is: 'taken', waits };
+    if (isDone(configuration, change) || isUnderWay(driver.state, change)) return TAKEN;
+    if (change.kind === 'add' && !readmit) return refused('this leader was started with --no-readmit');
     const refusal = refusalOf(driver.state, change);
-    if (refusal !== '') return `refused: ${refusal}`;
+    if (refusal !== '') return refused(refusal);
     const node = change.kind === 'add' ? await membership.indexOf(change.id, change.url) : -1;
-    if (change.kind === 'add' && node < 0) return 'refused: this leader can open no more nodes';
-    if (this.options.driver() !== driver || driver.state.phase !== 'leading') return 'refused: the term has ended';
+    if (change.kind === 'add' && node < 0) return refused('this leader can open no more nodes');
+    if (this.options.driver() !== driver || driver.state.phase !== 'leading') return refused('the term has ended');
     driver.change(change, node);
-    return isUnderWay(driver.state, change) || driver.state.ended !== null ? 'taken' : 'refused: try again';
+    return isUnderWay(driver.state, change) || driver.state.ended !== null ? TAKEN : refused('try again');
   }
 
   /** Connects to the server that is to replace a node, and says which server it is. Nothing is changed. */
-  private async tryAddress({ plan }: LeaderRequest): Promise<string> {
+  private async tryAddress({ plan }: LeaderRequest): Promise<LeaderAnswer> {
     const { nodes, timing, clock } = this.options;
     const url = urlOfPlan(plan);
     const node = url === null ? undefined : nodes.find(({ id }) => id === nodeOfPlan(plan));
-    if (url === null || !node?.elsewhere) return 'refused: the request names no node and address';
+    if (url === null || !node?.elsewhere) return refused('the request names no node and address');
     // The limit covers a new connection.
     const limitMs = Math.max(TIMES.tryAddressMs, timing.nodeTimeoutMs);
     try {
       const port = node.elsewhere(url);
       const reply = await bounded<NodeView>(port.call({ script: 'inspect' }, limitMs), limitMs, clock);
       await port.close();
-      return reply.outcome === 'accepted' ? `reached: ${serverOf(reply.value.runId)}` : describeReply(reply);
+      if (reply.outcome !== 'accepted') return { is: 'failed', why: describeReply(reply) };
+      return { is: 'reached', server: serverOf(reply.value.runId) };
     } catch (error) {
-      return `it cannot use that address: ${(error as Error).message}`;
+      return { is: 'failed', why: `it cannot use that address: ${(error as Error).message}` };
     }
   }
 
   /** The old server must be out before another server becomes this node. A server that still counts was not retired. */
-  private replaceNode(request: LeaderRequest, driver: TermDriver): string {
+  private replaceNode(request: LeaderRequest, driver: TermDriver): LeaderAnswer {
     const { nodes, readmit, emit, membership } = this.options;
     const { quorum } = membership;
     const node = nodes.findIndex((one) => one.id === request.to);
     const url = urlOfPlan(request.plan);
-    if (node < 0 || url === null)
-      return `refused: ${node < 0 ? `there is no node ${request.to}` : 'the request names no address'}`;
-    if (!readmit) return 'refused: this leader was started with --no-readmit';
+    if (node < 0) return refused(`there is no node ${request.to}`);
+    if (url === null) return refused('the request names no address');
+    if (!readmit) return refused('this leader was started with --no-readmit');
     const { state } = driver;
     const member = state.configuration && memberOf(state.configuration, request.to);
-    if (!member) return `refused: ${request.to} is no member of the cluster`;
+    if (!member) return refused(`${request.to} is no member of the cluster`);
     const progress = state.nodes[node];
-    if (progress === undefined) return `refused: this term does not know ${request.to} yet`;
+    if (progress === undefined) return refused(`this term does not know ${request.to} yet`);
     const answers = counts(progress) && progress.failures === 0;
-    if ((member.since !== undefined && member.url === url) || (answers && nodes[node]!.url === url)) return 'taken';
-    if (answers) return `refused: ${request.to} at ${nodes[node]!.url} counts still`;
-    if (state.change?.next) return 'refused: the members are being changed';
+    if ((member.since !== undefined && member.url === url) || (answers && nodes[node]!.url === url)) return TAKEN;
+    if (answers) return refused(`${request.to} at ${nodes[node]!.url} counts still`);
+    if (state.change?.next) return refused('the members are being changed');
     const busy = nodes.find((_, i) => i !== node && state.nodes[i]?.admission);
-    if (busy) return `refused: ${busy.id} is being admitted, and nodes are changed one at a time`;
+    if (busy) return refused(`${busy.id} is being admitted, and nodes are changed one at a time`);
     const others = state.nodes.filter((other, i) => i !== node && counts(other) && !other.unnoted).length;
-    if (others < quorum) return `refused: ${others} of the ${quorum} other nodes needed count`;
-    if (state.phase !== 'leading') return 'refused: this leader has not committed in its own term yet';
+    if (others < quorum) return refused(`${others} of the ${quorum} other nodes needed count`);
+    if (state.phase !== 'leading') return refused('this leader has not committed in its own term yet');
     nodes[node]!.moveTo?.(url);
     emit({ type: 'node', node: request.to, state: 'moved', why: `its server is ${url} now` });
     driver.replaced(node, url);
     membership.take(driver.state.configuration);
-    return 'taken';
+    return TAKEN;
   }
 }

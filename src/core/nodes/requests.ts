@@ -1,6 +1,7 @@
 // Requests to the leader (docs/PROTOCOL.md section 2). A request is carried out once. Then, on every node that answers,
 // its outcome goes to the audit stream and the request is removed.
 import { askAll, tellAll } from './ask-all.js';
+import { answerText, readAnswer, type LeaderAnswer } from '../format/leader-answer.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import { isProducerWord } from '../protocol/producers.js';
 import type { Clock, NodePort } from '../base/ports.js';
@@ -106,25 +107,25 @@ export function standsOn(views: readonly { request: LeaderRequest | null }[], re
   ).length;
 }
 
-/** What the leader wrote to the audit trail about this request. '' while no node shows it. */
-export async function outcomeOf(
+/** What the leader wrote to the audit trail about this request. Undefined while no node shows it. */
+export async function answerTo(
   id: string,
   { nodes, limitMs, clock }: { nodes: readonly NodePort[]; limitMs: number; clock: Clock },
-): Promise<string> {
+): Promise<LeaderAnswer | undefined> {
   const readers = nodes.filter((node) => node.readAudit !== undefined);
   const replies = await askAll(readers, (node) => node.readAudit!(NEWEST_RECORDS, limitMs), { limitMs, clock });
   for (const reply of replies) {
     if (reply.outcome !== 'accepted') continue;
     const record = reply.value.find((one) => one['what'] === 'request' && one['id'] === id);
-    if (record !== undefined) return record['outcome'] ?? '';
+    if (record?.['outcome']) return readAnswer(record['outcome']);
   }
-  return '';
+  return undefined;
 }
 
 export async function answerRequest(
   nodes: readonly NodePort[],
   request: LeaderRequest,
-  outcome: string,
+  answer: LeaderAnswer,
   leader: string,
   clock: Clock,
 ): Promise<void> {
@@ -138,7 +139,7 @@ export async function answerRequest(
     reason: request.reason,
     epoch: String(request.epoch),
     leader,
-    outcome,
+    outcome: answerText(answer),
   };
   await tellAll(nodes, async (node) => {
     await node.call({ script: 'audit', record, maxRecords: AUDIT_RECORDS }, LIMIT_MS);

@@ -3,9 +3,10 @@
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
 import { seq, type NextStep } from '../../base/steps.js';
+import { answerText, isRefusal, type LeaderAnswer } from '../../format/leader-answer.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { pause, poll, type Waiter } from '../../nodes/pause.js';
-import { outcomeOf } from '../../nodes/requests.js';
+import { answerTo } from '../../nodes/requests.js';
 import { describeReplies } from '../../protocol/describe.js';
 import type { LeaderRequest, NodeCall, NodeReply } from '../../protocol/types.js';
 
@@ -78,7 +79,8 @@ type Look<Result> = { done: Result } | { ask: Leader | null };
 
 /** Repeats one request to the current leader until it takes effect. A new request takes the place of the one before. */
 export class LeaderAsker {
-  private request = '';
+  /** The id of the request whose answer is due. */
+  private request?: string;
   private refusal = '';
   private refusals = 0;
   private askedAt = -Infinity;
@@ -86,8 +88,8 @@ export class LeaderAsker {
   asked: Leader = { id: '', epoch: -1 };
   /** Whether the leader took the last request that it answered. */
   taken = false;
-  /** What the leader waits for with it; '' when it says nothing. */
-  waits = '';
+  /** What the leader waits for with it, if it says so. */
+  waits?: string;
 
   constructor(private readonly options: AskingOptions) {}
 
@@ -103,7 +105,9 @@ export class LeaderAsker {
       if ('done' in seen) return seen.done;
       if (seen.ask === null || clock.now() >= pace.endAt) return undefined;
       const { id } = await leaveRequest(this.options, seen.ask, wish, pace.ttlMs);
-      [this.request, this.asked, this.askedAt] = [id, seen.ask, clock.now()];
+      this.request = id;
+      this.asked = seen.ask;
+      this.askedAt = clock.now();
       return undefined;
     });
   }
@@ -112,20 +116,20 @@ export class LeaderAsker {
     return this.options.clock.now() - this.askedAt;
   }
 
-  /** The leader's answer to the last request. '' until it is there, and after it was returned once. */
-  async readAnswer(): Promise<string> {
-    const outcome = this.request === '' ? '' : await outcomeOf(this.request, this.options);
-    if (outcome !== '') this.request = '';
-    return outcome;
+  /** The leader's answer to the last request. Undefined until it is there, and after it was returned once. */
+  async readAnswer(): Promise<LeaderAnswer | undefined> {
+    const answer = this.request === undefined ? undefined : await answerTo(this.request, this.options);
+    if (answer !== undefined) this.request = undefined;
+    return answer;
   }
 
   /** The refusal of the last request that was answered, with the leader's name. '' when it was not refused. */
   async readRefusal(): Promise<string> {
-    const outcome = await this.readAnswer();
-    if (outcome === '') return this.refusal;
-    this.taken = outcome.startsWith('taken');
-    this.waits = /^taken, and waits: (.*)$/.exec(outcome)?.[1] ?? '';
-    const words = outcome.startsWith('refused') ? `${this.asked.id} ${outcome}` : '';
+    const answer = await this.readAnswer();
+    if (answer === undefined) return this.refusal;
+    this.taken = answer.is === 'taken';
+    this.waits = answer.is === 'taken' ? answer.waits : undefined;
+    const words = isRefusal(answer) ? `${this.asked.id} ${answerText(answer)}` : '';
     this.refusals = words !== '' && words === this.refusal ? this.refusals + 1 : 1;
     this.refusal = words;
     return words;
@@ -148,8 +152,8 @@ export async function unlessRefused<Result>(
   const over = new AbortController();
   const refusal = async (): Promise<string> => {
     while (!over.signal.aborted) {
-      const outcome = await outcomeOf(id, readers);
-      if (outcome.startsWith('refused')) return outcome;
+      const answer = await answerTo(id, readers);
+      if (answer !== undefined && isRefusal(answer)) return answerText(answer);
       await pause(readers.clock, READ_EVERY_MS, over.signal);
     }
     return '';

@@ -242,7 +242,7 @@ async function untilMade(
         refusal,
         'the leader alone changes the configuration, and it says the same each time',
       );
-    const said = asker.waits === '' ? filled.text : `${filled.text}; ${leader?.id} waits: ${asker.waits}`;
+    const said = asker.waits === undefined ? filled.text : `${filled.text}; ${leader?.id} waits: ${asker.waits}`;
     const waitsFor = leader === null && !filled.runs ? view.reason : said;
     told = noted ? 'noted; waiting for a leader that counts by it' : refusal || waitsFor;
     step(told);

@@ -17,6 +17,7 @@ import { nextForServer } from '../../inspect/view/no-answer.js';
 import { handToLeader } from '../recovery/recover.js';
 import { LeaderAsker, type AskingOptions } from './ask-leader.js';
 import { refused, type OperatorChange } from './operator-change.js';
+import { answerText, isRefusal } from '../../format/leader-answer.js';
 
 const EVERY_MS = 50;
 /** A leader that has changed meanwhile never sees the request, so it is made again. */
@@ -114,7 +115,7 @@ export async function requireLeaderReaches(
   const pace = { everyMs: EVERY_MS, endAt: options.clock.now() + options.timeoutMs, ttlMs: ASK_AGAIN_MS };
   const outcome = await asker.until(wish, pace, async () => {
     const answer = await asker.readAnswer();
-    if (answer !== '') return { done: answer };
+    if (answer !== undefined) return { done: answer };
     return { ask: asker.sinceAskedMs > ASK_AGAIN_MS ? (await inspectCluster(options)).leader : null };
   });
   if (outcome === undefined)
@@ -123,11 +124,11 @@ export async function requireLeaderReaches(
       `no leader said within ${options.timeoutMs} ms whether it reaches ${server.url}`,
       'the old server stays until the leader reaches the new one',
     );
-  if (outcome === `reached: ${own}`) return [];
+  if (outcome.is === 'reached' && outcome.server === own) return [];
   const leader = asker.asked.id;
-  if (outcome.startsWith('refused'))
+  if (isRefusal(outcome))
     return [`${leader} is of an older release, and could not check beforehand that it reaches ${server.url}`];
-  const what = outcome.startsWith('reached') ? 'it finds another server there' : outcome;
+  const what = outcome.is === 'reached' ? 'it finds another server there' : answerText(outcome);
   throw refused(
     'NODE_UNREACHABLE',
     `this command reaches ${server.url}, and the leader ${leader} does not: ${what}`,

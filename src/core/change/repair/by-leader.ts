@@ -2,9 +2,10 @@
 // leader's own term carries it out and records the outcome in the audit log. This side writes no block.
 import { seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
+import { answerText, isRefusal, type LeaderAnswer } from '../../format/leader-answer.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { poll } from '../../nodes/pause.js';
-import { outcomeOf } from '../../nodes/requests.js';
+import { answerTo } from '../../nodes/requests.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { LeaderRequest } from '../../protocol/types.js';
 import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
@@ -52,10 +53,10 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
   const asked: Asked = { leader, id };
   options.step(`waiting for ${asked.leader.id} to carry it out`);
   const askedAt = options.clock.now();
-  const outcome = await answerOf(asked.id, options);
-  if (outcome === null) throw await withdraw(asked, Math.round(options.clock.now() - askedAt), options);
-  if (outcome.startsWith('refused')) throw refusedBy(asked, outcome, options);
-  return resultOf(plan, asked, outcome);
+  const answer = await answerOf(asked.id, options);
+  if (answer === null) throw await withdraw(asked, Math.round(options.clock.now() - askedAt), options);
+  if (isRefusal(answer)) throw refusedBy(asked, answer, options);
+  return resultOf(plan, asked, answer);
 }
 
 /** The leader carries out one repair at a time. */
@@ -102,12 +103,12 @@ async function withdraw({ leader, id }: Asked, waitedMs: number, options: Leader
   });
 }
 
-function refusedBy({ leader }: Asked, outcome: string, options: LeaderRepairOptions): SeqError {
+function refusedBy({ leader }: Asked, answer: LeaderAnswer, options: LeaderRepairOptions): SeqError {
   options.unchanged();
-  const busy = outcome.includes('is under way');
+  const busy = answer.is === 'busy';
   return new SeqError({
     code: busy ? 'REPAIR_UNDER_WAY' : 'REPAIR_REFUSED',
-    message: `${leader.id} ${outcome}`,
+    message: `${leader.id} ${answerText(answer)}`,
     why: 'with a leader only its own term writes',
     changed: 'nothing',
     next: [seq('repair plan')],
@@ -115,9 +116,9 @@ function refusedBy({ leader }: Asked, outcome: string, options: LeaderRepairOpti
   });
 }
 
-function resultOf(plan: RepairPlan, { leader }: Asked, outcome: string): TermOutcome {
-  const done = outcome.startsWith('done');
-  const inOrder = nodesInOrder(outcome);
+function resultOf(plan: RepairPlan, { leader }: Asked, answer: LeaderAnswer): TermOutcome {
+  const done = answer.is === 'done';
+  const inOrder = answer.is === 'partly' ? answer.inOrder : [];
   return {
     epoch: leader.epoch,
     owner: leader.owner,
@@ -127,14 +128,9 @@ function resultOf(plan: RepairPlan, { leader }: Asked, outcome: string): TermOut
       node: one.node,
       done: done || inOrder.includes(one.node),
       blocks: one.blocks,
-      why: done ? '' : outcome,
+      why: done ? '' : answerText(answer),
     })),
   };
-}
-
-/** The nodes that `partly: r1, r2 in order; …` names (lane/lead/repair-order.ts). */
-function nodesInOrder(outcome: string): string[] {
-  return (/^partly: ([^;]*) in order/.exec(outcome)?.[1] ?? '').split(', ');
 }
 
 /** The requests that are on the nodes now, and how many nodes answered. */
@@ -149,12 +145,12 @@ async function requestsOn({
 }
 
 /** The record that the leader writes at the end of the request. Null when none came in time. */
-async function answerOf(id: string, options: LeaderRepairOptions): Promise<string | null> {
+async function answerOf(id: string, options: LeaderRepairOptions): Promise<LeaderAnswer | null> {
   const { nodes, clock, timeoutMs } = options;
   let goneAt: number | null = null;
   const answer = await poll(options, { everyMs: POLL_MS, endAt: clock.now() + timeoutMs + 500 }, async () => {
-    const outcome = await outcomeOf(id, options);
-    if (outcome !== '') return outcome;
+    const recorded = await answerTo(id, options);
+    if (recorded !== undefined) return recorded;
     // A request stays until its outcome is recorded. If it is gone without a record, another operator's request
     // replaced it, or it has expired. A node that does not answer proves nothing.
     const { requests, answered } = await requestsOn(options);

@@ -10,6 +10,7 @@ import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evi
 import { planRepair, type Hand, type RepairPlan, type RepairWish } from './plan.js';
 import { repairByLeader, type LeaderRepairOptions } from './by-leader.js';
 import { repairByTerm, type RepairedNode, type TermOutcome } from './by-own-term.js';
+import { repairedHeadText } from '../../format/repair-record.js';
 
 export interface RepairOptions extends EvidenceOptions, RepairWish, Omit<LeaderRepairOptions, 'expectedCluster'> {
   host: string;
@@ -148,7 +149,7 @@ function recordRepair(
     outcome: outcome.slice(0, 1000),
     epoch: String(result.epoch),
     before: before.join('\n').slice(0, 4000),
-    after: `height ${result.height} ${result.hash}${chosen === '' ? '' : `; chosen ${chosen}`}`,
+    after: `${repairedHeadText(result)}${chosen === '' ? '' : `; chosen ${chosen}`}`,
   });
 }
 

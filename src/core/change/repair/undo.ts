@@ -16,6 +16,7 @@ import { askStores, refuseSilentStores } from './store-copies.js';
 import { repairByTerm } from './by-own-term.js';
 import { saidByAll } from '../../inspect/view/standstill.js';
 import { nobodyMay, plannedRepair, type RepairOptions } from './repair.js';
+import { readRepairedHead, repairedHeadText } from '../../format/repair-record.js';
 
 interface LastRepair {
   by: string;
@@ -86,7 +87,7 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
     outcome,
     epoch: String(result.epoch),
     before: `height ${last.height} ${last.hash}`,
-    after: `height ${result.height} ${result.hash}`,
+    after: repairedHeadText(result),
   });
   if (bad.length > 0 || after.steps.length > 0) {
     throw new SeqError({
@@ -131,8 +132,8 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
     });
   }
   const newest = records.sort((a, b) => Number(b['at']) - Number(a['at']))[0];
-  const after = /^height (\d+) ([0-9a-f]{64})/.exec(newest?.['after'] ?? '');
-  if (newest === undefined || after === null) {
+  const after = readRepairedHead(newest?.['after'] ?? '');
+  if (newest === undefined || after === undefined) {
     throw new SeqError({
       code: 'NOTHING_TO_UNDO',
       message: 'no repair is recorded on the nodes that answered',
@@ -148,8 +149,8 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
     digest: of('plan'),
     before: of('before'),
     outcome: of('outcome'),
-    height: Number(after[1]),
-    hash: after[2] as string,
+    height: after.height,
+    hash: after.hash,
   };
 }
 

@@ -13,6 +13,7 @@ import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
 import { rowsOf, type MatrixRow } from '../../read/matrix.js';
+import { readAnswer } from '../../format/leader-answer.js';
 
 export interface Term {
   /** Only in the history of many lanes. */
@@ -200,7 +201,9 @@ function whyEnded(term: Term, next: Term | undefined, changes: readonly AuditRec
   const asked = changes.find(
     (record) =>
       record['epoch'] === String(term.epoch) &&
-      ((record['what'] === 'request' && record['kind'] === 'stepdown' && record['outcome'] === 'done') ||
+      ((record['what'] === 'request' &&
+        record['kind'] === 'stepdown' &&
+        readAnswer(record['outcome'] ?? '').is === 'done') ||
         record['what']?.startsWith('stepdown') ||
         record['what'] === 'epoch heal' ||
         record['what'] === 'failure'),

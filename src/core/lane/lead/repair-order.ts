@@ -4,6 +4,7 @@
 // damaged. A request never makes the leader write anything that it would not write anyway.
 import { pause } from '../../nodes/pause.js';
 import type { ChainStore, Clock, NodePort } from '../../base/ports.js';
+import type { LeaderAnswer } from '../../format/leader-answer.js';
 import type { Hash, Height, LeaderRequest } from '../../protocol/types.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import type { TermDriver } from './term-driver.js';
@@ -57,21 +58,22 @@ export interface Duty {
   clock: Clock;
 }
 
-/**
- * Resolves to the outcome for the audit record: `done: …`, `partly: …` or `refused: …`. It never waits longer than
- * the order allows.
- */
-export async function carryOutOrder(request: LeaderRequest, { driver, nodes, store, clock }: Duty): Promise<string> {
+/** It never waits longer than the order allows. */
+export async function carryOutOrder(
+  request: LeaderRequest,
+  { driver, nodes, store, clock }: Duty,
+): Promise<LeaderAnswer> {
   const order = readOrder(request.plan);
-  if (order === null) return 'refused: the plan in the request cannot be read';
+  if (order === null) return { is: 'refused', why: 'the plan in the request cannot be read' };
   const unknown = order.nodes.filter(({ id }) => !nodes.some((node) => node.id === id));
-  if (unknown.length > 0) return `refused: this leader has no node ${unknown.map(({ id }) => id).join(', ')}`;
+  if (unknown.length > 0)
+    return { is: 'refused', why: `this leader has no node ${unknown.map(({ id }) => id).join(', ')}` };
   const against = order.chosen.find(({ height, hash }) => store.header(height)?.hash !== hash);
   if (against !== undefined)
-    return (
-      `refused: this leader's chain holds another block than ${against.hash.slice(0, 8)} at height ` +
-      `${against.height}`
-    );
+    return {
+      is: 'refused',
+      why: `this leader's chain holds another block than ${against.hash.slice(0, 8)} at height ${against.height}`,
+    };
 
   const open = new Map(order.nodes.map((node) => [node.id, node]));
   for (const { id, replace, incarnation, why } of order.nodes) {
@@ -90,12 +92,10 @@ export async function carryOutOrder(request: LeaderRequest, { driver, nodes, sto
     await pause(clock, TIMES.retryMs);
   }
   const done = order.nodes.filter(({ id }) => !open.has(id)).map(({ id }) => id);
-  if (open.size === 0) return `done: ${done.join(', ')} in order`;
+  if (open.size === 0) return { is: 'done', inOrder: done };
   const left = [...open.keys()].map(
     (id) => `${id}: ${state.nodes[nodes.findIndex((node) => node.id === id)]!.why || 'not there yet'}`,
   );
-  return (
-    `partly: ${done.length === 0 ? 'no node' : done.join(', ')} in order; ` +
-    `${left.join('; ')}${state.phase === 'ended' ? `; the term ended: ${state.ended?.reason}` : ''}`
-  );
+  if (state.phase === 'ended') left.push(`the term ended: ${state.ended?.reason}`);
+  return { is: 'partly', inOrder: done, why: left.join('; ') };
 }
