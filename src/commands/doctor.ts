@@ -123,7 +123,9 @@ async function withCheckup(
 ): Promise<CheckedNode> {
   const view = (probes.find(({ id }) => id === node.id) as NodeProbe).reply;
   const checkup =
-    view.outcome === 'unknown' && view.cause.startsWith('no answer') ? view : await checkNode(node, limitMs);
+    view.outcome === 'unknown' && (view.late === 'once' || view.late === 'twice')
+      ? view
+      : await checkNode(node, limitMs);
   const local = here && checkup.outcome === 'accepted';
   const diskFreeBytes = local ? await nodeFreeBytes(node.url, checkup.value.config?.['dir']) : null;
   return { id: node.id, url: node.url, view, checkup, diskFreeBytes };

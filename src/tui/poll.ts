@@ -3,7 +3,7 @@
 import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
 import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
-import { bothTries, headsBehind, isLate } from '../core/inspect/view/inspect.js';
+import { bothTries, headsBehind } from '../core/inspect/view/inspect.js';
 import type { Clock, NodePort } from '../core/base/ports.js';
 import type { NodeView } from '../core/protocol/types.js';
 import { wantedEntries, wantedPinned } from './model-entries.js';
@@ -11,6 +11,7 @@ import type { WatchInput } from './model.js';
 import { wantsEntries } from './layout.js';
 import type { WatchState } from './model-state.js';
 import { pause } from '../core/nodes/pause.js';
+import { isLate } from '../core/protocol/no-answer.js';
 
 export interface PollOptions {
   nodes: readonly NodePort[];

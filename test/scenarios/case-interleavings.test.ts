@@ -171,7 +171,7 @@ describe('reads, retries and late calls', () => {
       a.nodes[0]!.setCut(true); // A is unreachable and C is empty: only B knows height 1
       const read = a.nodes[1]!.read;
       const tail = a.nodes[1]!.tail;
-      const failing = { outcome: 'unknown' as const, step: 'call' as const, cause: 'no answer' };
+      const failing = { outcome: 'unknown' as const, step: 'call' as const, cause: 'no answer', late: 'once' as const };
       a.nodes[1]!.read = () => Promise.resolve(failing);
       a.nodes[1]!.tail = (_, waitMs) => new Promise((resolve) => cluster.clock.after(waitMs, () => resolve(failing)));
       await cluster.clock.advance(3000);
@@ -195,7 +195,9 @@ describe('reads, retries and late calls', () => {
         if (one.script !== 'write_block') return call(one, limitMs);
         held.push({ port: { ...port, call } as unknown as NodePort, call: one });
         return new Promise<ReplyTo<NodeCall>>((resolve) =>
-          cluster.clock.after(limitMs, () => resolve({ outcome: 'unknown', step: 'call', cause: 'no answer' })),
+          cluster.clock.after(limitMs, () =>
+            resolve({ outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once' }),
+          ),
         );
       }) as unknown as NodePort['call'];
     }

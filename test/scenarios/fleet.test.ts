@@ -283,7 +283,9 @@ it('a server shows a lane, but not whether it takes writes → the lane is not c
   const ports = portsOf(fleet, 'tile-0');
   const send = ports[0]!.call.bind(ports[0]);
   ports[0]!.call = async (call, limitMs) =>
-    'brief' in call ? send(call, limitMs) : { outcome: 'unknown', step: 'call', cause: 'no answer', limitMs };
+    'brief' in call
+      ? send(call, limitMs)
+      : { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once', limitMs };
   const read = readerOf(fleet, ports).each([fleet.entries.get('tile-0')!], ({ view }) => view.verdict);
   await fleet.clock.advance(LEASE_MS);
   expect(await read).toEqual(['WARN']);

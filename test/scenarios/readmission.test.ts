@@ -63,7 +63,9 @@ describe('re-admission', () => {
     const { backfill } = port;
     const lost = (limitMs: number) =>
       new Promise<Awaited<ReturnType<typeof backfill>>>((resolve) =>
-        cluster.clock.after(limitMs, () => resolve([{ outcome: 'unknown', step: 'call', cause: 'no answer' }])),
+        cluster.clock.after(limitMs, () =>
+          resolve([{ outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once' }]),
+        ),
       );
     port.backfill = (_, limitMs) => lost(limitMs);
     node.restart('none');

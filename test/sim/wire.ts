@@ -343,7 +343,9 @@ export class SimPort implements NodePort {
       const lose = (): void =>
         life.deliver(() => finish({ outcome: 'unknown', step: 'reply', cause: 'the connection was lost' } as T));
       const cancelDeadline = clock.after(limitMs, () =>
-        life.deliver(() => finish({ outcome: 'unknown', step: 'call', cause: 'no answer', limitMs } as T)),
+        life.deliver(() =>
+          finish({ outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once', limitMs } as T),
+        ),
       );
       link.pending.add(lose);
       // Asked twice: a call that was sent in one act and arrives in the next one belongs to the first.

@@ -12,6 +12,8 @@ import { ManualClock, WALL_START } from './manual-clock.js';
 import { MemoryNode, MemoryServer, firstConfig, newNodeState } from './memory-node.js';
 import { MemoryStore } from './memory-store.js';
 import { genesisHash } from '../../src/core/format/block.js';
+import { noAnswer } from '../../src/core/protocol/no-answer.js';
+import type { Unknown } from '../../src/core/protocol/types.js';
 
 export const CLUSTER = 'c0ffee00c0ffee00';
 export const IDENTITY = { cluster: `${CLUSTER}.1`, lane: '' };
@@ -111,10 +113,8 @@ class SwitchablePort implements NodePort {
   private guard<T extends { outcome: string }>(run: () => Promise<T>, limitMs: number): Promise<T> {
     return this.cut ? (this.silent(limitMs) as unknown as Promise<T>) : run();
   }
-  private silent(limitMs: number): Promise<{ outcome: 'unknown'; step: 'call'; cause: string; limitMs: number }> {
-    return new Promise((resolve) =>
-      this.clock.after(limitMs, () => resolve({ outcome: 'unknown', step: 'call', cause: 'no answer', limitMs })),
-    );
+  private silent(limitMs: number): Promise<Unknown> {
+    return new Promise((resolve) => this.clock.after(limitMs, () => resolve(noAnswer('call', limitMs))));
   }
 }
 

@@ -163,6 +163,7 @@ export class VirtualFleet {
             outcome: 'unknown',
             step: 'call',
             cause: 'no answer',
+            late: 'once',
             limitMs,
           }));
         if (lane !== PROCESS_LANE) this.calls.push({ script: call.script, at: this.clock.now() });

@@ -131,7 +131,7 @@ test('a server hangs → a hundred lanes wait two limits in all; it answers agai
     expect(await answeredAt).toBe(limit);
   }
   for (let lane = 0; lane < 98; lane += 1)
-    expect(await ask()).toEqual({ outcome: 'unknown', cause: 'no answer, twice' });
+    expect(await ask()).toEqual({ outcome: 'unknown', cause: 'no answer, twice', late: 'twice' });
   outcome = 'accepted';
   await clock.advance(1000);
   expect(await ask()).toEqual({ outcome: 'accepted' });

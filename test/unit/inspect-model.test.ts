@@ -33,7 +33,7 @@ function node(word: string, index: number): NodeProbe {
   const id = `r${index + 1}`;
   const base = { id, url: `redis://127.0.0.1:${7000 + index}`, rttMs: 1, askedAt: 0 };
   if (word === 'hung')
-    return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no answer', limitMs: 100 } };
+    return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once', limitMs: 100 } };
   if (word === '?') return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no reply', limitMs: 100 } };
   if (word === '!')
     return {

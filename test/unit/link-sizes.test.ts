@@ -60,7 +60,7 @@ test('read size: cut off → told from the second time on, and not asked for aga
 });
 
 const node = {} as NodePort;
-const silent: NodeReply<unknown> = { outcome: 'unknown', step: 'call', cause: 'no answer' };
+const silent: NodeReply<unknown> = { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once' };
 const accepted: NodeReply<unknown> = { outcome: 'accepted', incarnation: '', value: null };
 
 test('link rate: silence after large calls lengthens the deadline up to the bound, an answer shortens it', () => {

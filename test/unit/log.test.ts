@@ -68,7 +68,7 @@ describe('log', () => {
     ],
     [{ type: 'node', node: 'r1', state: 'unknown', why: 'no answer' }, 'warn', 'node r1 is unknown: no answer'],
     [
-      { type: 'node', node: 'r1', state: 'unclaimed', why: 'LOCK_HELD by seq-b' },
+      { type: 'node', node: 'r1', state: 'unclaimed', why: 'LOCK_HELD by seq-b', routine: true },
       'info',
       'node r1 is unclaimed: LOCK_HELD by seq-b',
     ],

@@ -56,7 +56,9 @@ async function measured(fate: Fate) {
       const end = one.script === 'write_block' ? fate((nth += 1)) : 'well';
       clock.pass(1);
       const reply = end === 'lost' ? null : await node.call(one, limitMs);
-      return end === 'well' ? reply! : ({ outcome: 'unknown', step: 'call', cause: 'no answer' } as ReplyTo<C>);
+      return end === 'well'
+        ? reply!
+        : ({ outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once' } as ReplyTo<C>);
     };
     return new Proxy(node as NodePort, {
       get: (target, name) => (name === 'call' ? call : Reflect.get(target, name, target)),

@@ -16,7 +16,7 @@ function seen(...locks: (number | null | undefined)[]): ProbeResult {
     heardAt: locks.map(() => AT),
     replies: locks.map((left) =>
       left === undefined
-        ? { outcome: 'unknown', step: 'call', cause: 'no answer' }
+        ? { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once' }
         : {
             outcome: 'accepted',
             incarnation: 'i',

@@ -12,7 +12,7 @@ import { probe, start } from '../support/watch-states.js';
 import { ManualClock } from '../support/manual-clock.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
-const LATE: NodeReply<never> = { outcome: 'unknown', step: 'call', cause: 'no answer', limitMs: 100 };
+const LATE: NodeReply<never> = { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once', limitMs: 100 };
 const REFUSED: NodeReply<never> = { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED', limitMs: 100 };
 
 /** Three nodes with one block. r3 answers its next calls with these replies. `calls`: how often it was asked. */
@@ -64,9 +64,10 @@ test.each([
 ])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
   const { nodes: real, close } = await threeNodes([]);
   const clock = new ManualClock();
-  const late = { outcome: 'unknown', step: 'handshake', cause: 'no answer', limitMs: 100 } as const;
+  const late = { outcome: 'unknown', step: 'handshake', cause: 'no answer', late: 'once', limitMs: 100 } as const;
   const [one, two, three] = await Promise.all(real.map((node) => node.call({ script: 'inspect' }, 60_000)));
-  const opening = async () => (clock.now() < openAt ? { ...late, cause: 'connecting for 101 ms already' } : one);
+  const opening = async () =>
+    clock.now() < openAt ? { ...late, cause: 'connecting for 101 ms already', late: 'opening' } : one;
   const nodes = [
     { id: 'r1', url: '', call: opening },
     { id: 'r2', url: '', call: async () => two },

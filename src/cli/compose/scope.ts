@@ -4,7 +4,7 @@ import { seq } from '../../core/base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
-import { isLate } from '../../core/inspect/view/inspect.js';
+import { isLate } from '../../core/protocol/no-answer.js';
 import { aborted } from '../../core/nodes/pause.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import type { Cluster } from './open-cluster.js';

@@ -40,7 +40,8 @@ export type SeqEvent =
   | { type: 'stored'; height: Height }
   /** A block of the local store is damaged, or it is right again. */
   | { type: 'store'; state: 'damaged' | 'repaired'; height: Height; why: string }
-  | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string }
+  /** `routine`: what a node says to a sequencer that loses an election, or wins it before this node has answered. */
+  | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string; routine?: boolean }
   /** The local store has begun anew, at this block. */
   | { type: 'store-begun'; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }

@@ -61,3 +61,6 @@ export function isDue({ agreed, ordered, starting, steadyMs, ledMs, returns }: M
   const steady = !starting && steadyMs >= ttlMs;
   return ordered || (steady && ledMs >= REST_LEASES * ttlMs * 2 ** Math.min(returns, MOST_DOUBLINGS));
 }
+
+/** Ends the reason of a term that gave its lane to the process which comes first. `seq chaos` counts these in logs. */
+export const COMES_FIRST = 'comes first for this lane';

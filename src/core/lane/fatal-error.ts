@@ -2,7 +2,6 @@
 import { advice, seq } from '../base/steps.js';
 import type { ErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError } from '../base/errors.js';
-import { AGREED_ON } from './lead/lane-settings.js';
 import type { EmitEvent } from '../base/events.js';
 import type { OwnFailure } from './presence.js';
 
@@ -30,6 +29,14 @@ export class Failure {
       const said = error === cause ? `${error.why} (${error.message})` : error.message;
       this.announced ??= { code: error.code, reason: said, epoch: this.epoch() };
     }
+    this.settle(error);
+  }
+
+  /** As `fail`, with an error that is worded already. */
+  end(error: SeqError): void {
+    const { code, message: reason } = error;
+    this.emit({ type: 'fatal-error', code, reason });
+    this.announced ??= { code, reason, epoch: this.epoch() };
     this.settle(error);
   }
 }
@@ -66,7 +73,6 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       cause,
     });
   }
-  if (code === 'SETTINGS_DIFFER') return detail.startsWith(AGREED_ON) ? otherSettings(detail) : otherProducer(detail);
   return cause instanceof SeqError
     ? cause
     : new SeqError({

@@ -20,6 +20,7 @@ import type { SequencerOptions } from './options.js';
 import type { OwnPresence } from './own-presence.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
+import { otherProducer, otherSettings } from './fatal-error.js';
 
 export interface LeaderParts {
   blockBuilder: BlockBuilder;
@@ -93,10 +94,11 @@ export class Leader {
   /** True when the lane has agreed on other settings than this sequencer's. Then the sequencer ends. */
   endsOnOtherSettings(atHead: boolean): boolean {
     const { laneSettings, leadership, failure } = this.parts;
-    const why = laneSettings.conflict(atHead);
-    if (why === '') return false;
+    const conflict = laneSettings.conflict(atHead);
+    if (conflict === undefined) return false;
+    const { about, why } = conflict;
     leadership.driver?.stepdown('STOPPED', why);
-    failure.fail('SETTINGS_DIFFER', why);
+    failure.end(about === 'producer' ? otherProducer(why) : otherSettings(why));
     return true;
   }
 

@@ -278,7 +278,7 @@ function makeLeadership(options: SequencerOptions, parts: Parts): Leadership {
     leads: (first) => leader.leads(first),
     take: (block, epoch, commitMs) => leader.committed(block, epoch, commitMs),
     request: (request) => void parts.requests.take(request),
-    node: (node, state, why) => parts.clusterState.stands(node, state, why),
+    node: (...standing) => parts.clusterState.stands(...standing),
     over: (reason) => {
       role.become('follower', reason);
       parts.eligibility.ended(reason);

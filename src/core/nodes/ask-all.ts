@@ -2,6 +2,7 @@
 // or a port that fails is `unknown` after the limit, and delays nothing else.
 import type { Clock } from '../base/ports.js';
 import type { NodeReply } from '../protocol/types.js';
+import { noAnswer } from '../protocol/no-answer.js';
 
 export interface AskOptions {
   /** Limit for each call (nodeTimeout). */
@@ -33,9 +34,7 @@ export function tellAll<P, R>(told: readonly P[], call: (one: P, index: number) 
 export function bounded<T>(reply: Promise<NodeReply<T>>, limitMs: number, clock: Clock): Promise<NodeReply<T>> {
   const graceMs = limitMs + 20;
   return new Promise((resolve) => {
-    const cancel = clock.after(limitMs + graceMs, () =>
-      resolve({ outcome: 'unknown', step: 'call', cause: 'no answer', limitMs }),
-    );
+    const cancel = clock.after(limitMs + graceMs, () => resolve(noAnswer('call', limitMs)));
     reply.then(
       (value) => {
         cancel();

@@ -35,9 +35,15 @@ export function endIfStale(context: StepContext, node: NodeIndex, reply: Refused
   if (learn) context.state.ended!.learnt = theirs;
 }
 
-/** Changes a node's standing and reports the change once. */
-export function setStanding(context: StepContext, node: NodeIndex, standing: Standing, why: string): void {
+/** Changes a node's standing and reports the change once. `routine`: it happens in any election, and needs nobody. */
+export function setStanding(
+  context: StepContext,
+  node: NodeIndex,
+  standing: Standing,
+  why: string,
+  routine?: boolean,
+): void {
   const { out } = context;
   const progress = context.state.nodes[node]!;
-  if (changeStanding(progress, standing, why)) out.push({ type: 'node', node, standing, why });
+  if (changeStanding(progress, standing, why)) out.push({ type: 'node', node, standing, why, routine });
 }

@@ -56,7 +56,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
     if (state.phase !== 'promoting') {
       // Too late for the claim. The node's lock is ours, but the node may only come back by regaining, as a follower of
       // the epoch.
-      return setStanding(context, node, 'unclaimed', 'its promotion was acknowledged after the first claim');
+      return setStanding(context, node, 'unclaimed', 'its promotion was acknowledged after the first claim', true);
     }
     promotionAccepted(progress, reply.value.epoch, reply.incarnation);
   } else {
@@ -65,6 +65,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
       node,
       'unclaimed',
       reply.outcome === 'refused' ? refusalText(reply) : `promotion unknown at ${reply.step}: ${reply.cause}`,
+      reply.outcome === 'refused' && reply.reason === 'LOCK_HELD',
     );
   }
   if (state.phase !== 'promoting') return;

@@ -226,7 +226,7 @@ export type Effect =
   | { type: 'ready'; height: Height; parent: Hash }
   | { type: 'committed'; block: Block; epoch: Epoch; startedAt: number; copies: number }
   | { type: 'request'; request: LeaderRequest }
-  | { type: 'node'; node: NodeIndex; standing: Standing; why: string }
+  | { type: 'node'; node: NodeIndex; standing: Standing; why: string; routine?: boolean }
   | { type: 'alarm'; code: TermAlarmCode; reason: string; node?: NodeIndex; height?: Height }
   | { type: 'ended'; end: TermEnd };
 

@@ -436,6 +436,8 @@ export interface Unknown {
   step: Step;
   cause: string;
   limitMs?: number;
+  /** Its time ran out. `opening`: that of an earlier call, whose connection is still being opened. */
+  late?: 'once' | 'twice' | 'opening';
   /** It was not asked now: an attempt just before failed, and the next one begins in this many ms. */
   retryInMs?: number;
   alarm?: boolean;

@@ -3,6 +3,7 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import type { LeaderCommit, Move, Term } from './history.js';
+import { COMES_FIRST } from '../../core/fleet/placement.js';
 
 /** The event of the line that a run adds to every log at a power cut. A sequencer's own clock may be wrong. */
 export const CUT_EVENT = 'power-cut';
@@ -31,7 +32,7 @@ export async function readLogFacts(who: string, file: string, ttlMs: number): Pr
     else if (event === 'term-renewed') add({ is: 'term', who, epoch: Number(fields['to']) });
     else if (event === 'committed' && fields['by'] === 'leader')
       add({ is: 'commit', who, epoch: Number(epoch), height: Number(height), hash: String(hash) });
-    else if (event === 'leadership-ended' && /comes first for this lane$/.test(String(fields['reason'])))
+    else if (event === 'leadership-ended' && String(fields['reason']).endsWith(COMES_FIRST))
       add({ is: 'move', who, atLeases: Date.parse(String(fields['time'])) / ttlMs });
     else if (event === 'alarm') {
       const code = String(fields['code']);

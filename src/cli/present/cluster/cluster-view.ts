@@ -92,7 +92,7 @@ export function marginText(margin: number, quorum: number): string {
 }
 
 function nodeData(n: NodeRow) {
-  const { info, ...row } = n;
+  const { info, hangs: _hangs, strayConfig: _stray, ...row } = n;
   return {
     ...row,
     redisVersion: info['redis_version'] ?? '',

@@ -8,6 +8,7 @@ import { EXIT, SeqError } from '../../base/errors.js';
 import { bundledNode } from '../../format/old-names.js';
 import type { NodeCheckup, OrphansRead } from '../../base/ports.js';
 import type { Epoch, Hash, Height, NodeReply, NodeView } from '../../protocol/types.js';
+import type { Unknown } from '../../protocol/types.js';
 
 export const FORMAT = 'seq/bundle';
 export const VERSION = 1;
@@ -92,13 +93,23 @@ const text = z
 const short = text.max(1024);
 const words = z.record(short, text);
 
-const unknown = z.object({
-  outcome: z.literal('unknown'),
-  step: z.enum(['resolve', 'connect', 'handshake', 'load', 'call', 'reply']),
-  cause: text,
-  limitMs: ms.optional(),
-  alarm: z.boolean().optional(),
-});
+/** A bundle of 0.2.0 or earlier says it in the words of that release alone. */
+function releasedLateness(cause: string): Unknown['late'] {
+  if (cause === 'no answer') return 'once';
+  if (cause === 'no answer, twice') return 'twice';
+  return cause.startsWith('connecting for ') ? 'opening' : undefined;
+}
+
+const unknown = z
+  .object({
+    outcome: z.literal('unknown'),
+    step: z.enum(['resolve', 'connect', 'handshake', 'load', 'call', 'reply']),
+    cause: text,
+    limitMs: ms.optional(),
+    late: z.enum(['once', 'twice', 'opening']).optional(),
+    alarm: z.boolean().optional(),
+  })
+  .transform((reply) => ({ ...reply, late: reply.late ?? releasedLateness(reply.cause) }));
 const refused = z.object({
   outcome: z.literal('refused'),
   reason: z.string().regex(/^[A-Z_]{1,32}$/),
@@ -128,6 +139,7 @@ const replyOf = <T extends z.ZodType>(value: T) =>
 const view = z.object({
   admission: z.enum(['admitted', 'pristine', 'bootstrap', 'admitting', 'wiped', 'restarted', 'damaged', 'foreign']),
   admissionWhy: text,
+  strayConfig: text.optional(),
   cluster: short,
   node: short,
   incarnation: short,

@@ -16,8 +16,6 @@ export interface LogLine {
 /** End codes of a process that was asked to stop. */
 const WANTED = /^(OK|SIGTERM|SIGINT|SIGHUP|STEPDOWN|REQUESTED|HANDOVER|STOPPED)$/;
 
-/** What a node says to a sequencer that loses an election, or wins it before this node has answered. */
-const ELECTION = /^(LOCK_HELD\b|its promotion was acknowledged after )/;
 /**
  * The nonce of a term or a re-admission. It differs between lanes whose lines about one node are otherwise the same.
  */
@@ -75,9 +73,9 @@ export function lineOf(event: SeqEvent): LogLine {
       };
     case 'node':
       return {
-        level: event.why === '' || ELECTION.test(event.why) ? 'info' : 'warn',
+        level: event.why === '' || event.routine ? 'info' : 'warn',
         message: `node ${event.node} is ${event.state}${event.why ? `: ${event.why}` : ''}`,
-        fields,
+        fields: { event: type, node: event.node, state: event.state, why: event.why },
         same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
       };
     case 'backfill':

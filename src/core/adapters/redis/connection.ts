@@ -16,6 +16,7 @@ import { OwnWire } from './own-resp/own-wire.js';
 import { ClientWire } from './wire/client-wire.js';
 import type { Part, Wire } from './wire/wire.js';
 import { readOrUnknown } from './replies.js';
+import { noAnswer } from '../../protocol/no-answer.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -184,7 +185,7 @@ export class Connection {
         settled = true;
         // One late answer is no reason to lose the other calls that are under way. A second silence in a row is.
         if (this.silent(startedAt) >= MAX_SILENCES) this.drop(client);
-        resolve({ answered: false, reply: unknown(at.step, 'no answer', limitMs) });
+        resolve({ answered: false, reply: noAnswer(at.step, limitMs) });
       });
       work(client, at).then(
         (value) => {
@@ -251,18 +252,13 @@ export class Connection {
       // waits its whole limit again.
       waitMs = this.opening.startedAt + limitMs - now;
       if (waitMs <= 0) {
-        return {
-          failed: unknown(
-            this.opening.step,
-            `connecting for ${Math.round(now - this.opening.startedAt)} ms already`,
-            limitMs,
-          ),
-        };
+        const cause = `connecting for ${Math.round(now - this.opening.startedAt)} ms already`;
+        return { failed: { ...unknown(this.opening.step, cause, limitMs), late: 'opening' } };
       }
     }
     const { opening } = this;
     return new Promise((resolve) => {
-      const cancel = fairDeadline(waitMs, () => resolve({ failed: unknown(opening.step, 'no answer', limitMs) }));
+      const cancel = fairDeadline(waitMs, () => resolve({ failed: noAnswer(opening.step, limitMs) }));
       void opening.session.then((session) => {
         cancel();
         resolve(session);
@@ -322,9 +318,7 @@ export class Connection {
         }
         resolve(session);
       };
-      const cancel = fairDeadline(connectLimitMs, () =>
-        settle({ failed: unknown(opening.step, 'no answer', connectLimitMs) }),
-      );
+      const cancel = fairDeadline(connectLimitMs, () => settle({ failed: noAnswer(opening.step, connectLimitMs) }));
       opening.abort = () => settle({ failed: unknown(opening.step, 'the connection is closed') });
       redis.once('end', () => {
         settle({ failed: unknown(stepOf(opening.step, lastError), lossCause(lastError)) });

@@ -59,6 +59,7 @@ import type { LinePool, SharedLines } from './shared/lines.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import type { Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
+import { noAnswer } from '../../protocol/no-answer.js';
 
 export interface RedisNodeOptions extends ServerAccess {
   id: string;
@@ -368,8 +369,7 @@ export class RedisNode implements NodePort {
     for (let index = 0; index < calls.length; index += 1) {
       // The limit or a lost connection may cut a batch short. Earlier replies are known; the next one is not.
       const answer =
-        answers[index] ??
-        (whole.answered ? { answered: false as const, reply: unknown('call', 'no answer', limitMs) } : whole);
+        answers[index] ?? (whole.answered ? { answered: false as const, reply: noAnswer('call', limitMs) } : whole);
       const reply = this.scriptReply(script, answer) as WriteReply;
       replies.push(reply);
       if (reply.outcome !== 'accepted') break;

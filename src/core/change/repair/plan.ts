@@ -7,7 +7,7 @@ import type { ErrorCode } from '../../base/error-codes.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
-import { memoryNamed, newest, NO_TERM_MADE_IT } from '../../protocol/configuration.js';
+import { memoryNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
@@ -213,7 +213,7 @@ function stepFor(
     const why =
       plan.replaced?.why ??
       `height ${worst?.height}: ${worst?.why}${node.damaged > 1 ? ` (and ${node.damaged - 1} more)` : ''}`;
-    const hole = plan.replaced === undefined && node.damage.every((one) => one.why === 'there is a hole');
+    const hole = plan.replaced === undefined && node.damage.every((one) => one.isHole);
     return {
       ...base,
       ...anew,
@@ -316,7 +316,7 @@ function judgedNext({ id }: EvidenceNode, { findings }: ClusterView): readonly N
 function writtenByHand(node: EvidenceNode, view: ClusterView): Undecidable | null {
   const row = view.nodes.find(({ id }) => id === node.id);
   const epoch = view.leader !== null && (row?.epoch ?? 0) > view.leader.epoch + MAX_EPOCH_LEAP;
-  if (row === undefined || !(epoch || row.note.includes(NO_TERM_MADE_IT))) return null;
+  if (row === undefined || !(epoch || row.strayConfig)) return null;
   const none = { height: null, copies: [], stores: [] };
   return {
     ...none,

@@ -34,7 +34,7 @@ interface Orphan {
 
 export interface Scanned {
   /** Why this node's stream is damaged, lowest height first; at most `DAMAGE_KEPT`. */
-  damage: { height: Height; why: string }[];
+  damage: { height: Height; why: string; isHole?: boolean }[];
   damaged: number;
   /** The uncommitted block at its head, where another block is committed. */
   orphan: Orphan | null;
@@ -96,7 +96,7 @@ export class RepairScan {
         if (verdict.holders.length === 0 && verdict.verdict !== 'trimmed') this.nowhere.push(height);
       }
       for (const bad of verdict.damaged) this.damage(bad.node, height, bad.why);
-      for (const node of verdict.missing) this.damage(node, height, 'there is a hole');
+      for (const node of verdict.missing) this.damage(node, height, 'there is a hole', true);
       for (const orphan of verdict.orphans) this.orphan(orphan.node, height, orphan, chunk);
       if (verdict.verdict === 'conflict' || (verdict.evidence === null && verdict.candidates.length > 0)) {
         this.contests.push({
@@ -127,10 +127,10 @@ export class RepairScan {
     else this.damage(node, height, `another block (${hash.slice(0, 8)}) than the committed one`);
   }
 
-  private damage(node: string, height: Height, why: string): void {
+  private damage(node: string, height: Height, why: string, isHole = false): void {
     const scanned = this.nodes.get(node) as Scanned;
     scanned.damaged += 1;
-    if (scanned.damage.length < DAMAGE_KEPT) scanned.damage.push({ height, why });
+    if (scanned.damage.length < DAMAGE_KEPT) scanned.damage.push({ height, why, isHole });
   }
 
   /**

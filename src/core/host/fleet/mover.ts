@@ -5,7 +5,7 @@ import { pause } from '../../nodes/pause.js';
 import type { Clock } from '../../base/ports.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { inTurns } from '../../change/members/lane-nodes.js';
-import { isDue } from '../../fleet/placement.js';
+import { COMES_FIRST, isDue } from '../../fleet/placement.js';
 import type { Roster } from './roster.js';
 
 /** The sequencer of one lane. */
@@ -107,7 +107,7 @@ export class Mover {
     if (to === null) return;
     const seat = this.seatOf(name, sequencer);
     const version = this.roster.versionOf(name);
-    const result = await sequencer.handOver([to.id], `${to.id} comes first for this lane`, true);
+    const result = await sequencer.handOver([to.id], `${to.id} ${COMES_FIRST}`, true);
     this.note(name, seat, result);
     if (result.outcome !== 'kept') {
       seat.last = { instance: to.instance, count: returnsOf(seat, to) + 1, at: clock.now() };

@@ -5,9 +5,10 @@ import type { NodeCheckup } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';
 import { describeReply } from '../../protocol/describe.js';
 import { deniedText, grantOn, PASSWORD_ADVICE } from '../view/no-answer.js';
-import { isHanging, reachCommand } from '../view/reach-command.js';
+import { reachCommand } from '../view/reach-command.js';
 import { mib, partOf } from './doctor-memory.js';
 import type { CheckedNode, DoctorFinding, DoctorOptions, Severity } from './doctor-finding.js';
+import { isHanging } from '../../protocol/no-answer.js';
 
 const MIB = 1024 * 1024;
 
@@ -58,7 +59,7 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
     const why = describeReply(checkup);
     if (view.outcome === 'refused') return [];
     const longer = seq('node list', { on: id, 'node-timeout': '5s' });
-    const own = isHanging(why) ? longer : reachCommand(url, why);
+    const own = isHanging(checkup) ? longer : reachCommand(url, why);
     // `seq status` also found the node silent, and its finding names the fix.
     const told = view.outcome === 'unknown' && judgedOf(id, options) !== undefined;
     return [remark('WARN', 'reach', `could not be examined: ${why}`, told ? null : own)];

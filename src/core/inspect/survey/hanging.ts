@@ -2,10 +2,10 @@
 // two timeouts in a row, a server is not waited for until it answers again.
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeCall, NodeReply, Unknown } from '../../protocol/types.js';
-import { isLate } from '../view/inspect.js';
+import { isLate, lateAgain } from '../../protocol/no-answer.js';
 
 interface Silence {
-  /** Its cause says `twice`, so that the reader of a lane does not make a second try of its own. */
+  /** It is late `twice`, so that the reader of a lane does not make a second try of its own. */
   reply: NodeReply<never>;
   twice: boolean;
   /** A call is finding out whether it is back. */
@@ -19,7 +19,7 @@ export class HangingServers {
 
   /** The caller has waited for this server in vain already. */
   assume(url: string, reply: Unknown): void {
-    this.silences.set(url, { reply: { ...reply, cause: 'no answer, twice' }, twice: true, asking: false });
+    this.silences.set(url, { reply: lateAgain(reply), twice: true, asking: false });
   }
 
   /** Changes the port: while its server hangs, `call` repeats the last outcome at once. For calls that only read. */
@@ -46,7 +46,7 @@ export class HangingServers {
     if (reply.outcome !== 'unknown') this.silences.delete(url);
     else if (waited && before !== undefined) before.twice = true;
     else if (waited && !this.silences.has(url))
-      this.silences.set(url, { reply: { ...reply, cause: 'no answer, twice' }, twice: false, asking: false });
+      this.silences.set(url, { reply: lateAgain(reply), twice: false, asking: false });
     return reply;
   }
 }

@@ -142,6 +142,10 @@ export interface NodeRow {
   /** Round trip of the last call that it answered. null when it answered none. */
   rttMs: number | null;
   error: NodeError | null;
+  /** Its server takes connections, and does not answer. */
+  hangs?: boolean;
+  /** It holds a configuration that no term has made. */
+  strayConfig?: boolean;
   /** One sentence, for every state except OK. */
   note: string;
   cluster: string;

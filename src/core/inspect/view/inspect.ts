@@ -17,6 +17,7 @@ import { otherAtHead, summarize } from './model.js';
 import type { ClusterView, NodeProbe, SummarizeOptions } from './cluster-view.js';
 import { proveCommitted } from './proof.js';
 import { pause } from '../../nodes/pause.js';
+import { isLate, lateAgain } from '../../protocol/no-answer.js';
 
 export interface InspectOptions extends SummarizeOptions {
   nodes: readonly NodePort[];
@@ -105,15 +106,10 @@ export function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
   if (reply.outcome !== 'unknown') return second;
   // Not asked again: the connection waits after its failed attempt.
   if (second.reply.outcome === 'unknown' && second.reply.retryInMs !== undefined) return first;
-  const stillOpening = second.reply.outcome === 'unknown' && second.reply.cause.startsWith('connecting for ');
+  const stillOpening = second.reply.outcome === 'unknown' && second.reply.late === 'opening';
   return isLate(second.reply) || stillOpening
-    ? { ...first, reply: { ...reply, cause: `${reply.cause}, twice` } }
+    ? { ...first, reply: lateAgain(reply) }
     : { ...second, firstTry: describeReply(reply) };
-}
-
-/** Its time ran out. A connection that was refused says more than that, and is not tried again. */
-export function isLate(reply: NodeReply<unknown>): boolean {
-  return reply.outcome === 'unknown' && reply.cause === 'no answer';
 }
 
 function isOpening(reply: NodeReply<unknown>): boolean {

@@ -27,6 +27,7 @@ import { absentSequencers, mergePresence, type SequencerRow } from './presence.j
 import { proveCommitted, type Committed, type Conflict, type Pending } from './proof.js';
 import { judge } from './verdict.js';
 import { canVote, whyNoWrites } from './write-refusal.js';
+import { isHanging } from '../../protocol/no-answer.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);
@@ -246,6 +247,8 @@ function nodeRow(
     runId: '',
     info: {},
     error: null,
+    hangs: isHanging(o.reply),
+    strayConfig: false,
     state: 'DOWN',
     note: '',
   };
@@ -289,6 +292,7 @@ function nodeRow(
     lag,
     diverged: admitted && (lag ?? 0) > 0 ? divergedAt(o, view) : null,
     error: null,
+    strayConfig: view.admission === 'damaged' && view.strayConfig !== undefined,
     cluster: view.cluster,
     runId: view.runId,
     info: view.info,

@@ -3,7 +3,9 @@
 import { redis, shellLine, type NextStep } from '../../base/steps.js';
 import { shellWord } from '../../base/step-lines.js';
 
-const CERTIFICATE = /certificate|self[- ]signed|altname|\bCERT_|unable to verify/i;
+/** In the codes and messages of OpenSSL and Node. */
+const CERTIFICATE =
+  /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|HANDSHAKE_FAILURE/i;
 
 /** `note`: the error from the node, or from its connection. */
 export function reachCommand(url: string, note: string): NextStep {
@@ -13,9 +15,4 @@ export function reachCommand(url: string, note: string): NextStep {
   return shellLine(
     `openssl s_client -connect ${shellWord(tls[1]!)}${CERTIFICATE.test(note) ? ' -showcerts' : ''} </dev/null`,
   );
-}
-
-/** Whether the server accepted the connection and then timed out. A longer limit shows whether it is slow or hangs. */
-export function isHanging(note: string): boolean {
-  return /no answer at (handshake|call)\b.*: (no answer|connecting for)/.test(note);
 }

@@ -71,23 +71,23 @@ export class ClusterState {
   }
 
   /** Where a node stands with a term of this sequencer. */
-  stands(node: string, state: SeenNodeState, why: string): void {
+  stands(node: string, state: SeenNodeState, why: string, routine?: boolean): void {
     const seen = { id: node, state, why };
     const known = this.nodes.some(({ id }) => id === node);
     this.seenNodes = known ? this.nodes.map((one) => (one.id === node ? seen : one)) : [...this.nodes, seen];
-    this.say(node, state, why);
+    this.say(node, state, why, routine);
   }
 
   reached(height: Height): void {
     this.seenHeight = Math.max(this.height, height);
   }
 
-  private say(node: string, state: SeenNodeState, why: string): void {
+  private say(node: string, state: SeenNodeState, why: string, routine?: boolean): void {
     const text = `${state} ${why}`;
     if (why === NOT_ASKED || this.said.get(node) === text) return;
     this.said.set(node, text);
     this.changes += 1;
-    this.emit({ type: 'node', node, state, why });
+    this.emit({ type: 'node', node, state, why, routine });
   }
 }
 

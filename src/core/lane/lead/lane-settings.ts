@@ -6,8 +6,6 @@ import { closing, isOpen, type ChosenSettings } from '../../protocol/open-settin
 import type { LaneProducer } from './lane-producer.js';
 import type { TermDriver } from './term-driver.js';
 
-/** A conflict that is not about the producer begins with these words. */
-export const AGREED_ON = 'this lane has agreed on';
 const IN_WORDS: Record<CountSetting, (value: number) => string> = {
   dedupMs: (value) => `a de-duplication window of ${value} ms`,
   dedupItems: (value) => `${value} remembered keys`,
@@ -31,15 +29,18 @@ export class LaneSettings {
     this.unconfirmed = COUNT_SETTINGS.filter((name) => options.chosen[name] !== undefined);
   }
 
-  /** Why this sequencer must make no blocks here; '' when it may. `atHead`: its store has what was committed. */
-  conflict(atHead: boolean): string {
+  /** Why this sequencer must make no blocks here, if there is a reason. `atHead`: its store has what was committed. */
+  conflict(atHead: boolean): { about: 'producer' | 'count'; why: string } | undefined {
     const { producer, chosen, configuration } = this.options;
     const settings = configuration()?.settings ?? null;
     this.unconfirmed = this.unconfirmed.filter((name) => isOpen(settings, name) || settings![name] !== chosen[name]);
     const name = this.unconfirmed.find((one) => !isOpen(settings, one));
-    if (name === undefined) return producer?.conflict(atHead) ?? '';
+    if (name === undefined) {
+      const why = producer?.conflict(atHead);
+      return why ? { about: 'producer', why } : undefined;
+    }
     const [agreed, own] = [settings![name], chosen[name]!].map(IN_WORDS[name]);
-    return `${AGREED_ON} ${agreed}, and this sequencer was started with ${own}`;
+    return { about: 'count', why: `this lane has agreed on ${agreed}, and this sequencer was started with ${own}` };
   }
 
   /** A leader calls it after each commit, until the nodes have noted everything. */

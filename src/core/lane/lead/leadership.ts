@@ -54,7 +54,7 @@ export interface LeadershipParts {
   leads(first: boolean): void;
   take(block: Block, epoch: Epoch, commitMs: number): void;
   request(request: LeaderRequest): void;
-  node(id: string, state: Standing, why: string): void;
+  node(id: string, state: Standing, why: string, routine?: boolean): void;
   /** This sequencer no longer leads, and has announced it. */
   over(reason: string): void;
 }
@@ -242,7 +242,7 @@ export class Leadership {
         for (const block of blocks) parts.take(block, 0, 0);
       },
       request: (request) => parts.request(request),
-      node: (node, state, why) => parts.node(node, state, why),
+      node: (...standing) => parts.node(...standing),
       alarm: (code, reason, node, height) => {
         if (code === 'OOM' && node !== undefined) parts.retention.refused(node);
         emit({ type: 'alarm', code, reason, ...(node ? { node } : {}), ...(height ? { height } : {}) });

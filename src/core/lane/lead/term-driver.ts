@@ -36,7 +36,7 @@ export interface TermHooks {
    */
   adopted(blocks: Block[]): void;
   request(request: LeaderRequest): void;
-  node(id: string, state: Standing, why: string): void;
+  node(id: string, state: Standing, why: string, routine?: boolean): void;
   alarm(code: TermAlarmCode, reason: string, node?: string, height?: Height): void;
   backfilled(node: string, from: Height, head: Height): void;
   /** A node has begun a re-admission. */
@@ -273,7 +273,7 @@ export class TermDriver {
       case 'request':
         return this.hooks.request(effect.request);
       case 'node':
-        return this.hooks.node(this.nodes[effect.node]!.id, effect.standing, effect.why);
+        return this.hooks.node(this.nodes[effect.node]!.id, effect.standing, effect.why, effect.routine);
       case 'alarm':
         return this.hooks.alarm(
           effect.code,

@@ -8,6 +8,7 @@ interface SeenCopy {
   hash: string;
   by: string;
   entry: unknown;
+  onNode?: boolean;
 }
 
 /**
@@ -41,7 +42,7 @@ function copiesSeen(history: History): SeenCopy[] {
     ...history.nodes.flatMap(({ id, head, entries }) =>
       entries
         .filter(({ height }) => height < head)
-        .map((entry) => ({ height: entry.height, hash: entry.hash, by: `stream of ${id}`, entry })),
+        .map((entry) => ({ height: entry.height, hash: entry.hash, by: `stream of ${id}`, entry, onNode: true })),
     ),
   ];
 }
@@ -82,7 +83,7 @@ export function chainLinks(history: History): Anomaly[] {
   const head = before.height;
   // Every block that was reported as committed must be in the longest store. Every store could catch up before it was
   // read.
-  const beyond = copiesSeen(history).find(({ height, by }) => height > head && !by.startsWith('stream of'));
+  const beyond = copiesSeen(history).find(({ height, onNode }) => height > head && !onNode);
   if (beyond !== undefined)
     anomalies.push({
       checker: 'chain links',

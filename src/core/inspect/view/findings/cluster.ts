@@ -2,7 +2,6 @@
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
-import { NO_TERM_MADE_IT } from '../../../protocol/configuration.js';
 import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
@@ -223,7 +222,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
 /** The command that undoes what somebody wrote into the record of this node. None when nothing is seen of that. */
 function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
   if (isMisnamed(facts, n)) return [restoreCluster(n.url, facts.lane, facts.cluster)];
-  return n.state === 'OUT' && n.note.includes(NO_TERM_MADE_IT) ? [deleteConfiguration(n.url, facts.lane)] : [];
+  return n.state === 'OUT' && n.strayConfig ? [deleteConfiguration(n.url, facts.lane)] : [];
 }
 
 function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Finding {

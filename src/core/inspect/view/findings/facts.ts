@@ -1,6 +1,6 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
 import { advice, blank, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
-import { isHanging, reachCommand } from '../reach-command.js';
+import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { CopiedNode } from '../copied-node.js';
@@ -52,7 +52,7 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
 export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
   return (
     options.startCommand?.(node.id) ??
-    (isHanging(node.note) ? seq('node list', { on: node.id, 'node-timeout': '5s' }) : reachCommand(node.url, node.note))
+    (node.hangs ? seq('node list', { on: node.id, 'node-timeout': '5s' }) : reachCommand(node.url, node.note))
   );
 }
 

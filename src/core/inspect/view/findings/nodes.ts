@@ -2,7 +2,6 @@
 import { redis, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
-import { NO_TERM_MADE_IT } from '../../../protocol/configuration.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord } from '../epochs.js';
 import type { Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
 import { letWrite, whyNoWrites } from '../write-refusal.js';
@@ -30,7 +29,7 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
       case 'EMPTY':
         return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, admit(facts, n));
       case 'OUT':
-        if (n.note.includes(NO_TERM_MADE_IT))
+        if (n.strayConfig)
           return warn(
             'NODE_NOT_ADMITTED',
             `${n.id} is not admitted: ${n.note}`,

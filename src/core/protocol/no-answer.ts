@@ -1,0 +1,24 @@
+// The outcome of a call whose time ran out. Who decides by it reads `late`; its `cause` is for people.
+import type { NodeReply, Step, Unknown } from './types.js';
+
+export function noAnswer(step: Step, limitMs: number): Unknown {
+  // What is left of a larger limit is a fraction. People are shown whole milliseconds.
+  return { outcome: 'unknown', step, cause: 'no answer', limitMs: Math.round(limitMs), late: 'once' };
+}
+
+/** The same node has let a second limit run out. */
+export function lateAgain(reply: Unknown): Unknown {
+  return { ...reply, cause: 'no answer, twice', late: 'twice' };
+}
+
+/** Its time ran out once. A connection that was refused says more than that, and is not tried again. */
+export function isLate(reply: NodeReply<unknown>): boolean {
+  return reply.outcome === 'unknown' && reply.late === 'once';
+}
+
+/** The server took the connection, and then let the time run out. A longer limit shows whether it is only slow. */
+export function isHanging(reply: NodeReply<unknown>): boolean {
+  return (
+    reply.outcome === 'unknown' && reply.late !== undefined && (reply.step === 'handshake' || reply.step === 'call')
+  );
+}
