@@ -19,7 +19,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   beforeAll(async () => {
     stage = await Stage.open();
-    unpack(commit, name, stage.home, [[data.home, stage.home], ...(await restoreNodes(data.nodes, stage.servers))]);
+    await unpack(commit, name, stage.home, [[data.home, stage.home], ...(await restoreNodes(data.nodes, stage.servers))]);
   });
   afterAll(() => stage.close());
 
@@ -35,10 +35,9 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   test('a sequencer on the store → the same roster, state, blocks, receipts and cursors', async () => {
     const { address, stop } = await stage.start(root, 'seq-a', data.flags);
-    // An unpacked store is a copy, so the roster misses the store that it was made of.
+    await answerOf(`${address}/readyz`);
     const { stores } = JSON.parse(await seq('store', 'forget', '--dry-run', '-o', 'json')).data;
-    expect(stores).toContainEqual(expect.objectContaining({ store: data.member, sequencer: 'seq-a', state: 'absent' }));
-    await seq('store', 'forget', data.member, '--yes');
+    expect(stores).toMatchObject([{ store: data.member, sequencer: 'seq-a', state: 'running' }]);
     for (const { name: lane, route, blocks, submissions, items, state, snapshot } of data.lanes) {
       const routes = routesOf(address, route);
       expect(JSON.parse(await answerOf(`${routes}/query`, { method: 'POST', body: 'null' })).answer).toEqual(state);

@@ -35,7 +35,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   beforeAll(async () => {
     stage = await Stage.open();
-    unpack(commit, name, stage.home, [[data.home, stage.home], ...(await restoreNodes(data.nodes, stage.servers))]);
+    await unpack(commit, name, stage.home, [[data.home, stage.home], ...(await restoreNodes(data.nodes, stage.servers))]);
     moveResumeState(stage.home);
   });
   afterAll(() => stage.close());
@@ -82,7 +82,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 test.each(RELEASES)('the config file of %s → the same contexts and settings', (commit) =>
   onStage(async (stage) => {
     const data = readData<ConfigData>(commit, 'config');
-    unpack(commit, 'config', stage.home, [[data.home, stage.home]]);
+    await unpack(commit, 'config', stage.home, [[data.home, stage.home]]);
     const ask = async (...args: string[]) =>
       JSON.parse((await stage.succeed(root, [...args, '-o', 'json'])).replaceAll(stage.home, data.home)).data;
     expect(await ask('context', 'ls')).toMatchObject(data.contexts as object);
@@ -102,7 +102,7 @@ test.each(RELEASES)('a lab that %s kept → it comes up with its chain', (commit
       const free = await freePort();
       for (const before of [':', 'port ', '"port": ']) pairs.push([`${before}${port}`, `${before}${free}`]);
     }
-    unpack(commit, 'lab', stage.home, pairs);
+    await unpack(commit, 'lab', stage.home, pairs);
     try {
       // Its servers have restarted, so the lab shows a plan of recovery and has it confirmed.
       const up = ['lab', 'up', '--timeout', '100s'];

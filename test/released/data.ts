@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { open } from 'lmdb';
 import { replaced, type NodeDump } from './node-dump.js';
 import { answerOf, ndjson, type Receipt } from './stage.js';
 
@@ -86,11 +87,23 @@ export function writeData(
 }
 
 /** Unpacks a home folder. Paths and ports differ from run to run, so `pairs` replaces them, except in stores, bundles, snapshots and backups. */
-export function unpack(commit: string, name: string, home: string, pairs: [string, string][]): void {
+export async function unpack(commit: string, name: string, home: string, pairs: [string, string][]): Promise<void> {
   execFileSync('tar', ['-xzf', fileOf(commit, `${name}.tar.gz`), '--no-same-owner', '-C', home]);
-  for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }).map((one) => join(home, one)))
+  for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }).map((one) => join(home, one))) {
+    if (file.endsWith('/lanes.mdb')) await standInForOriginal(file);
     if (/\.(json|yaml|conf|aof)$/.test(file) && !/\/(snapshots|seq-backup-\d+)\//.test(file) && statSync(file).isFile())
       writeFileSync(file, replaced(readFileSync(file, 'latin1'), pairs), 'latin1');
+  }
+}
+
+/** A store notes the inode and the birth of its file, and a copy would rightly count as a new store on the roster. */
+async function standInForOriginal(path: string): Promise<void> {
+  const file = open({ path, noSubdir: true, maxDbs: 8 });
+  const meta = file.openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' });
+  const key = Buffer.from('\0roster');
+  const record = meta.get(key)?.toString();
+  if (record !== undefined) await meta.put(key, Buffer.from(record.replace(/^\d+ \d+/, `${statSync(path).ino} 0`)));
+  await file.close();
 }
 
 export async function receiptsOf(routes: string, { body, key }: Omit<Submission, 'receipts'>): Promise<Receipt[]> {

@@ -118,7 +118,10 @@ async function observe(stage: Stage, program: string, lane: string | null): Prom
   writeFileSync(join(stage.home, 'items.txt'), 'one\ntwo\n');
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await stage.succeed(program, ['cluster', 'init', ...PATIENT]);
-  if (lane !== null) await ask('lane add orders payments');
+  if (lane !== null) {
+ await ask('lane add orders payments');
+ expect(surface['seq lane add orders payments']).toContain('exit 0');
+}
   const flags = (id: string) => [...SEQUENCER, '--store', id, ...(lane === null ? [] : ['--lanes', '*'])];
   const first = await stage.start(program, 'seq-a', flags('seq-a'));
   const routes = routesOf(first.address, lane);

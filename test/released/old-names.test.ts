@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { FIRST } from '../../scripts/releases.mjs';
 import { itemWithOldFields, withOldFields, withOldMetrics } from '../../src/core/format/old-names.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
@@ -41,7 +41,7 @@ test('old names: gauges in seconds → the same in milliseconds, with their labe
 describe('old names: in the program', () => {
   const home = newHome();
   const seq = (line: string) => runSeq(home, line.split(' '));
-  unpack(FIRST, 'default-lane', home, [[readData<ClusterData>(FIRST, 'default-lane').home, home]]);
+  beforeAll(() => unpack(FIRST, 'default-lane', home, [[readData<ClusterData>(FIRST, 'default-lane').home, home]]));
 
   test('explain knows an old code, and its table does not list it', async () => {
     expect((await seq('explain CORRUPT')).stdout).toMatch(/^CORRUPT .*\n.*its name is DAMAGED/);
