@@ -20,7 +20,7 @@ if not record[1] then return { 'refused', 'NOT_ADMITTED', 'why', 'wiped' } end
 if record[1] ~= cluster then return { 'refused', 'WRONG_CLUSTER', 'why', 'cluster', 'actual', record[1] } end
 if id_in(record[2]) ~= node_id then return { 'refused', 'WRONG_CLUSTER', 'why', 'node', 'actual', record[2] or '' } end
 
-if level_in(record[2]) < tonumber(level) then
+if level_in(record[2], node_id) < tonumber(level) then
   local first = redis.pcall('HSET', admission_key, 'node', node_id .. NOTICES[tonumber(level)])
   if type(first) == 'table' then return first end
 end

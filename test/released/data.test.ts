@@ -35,7 +35,10 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   beforeAll(async () => {
     stage = await Stage.open();
-    await unpack(commit, name, stage.home, [[data.home, stage.home], ...(await restoreNodes(data.nodes, stage.servers))]);
+    await unpack(commit, name, stage.home, [
+      [data.home, stage.home],
+      ...(await restoreNodes(data.nodes, stage.servers)),
+    ]);
     moveResumeState(stage.home);
   });
   afterAll(() => stage.close());

@@ -119,9 +119,9 @@ async function observe(stage: Stage, program: string, lane: string | null): Prom
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await stage.succeed(program, ['cluster', 'init', ...PATIENT]);
   if (lane !== null) {
- await ask('lane add orders payments');
- expect(surface['seq lane add orders payments']).toContain('exit 0');
-}
+    await ask('lane add orders payments');
+    expect(surface['seq lane add orders payments']).toContain('exit 0');
+  }
   const flags = (id: string) => [...SEQUENCER, '--store', id, ...(lane === null ? [] : ['--lanes', '*'])];
   const first = await stage.start(program, 'seq-a', flags('seq-a'));
   const routes = routesOf(first.address, lane);
