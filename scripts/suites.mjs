@@ -44,6 +44,8 @@ export const LONG = {
   'test/released/data.test.ts': COMMANDS,
   'test/released/application.test.ts': COMMANDS,
   'test/released/program.test.ts': COMMANDS,
+  'test/released/application.test.ts': COMMANDS,
+  'test/released/program.test.ts': COMMANDS,
   'test/released/upgrade.test.ts': COMMANDS,
   'test/integration/repair-once.test.ts': SEARCH,
   'test/integration/newer-formats.test.ts': COMMANDS,
