@@ -84,7 +84,7 @@ test('lane stores: opened for a generation that lost nothing → the store has t
   first.keepSettings(parseConfiguration('5.0 dedup-ms=1 dedup-items=1 max-block=1024 | r1=n0@redis://r1')!);
   await first.close();
   await reopened();
-  await stores.lane({ cluster: 'c1', lane: 'a', generation: 2, lossless: '1-2' });
+  await stores.lane({ cluster: 'c1', lane: 'a', generation: 2, agreed: { lossless: '1-2' } });
   expect(stores.folder().chainOf('a')).toMatchObject({
     generation: 2,
     config: expect.stringMatching(/^5\.0 .*lossless=1-2/),

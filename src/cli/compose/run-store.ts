@@ -59,14 +59,17 @@ export async function openRunStore(
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {
       code: 'STORE_ON_NETWORK',
     });
-  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, { dedupItems, dedupMs, lossless }) => {
+  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, agreed) => {
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
-    const store = await stores.lane({ ...about, keepItems: dedupItems, keepMs: dedupMs, lossless });
+    const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
+    const store = await stores.lane(options);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;
     const progress = progressOf('copying from the store', other, log);
+    const { height } = store.head();
     await takeOverChain(store, { ...about, dir: other, log, signal, progress });
+    if (store.head().height > height) await stores.proveAnew(store, options);
     return store;
   };
   return {

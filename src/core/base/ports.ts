@@ -1,5 +1,6 @@
 // What the engine needs from outside: nodes, clock, randomness, store, producer. Production, simulator and tests each
 // bring their own implementation.
+import type { GenerationProof, Provenance } from '../protocol/provenance.js';
 import type { Configuration } from '../protocol/configuration.js';
 import type { Standing } from '../protocol/node-progress.js';
 import type {
@@ -191,6 +192,8 @@ export interface ChainStore {
   begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
   /** While its head is below this height, it may lack keys of the window that lie in blocks below its first one. */
   readonly keysWholeAt?: Height;
+  /** From which head on it is of the generation in which it was opened. Absent: that is not proven. */
+  readonly proof?: GenerationProof | undefined;
   /**
    * Sees appended blocks at once, whether they are synced or not. A block whose hash does not match is given to nobody:
    * undefined, and `damaged` knows it.
@@ -385,6 +388,8 @@ export interface SequencerStatus {
   config?: string;
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
+  /** Which generation the head of its store is of. A recovery ranks chains by it. */
+  provenance?: Provenance;
   inbox: { items: number; bytes: number; limitBytes: number };
   startedAtMs: number;
   /** Monotonic ms since the last turn of the main loop (livez). */

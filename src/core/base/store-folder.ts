@@ -1,4 +1,5 @@
 // A store's directory as another process reads it, while its sequencer may write.
+import type { Provenance } from '../protocol/provenance.js';
 import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock, RegistryCopy } from './ports.js';
 import type { HistoryReader } from './state-history.js';
@@ -12,6 +13,8 @@ export interface StoreReader {
   readonly config: string | undefined;
   /** What the lane's child made of its blocks. */
   readonly history: HistoryReader;
+  /** Which generation its head is of. */
+  provenance(): Provenance;
   /** The lowest block. It rises while a sequencer with `--keep` runs. */
   first(): Height;
   /** See `ChainStore.keysWholeAt`. */

@@ -1,7 +1,8 @@
 // The roster as text (protocol/roster.ts): in a store, and in the posts on the nodes. It is JSON, with maps and sets as
 // lists. A text that has not this form counts as none, so nothing is ever recovered on its word.
 import { parseObject } from '../base/http-answer.js';
-import { EMPTY_ROSTER, type Answer, type Membership, type Post, type Roster } from '../protocol/roster.js';
+import { EMPTY_ROSTER, type Answer, type Head, type Membership, type Post, type Roster } from '../protocol/roster.js';
+import type { GenerationProof, Provenance } from '../protocol/provenance.js';
 
 const ROSTER_FORMAT = 1;
 /** The identity under which commands post what operators have decided. It is on no roster. */
@@ -20,12 +21,17 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
   if (typeof said?.['format'] === 'number' && said['format'] > ROSTER_FORMAT) return 'newer';
   try {
     const { cluster, id, joined, round, roster, lost = [], call, answer, doubts = [] } = said ?? {};
+    const { failure, heads, lacks, runs } = said ?? {};
     const post: Post = {
       ...{ id: word(id), joined: joined === true, round: whole(round), roster: rosterOf(roster) },
       lost: list(lost).map(word),
       doubts: mapOf(doubts, word),
       call: call === undefined ? undefined : shaped(call, { id: word, round: whole, lanes: words, stores: words }),
       answer: answer === undefined ? undefined : answerOf(answer),
+      failure: optional(word)(failure),
+      heads: optional(headsOf)(heads),
+      lacks: optional(words)(lacks),
+      runs: optional((one) => shaped(one, { url: word, retainBlocks: whole, retainBytes: whole }))(runs),
     };
     return { cluster: word(cluster), post };
   } catch {
@@ -49,6 +55,7 @@ function rosterOf(value: unknown): Roster {
       shaped(one, { generation: whole, epoch: whole, turn: whole, members: words }),
     switched: whole,
     asked: whole,
+    fence: (one = '0') => digits(one),
   });
 }
 
@@ -56,10 +63,55 @@ function answerOf(value: unknown): Answer {
   return shaped(value, {
     call: word,
     joined: (flag) => flag === true,
-    heads: (all) => mapOf(all, (one) => shaped(one, { cluster: word, height: whole, hash: word, config: word })),
+    heads: headsOf,
     registry: (all) => list(all).map((one) => shaped(one, { name: word, text: word })),
     done: (flag) => flag === true,
   });
+}
+
+function headsOf(value: unknown): Map<string, Head> {
+  const head = { cluster: word, height: whole, hash: word, config: word, provenance: optional(provenanceOf) };
+  return mapOf(value, (one) => shaped<Head>(one, head));
+}
+
+function provenanceOf(value: unknown): Provenance {
+  return shaped<Provenance>(value, { generation: whole, base: optional(digits) });
+}
+
+/** A provenance as a sequencer's status gives it. One that has not this form proves nothing. */
+export function parseProvenance(value: unknown): Provenance | undefined {
+  return unlessDamaged(() => provenanceOf(value));
+}
+
+/** A store's proof of its generation, which is kept as JSON. A damaged one proves nothing. */
+export function parseProof(value: unknown): GenerationProof | undefined {
+  const opened = (one: unknown): GenerationProof['opened'] => shaped(one, { generation: whole, base: digits });
+  return unlessDamaged(() =>
+    shaped<GenerationProof>(value, {
+      opened,
+      recorded: whole,
+      height: whole,
+      before: provenanceOf,
+      from: optional(whole),
+    }),
+  );
+}
+
+function unlessDamaged<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+function optional<T>(read: (value: unknown) => T): (value: unknown) => T | undefined {
+  return (value) => (value === undefined ? undefined : read(value));
+}
+
+function digits(value: unknown): string {
+  if (/^\d{1,19}$/.test(word(value))) return value as string;
+  throw new TypeError('not a fence');
 }
 
 function shaped<T extends object>(value: unknown, readers: { [K in keyof T]: (field: unknown) => T[K] }): T {

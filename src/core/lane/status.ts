@@ -3,6 +3,7 @@ import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { SequencerStatus } from '../base/ports.js';
 import { fenceOf } from '../protocol/fence.js';
+import { provenanceOf } from '../protocol/provenance.js';
 import type { AgreedWindow } from './agreed-window.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Commits } from './commits.js';
@@ -45,7 +46,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   const { role, clusterState, eligibility } = parts;
   const { height, hash } = parts.commits.pipeline;
   const term = role.current === 'leader' ? parts.leadership.driver : null;
-  const { keysWholeAt = 0 } = store;
+  const { keysWholeAt = 0, proof } = store;
   // A leader that makes no blocks is not ready, and says why.
   const stalled = term ? parts.disk.why || parts.blockBuilder.stalled : '';
   return {
@@ -69,6 +70,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     nodes: clusterState.nodes,
     config: parts.window.text || (options.rememberedConfig ?? ''),
     ...(options.lossless !== undefined && { lossless: options.lossless }),
+    ...(proof && { provenance: provenanceOf({ generation: proof.recorded, height, proof }) }),
     inbox: inbox.status(),
     startedAtMs: parts.startedAtMs,
     loopAgeMs: schedule.loopAgeMs(),

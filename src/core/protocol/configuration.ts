@@ -43,12 +43,14 @@ export interface AgreedSettings {
   autoRecover?: boolean;
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
+  /** The block at which a generation began (provenance.ts). */
+  began?: string;
   /** Settings that this version does not know. They are kept, so that an older version of the program drops none. */
   other: Readonly<Record<string, string>>;
 }
 
 export type CountSetting = 'dedupMs' | 'dedupItems' | 'maxBlockBytes';
-export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless'>>>;
+export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless' | 'began'>>>;
 
 export interface Configuration {
   version: Version;
@@ -80,6 +82,7 @@ const COUNTS = [
 export const COUNT_SETTINGS: readonly CountSetting[] = COUNTS.map(({ setting }) => setting);
 const [PRODUCER, OPEN, LEVEL, FENCE] = ['producer', 'open', 'format', 'fence'];
 const [AUTO, LOSSLESS] = ['auto-recover', 'lossless'];
+const BEGAN = 'began';
 const KNOWN_NAMES: readonly string[] = [
   ...COUNTS.map(({ name }) => name),
   PRODUCER,
@@ -88,6 +91,7 @@ const KNOWN_NAMES: readonly string[] = [
   FENCE,
   AUTO,
   LOSSLESS,
+  BEGAN,
 ];
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
 const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,256})$/;
@@ -172,6 +176,7 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
     ...(fence !== undefined && { fence }),
     ...(values.has(AUTO) && { autoRecover: true }),
     ...(values.has(LOSSLESS) && { lossless: values.get(LOSSLESS)! }),
+    ...(values.has(BEGAN) && { began: values.get(BEGAN)! }),
   };
 }
 
@@ -186,6 +191,7 @@ export function settingsText(settings: AgreedSettings): string {
     ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
     ...(settings.autoRecover ? [`${AUTO}=on`] : []),
     ...(settings.lossless === undefined ? [] : [`${LOSSLESS}=${settings.lossless}`]),
+    ...(settings.began === undefined ? [] : [`${BEGAN}=${settings.began}`]),
     ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
   ].join(' ');
 }

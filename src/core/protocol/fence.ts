@@ -22,6 +22,10 @@ function partsOf(text: FenceBase = '0@0'): { base: bigint; atUs: bigint } {
   return { base: BigInt(base!), atUs: BigInt(atUs!) };
 }
 
+export function baseOf(base: FenceBase | undefined): bigint {
+  return partsOf(base).base;
+}
+
 /** The fence of a term, as decimal text. */
 export function fenceOf(term: { epoch: Epoch; configuration: { settings: { fence?: FenceBase } } | null }): string {
   const base = term.configuration?.settings.fence;

@@ -2,6 +2,7 @@
 // Nothing is acknowledged before one of them has it. So when every store of the roster has given up a generation and
 // then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two rosters
 // are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
+import { isEarlier, type Provenance } from './provenance.js';
 import type { Hash, Height, LaneText } from './types.js';
 
 /** Where a store is. Only for people. */
@@ -49,6 +50,8 @@ export interface Roster {
   switched: number;
   /** Raised by a command that waits until the stores have synced what it changed. */
   asked: number;
+  /** A fence that a lock could have got lately, as decimal text. It outlives clocks that are set back (fence.ts). */
+  fence: string;
 }
 
 /** What a store keeps about itself. It is posted on the nodes only after it was synced. */
@@ -75,6 +78,8 @@ export interface Head {
   height: Height;
   hash: Hash;
   config: string;
+  /** Absent in a post of release 0.2.0, and for a head that cannot be read. */
+  provenance?: Provenance | undefined;
 }
 
 export interface Answer {
@@ -96,6 +101,14 @@ export interface Post extends Membership {
   answer?: Answer | undefined;
   /** The lanes that it should recover and cannot, with the reason. */
   doubts: ReadonlyMap<string, string>;
+  /** Why its last recovery was broken off, while lanes are still lost. */
+  failure?: string | undefined;
+  /** What it holds of the lost lanes, for an operator's plan. No round relies on it. Absent in release 0.2.0. */
+  heads?: ReadonlyMap<string, Head> | undefined;
+  /** The lanes in which it lacks blocks that a store that is gone may have acknowledged. */
+  lacks?: readonly string[] | undefined;
+  /** Its sequencer's address, and what that lets the nodes retain. */
+  runs?: { url: string; retainBlocks: number; retainBytes: number } | undefined;
 }
 
 export const EMPTY_ROSTER: Roster = {
@@ -108,6 +121,7 @@ export const EMPTY_ROSTER: Roster = {
   confirmed: { generation: 0, epoch: 0, turn: 0, members: [] },
   switched: 0,
   asked: 0,
+  fence: '0',
 };
 
 export function isOn({ switched }: Roster): boolean {
@@ -132,6 +146,7 @@ export function merged(own: Roster, change: Partial<Roster>): Roster {
     confirmed: later.confirmed,
     switched: order === 0 ? Math.max(own.switched, other.switched) : later.switched,
     asked: Math.max(own.asked, other.asked),
+    fence: BigInt(other.fence) > BigInt(own.fence) ? other.fence : own.fence,
   };
   return (Object.keys(next) as (keyof Roster)[]).every((key) => next[key] === own[key]) ? own : next;
 }
@@ -207,9 +222,26 @@ export function answersTo(call: Call, posts: readonly Post[]): Map<string, Answe
   return new Map(given.map(({ id, answer }) => [id, answer!]));
 }
 
-/** The one store that recovers a lane has its highest head. The lane's name breaks a tie, so all share the work. */
+/** Whether a chain may lack blocks of a store that is gone. A later generation has had them, or has given them up. */
+export function lacksBlocks(
+  least: { generation: number; height: Height } | undefined,
+  height: Height,
+  provenances: readonly (Provenance | undefined)[],
+): boolean {
+  if (least === undefined || least.height <= height) return false;
+  return !provenances.some((one) => one?.base !== undefined && one.generation > least.generation);
+}
+
+/**
+ * The one store that recovers a lane has its best head: of the latest proven generation, and then the highest. The
+ * lane's name breaks a tie, so all share the work.
+ */
 export function recovererOf(lane: string, answers: ReadonlyMap<string, Answer>): string {
-  const heightAt = (id: string): number => answers.get(id)!.heads.get(lane)?.height ?? -1;
+  const provenances = [...answers.values()].map(({ heads }) => heads.get(lane)?.provenance);
+  const heightAt = (id: string): number => {
+    const head = answers.get(id)!.heads.get(lane);
+    return head === undefined || provenances.some((other) => isEarlier(head.provenance, other)) ? -1 : head.height;
+  };
   const top = Math.max(...[...answers.keys()].map(heightAt));
   const highest = [...answers.keys()].filter((id) => heightAt(id) === top).sort();
   return highest[[...lane].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % highest.length]!;

@@ -77,6 +77,8 @@ export const META = {
   rebuild: Buffer.from('rebuild'),
   /** The configuration, as text, with which the lane's agreed settings last changed. */
   config: Buffer.from('config'),
+  /** From which head on the chain is of its generation (proof-record.ts). */
+  proof: Buffer.from('proof'),
   /** In the default lane: the copy of the lane registry (JSON: RegistryCopy). */
   registry: Buffer.from('registry'),
   /** In the default lane: the store's identity and its roster (roster-record.ts). */
@@ -125,8 +127,7 @@ export async function claimFor(
 ): Promise<void> {
   const about = readAbout(file, dir);
   if (about !== undefined) {
-    if (about.cluster !== cluster) throw foreign(dir, 'cluster', about.cluster, cluster);
-    if (about.lane !== lane) throw foreign(dir, 'lane', about.lane, lane);
+    requireOwn(about, dir, { cluster, lane });
     if (generation > about.generation)
       await written(dir, file.meta.put(META.about, Buffer.from(JSON.stringify({ ...about, generation }))));
     return;
@@ -140,6 +141,12 @@ export async function claimFor(
     }),
   );
   file.onDisk.syncName();
+}
+
+/** Throws STORE_FOREIGN for a chain of another cluster or lane. */
+export function requireOwn(about: About, dir: string, { cluster, lane }: Pick<About, 'cluster' | 'lane'>): void {
+  if (about.cluster !== cluster) throw foreign(dir, 'cluster', about.cluster, cluster);
+  if (about.lane !== lane) throw foreign(dir, 'lane', about.lane, lane);
 }
 
 export async function written(dir: string, write: Promise<unknown>): Promise<void> {

@@ -3,12 +3,25 @@
 // own window of keys, and its own check when it is opened.
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
+import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
-import { configurationText, parseConfiguration } from '../../protocol/configuration.js';
-import { META, claimFor, readAbout, readRetained, verifiedHead, written, type ChainFile } from './chain-file.js';
+import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
+import { proofAtOpening, type GenerationProof } from '../../protocol/provenance.js';
+import {
+  META,
+  claimFor,
+  readAbout,
+  readRetained,
+  requireOwn,
+  verifiedHead,
+  written,
+  type ChainFile,
+} from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
+import { readProof, writeProof } from './proof-record.js';
+import type { StoredHeader } from './records.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
@@ -20,8 +33,8 @@ export interface StoreWatcher extends MoveWatcher {
   heldBack?: (pid: number) => void;
 }
 
-/** `lossless`: the agreed setting of `generation`. */
-type LaneOptions = Omit<StoreOptions, 'dir'> & { lossless?: string | undefined };
+/** `agreed`: the settings of `generation`. Without them the chain's generation stays unproven. */
+type LaneOptions = Omit<StoreOptions, 'dir'> & { agreed?: Pick<AgreedSettings, 'lossless' | 'began' | 'fence'> };
 
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
@@ -64,17 +77,16 @@ export class LaneStores {
    * STORE_FOREIGN (76) or STORE_UNREADABLE (78).
    */
   async lane(options: LaneOptions, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
-    const { cluster, lane, generation = 0 } = options;
-    const file = laneFile(this.environment, lane);
+    const file = laneFile(this.environment, options.lane);
     try {
       await this.keepLossless(file, options);
-      await claimFor(file, this.dir, { cluster, lane, generation });
-      const head = verifiedHead(file, this.dir, { cluster, lane });
+      const { head, proof } = await this.claim(file, options);
       const forget = (): Promise<void> => {
         this.open.delete(store);
         return closed();
       };
       const store = new LmdbStore(file, forget, { ...options, dir: this.dir }, head, readRetained(file));
+      store.proof = proof;
       this.open.add(store);
       if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);
       return store;
@@ -83,11 +95,39 @@ export class LaneStores {
     }
   }
 
+  /** The chain has got blocks of another store, which may be of an abandoned chain. Only the next block proves it. */
+  async proveAnew(store: LmdbStore, { generation = 0, agreed = {} }: LaneOptions): Promise<void> {
+    const file = laneFile(this.environment, store.lane);
+    const chain = { ...store.head(), generation: readAbout(file, this.dir)!.generation };
+    store.proof = proofAtOpening(chain, generation, agreed);
+    await writeProof(file, this.dir, store.proof);
+  }
+
+  /** The generation and its proof share a transaction. */
+  private async claim(
+    file: ChainFile,
+    { cluster, lane, generation = 0, agreed }: LaneOptions,
+  ): Promise<{ head: StoredHeader | undefined; proof: GenerationProof | undefined }> {
+    const about = readAbout(file, this.dir);
+    if (about !== undefined) requireOwn(about, this.dir, { cluster, lane });
+    const head = about && verifiedHead(file, this.dir, { cluster, lane });
+    const { height, hash } = head ?? { height: 0, hash: genesisHash(cluster, lane) };
+    const kept = readProof(file);
+    const chain = { generation: about?.generation ?? 0, height, hash, proof: kept };
+    const proof = agreed === undefined ? kept : proofAtOpening(chain, generation, agreed);
+    await Promise.all([
+      claimFor(file, this.dir, { cluster, lane, generation }),
+      proof !== undefined && proof !== kept && writeProof(file, this.dir, proof),
+    ]);
+    return { head, proof };
+  }
+
   /**
    * The lane keeps the settings of a new generation only a moment after the store has noted that generation. After a
    * power cut in between, the next recovery could not tell that this one had lost nothing, and clients would stop.
    */
-  private async keepLossless(file: ChainFile, { cluster, generation = 0, lossless }: LaneOptions): Promise<void> {
+  private async keepLossless(file: ChainFile, { cluster, generation = 0, agreed }: LaneOptions): Promise<void> {
+    const lossless = agreed?.lossless;
     if (lossless === undefined) return;
     const about = readAbout(file, this.dir);
     const kept = parseConfiguration(file.meta.get(META.config)?.toString() ?? '');

@@ -6,6 +6,7 @@ import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { StoreFolder, StoreReader } from '../../base/store-folder.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
+import { provenanceOf } from '../../protocol/provenance.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import {
   META,
@@ -22,6 +23,7 @@ import {
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
+import { readProof } from './proof-record.js';
 import { ResidentPages } from './resident-pages.js';
 import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
@@ -154,6 +156,12 @@ function reader(
       get: (height) => fresh(() => readRecord(file, height, readMark(file))),
       mark: () => fresh(() => readMark(file)),
     },
+    provenance: () =>
+      fresh(() => {
+        const { generation } = isMarker(file) ? about : (readAbout(file, dir) ?? about);
+        const recorded = { generation: Math.max(generation, about.generation), proof: readProof(file) };
+        return provenanceOf({ ...recorded, height: lastHeight(file) });
+      }),
     first,
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
     head,

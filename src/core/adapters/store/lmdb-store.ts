@@ -6,13 +6,8 @@ import { blockHash, genesisHash } from '../../format/block.js';
 import { keyNamesOf, keysOf } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../base/ports.js';
-import {
-  compareVersions,
-  configurationText,
-  parseConfiguration,
-  settingsText,
-  type Configuration,
-} from '../../protocol/configuration.js';
+import { configurationText, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
+import { isWorthKeeping, type GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { META, commitReason, readBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
 import { FirstBlock } from './first-block.js';
@@ -75,6 +70,7 @@ interface Pending {
 
 export class LmdbStore implements ChainStore {
   keysWholeAt: Height;
+  proof: GenerationProof | undefined;
   readonly history: StoredHistory;
   private readonly genesis: string;
   private keepItems: number;
@@ -326,10 +322,7 @@ export class LmdbStore implements ChainStore {
   keepSettings(configuration: Configuration): void {
     if (this.isClosed) return;
     const kept = parseConfiguration(this.file.meta.get(META.config)?.toString() ?? '');
-    // Nodes that fell back to a snapshot show old settings.
-    if (kept !== null && compareVersions(configuration.version, kept.version) <= 0) return;
-    // A change of members or memories is not worth a sync in each of a thousand lanes.
-    if (kept !== null && settingsText(kept.settings) === settingsText(configuration.settings)) return;
+    if (kept !== null && !isWorthKeeping(configuration, kept)) return;
     // A disk that fails is reported by the next append.
     this.file.meta.put(META.config, Buffer.from(configurationText(configuration))).catch(commitReason);
   }
