@@ -94,6 +94,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['store:downgrade', { args: [], elsewhere: 'test/integration/store-migration.test.ts' }],
   ['store:forget', { args: [...LAB, '--dry-run'] }],
   ['run', { args: [], elsewhere: 'test/integration/run-refusals.test.ts' }],
+  ['replay', { args: [], elsewhere: 'test/integration/replay.test.ts' }],
   ['lock', { args: [], elsewhere: 'test/integration/lock.test.ts' }],
   ['chaos', { args: [], elsewhere: 'test/chaos/chaos.test.ts' }],
   ['lab:down', { args: [] }],

@@ -41,6 +41,26 @@ export const VERDICTS = {
       'if a rebuilt state differs again, give that sequencer an empty store: it takes a snapshot of the others',
     ],
   },
+  REPLAY_DIFFERS: {
+    meaning: 'In seq replay, the child gave another digest or other results for a block than history has.',
+    causes: [
+      'new logic that also applies to old items',
+      'a digest that covers a new field, or is computed in another way',
+      'the child reads a clock, draws random numbers, or depends on the order of a map',
+    ],
+    todo: [
+      'replay the build that wrote the record: if that differs too, it is not deterministic',
+      'let new logic begin at an item in the chain (docs/APPLICATIONS.md, "Deploying")',
+    ],
+  },
+  REPLAY_FAILED: {
+    meaning: 'In seq replay, the child ended, gave up, missed a deadline or wrote a wrong line.',
+    causes: ['an item or a snapshot that the child cannot handle', 'a command that cannot be started'],
+    todo: [
+      "read the child's own lines on stderr",
+      'let the child give that item a result that names the error, or decline that snapshot, and replay again',
+    ],
+  },
   SNAPSHOT_DAMAGED: {
     meaning:
       "A snapshot of a child's state does not match its digests, or is not of this chain. No child gets it: an older " +

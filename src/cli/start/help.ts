@@ -30,7 +30,7 @@ const GROUPS: [title: string, names: string[]][] = [
   ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'explain']],
   ['JUDGE', ['check', 'wait', 'doctor', 'alerts', 'dashboard']],
   ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'snapshot', 'store']],
-  ['PROVE', ['chaos', 'bench']],
+  ['PROVE', ['replay', 'chaos', 'bench']],
 ];
 
 /** Breaks a command line as a shell reads it: between words, never inside quotes, a flag together with its value. */

@@ -26,6 +26,8 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
 export interface Session {
   cluster: string;
   lane: string;
+  /** The child has said hello. */
+  greeted?(hello: Hello): void;
   /** The snapshot that `open` offers, if any. Null: the session has ended meanwhile. */
   snapshot(): Promise<SnapshotPlace | undefined | null>;
   hear(message: LaneMessage): void;
@@ -215,7 +217,8 @@ export class ChildHost {
     run.sessions.get(lane)?.hear(message);
   }
 
-  private hello(run: Run, { protocol, height, features }: Hello): void {
+  private hello(run: Run, hello: Hello): void {
+    const { protocol, height, features } = hello;
     if (run.protocol !== null) return this.fail(run, 'it said hello twice');
     if (protocol === 1 && this.options.manyLanes)
       return this.fail(run, 'it speaks protocol 1, which knows one lane; --lanes needs protocol 2');
@@ -226,6 +229,7 @@ export class ChildHost {
     if (protocol === 2) run.child.allowMore(RESULTS_BYTES);
     for (const session of run.sessions.values()) {
       run.opening.set(session.lane, false);
+      session.greeted?.(hello);
       if (protocol === 1) session.hear({ type: 'opened', height });
       else this.greet(run, session);
     }

@@ -1,0 +1,100 @@
+// What `seq replay` found: how much it compared, and the first block that differs or that the child fails at.
+import type { Replayed } from '../../core/base/replayed.js';
+import { EXIT } from '../../core/base/errors.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
+import { advice, seq } from '../../core/base/steps.js';
+import { ok } from '../../core/base/verdicts.js';
+import { decodeBlockData } from '../../core/format/items.js';
+import { differences, type Applied } from '../../core/format/state-history.js';
+import type { Result } from './result.js';
+
+const KEYS_IN_JSON = 1000;
+const KEYS_SHOWN = 20;
+const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
+
+export function presentReplay(replayed: Replayed & { lane: string }, fromSnapshot: boolean): Result {
+  const { lane, version, openedAt, applied, compared, snapshot } = replayed;
+  const hasBlocks = openedAt !== undefined && applied > openedAt;
+  const data = {
+    lane,
+    version: version ?? null,
+    snapshotHeight: snapshot ?? null,
+    heightFrom: hasBlocks ? openedAt + 1 : null,
+    heightTo: hasBlocks ? applied : null,
+    compared,
+  };
+  const facts: Result['facts'] = [
+    ['lane', lane === '' ? 'default' : lane],
+    ['version', version ?? 'not named'],
+    ['snapshot', snapshot === undefined ? 'none' : `at block ${snapshot}`],
+    ['got through', hasBlocks ? `blocks ${openedAt + 1} to ${applied}` : 'no block'],
+    ['compared', `${count(compared.digests, 'digest')}, and the results of ${count(compared.results, 'block')}`],
+  ];
+  const warnings = fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT] : [];
+  if (replayed.end === 'through') {
+    const agrees =
+      compared.blocks === 0 ? 'nothing was compared' : `${count(compared.blocks, 'block')} compared, all equal`;
+    if (compared.blocks === 0) warnings.push(hasBlocks ? NO_HISTORY : NO_BLOCK);
+    return { data, facts, warnings, verdict: ok(`the child got through: ${agrees}`) };
+  }
+  const items = itemsOf(replayed.block);
+  const shared = { warnings, exit: EXIT.no };
+  if (replayed.end === 'different') {
+    const { height } = replayed.block;
+    const parts = differences(replayed.recorded, replayed.replayed);
+    const recorded = fieldsOf(replayed.recorded);
+    const now = fieldsOf({ ...replayed.replayed, version });
+    const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
+    return {
+      ...shared,
+      data: { ...data, firstDifferent: { height, differs: parts, recorded, replayed: now, ...items } },
+      verdict: {
+        verdict: 'CRIT',
+        reasonCode: 'REPLAY_DIFFERS',
+        reason: `block ${height} gives ${what} than history has`,
+      },
+      facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ['keys', keysText(items)]],
+      next: [advice('do not deploy this build: let new logic begin at an item'), seq('explain', 'REPLAY_DIFFERS')],
+    };
+  }
+  const { height, why, block } = replayed;
+  const doing = block ? 'block' : openedAt !== undefined ? 'idle' : snapshot === undefined ? 'start' : 'snapshot';
+  const where = {
+    block: `at block ${height}`,
+    idle: `after block ${height}`,
+    start: 'at its start',
+    snapshot: `while it loaded the snapshot at block ${height}`,
+  }[doing];
+  return {
+    ...shared,
+    data: { ...data, failedAt: { height, doing, why, ...items } },
+    verdict: { verdict: 'CRIT', reasonCode: 'REPLAY_FAILED', reason: `the child failed ${where}: ${why}` },
+    facts: block ? [...facts, ['keys', keysText(items)]] : facts,
+    next: [seq('explain', 'REPLAY_FAILED')],
+  };
+}
+
+const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
+const NO_HISTORY = 'no block has both a record in history and a digest or results from this child';
+const NO_BLOCK = 'the child got no block: the state with which it began includes them all';
+
+/** `keys` has null for an item without one. */
+function itemsOf(block: CommittedBlock | undefined): { items: number; keys: (string | null)[] } {
+  const content = block && decodeBlockData(block.data);
+  const all = content?.format === 'items' ? content.items : content?.format === 'exec' ? content.taken : [];
+  return { items: all.length, keys: all.slice(0, KEYS_IN_JSON).map(({ key }) => key ?? null) };
+}
+
+function keysText({ items, keys }: ReturnType<typeof itemsOf>): string {
+  if (items === 0) return 'the block has no items';
+  const shown = keys.slice(0, KEYS_SHOWN).map((key) => key ?? '(no key)');
+  return items > KEYS_SHOWN ? `${shown.join(', ')}, and ${items - KEYS_SHOWN} more` : shown.join(', ');
+}
+
+function fieldsOf({ version, digest, results }: Applied): Record<keyof Applied, string | null> {
+  return { version: version ?? null, digest: digest ?? null, results: results ?? null };
+}
+
+function textOf({ version, digest, results }: ReturnType<typeof fieldsOf>): string {
+  return `version ${version ?? 'not named'}, digest ${digest ?? 'none'}, hash of results ${results ?? 'none'}`;
+}

@@ -1,0 +1,65 @@
+// The chain of a replay as a feed reads it: in order, and with only a few blocks in memory.
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { CommittedBlock } from '../../base/ports.js';
+import type { Applied } from '../../format/state-history.js';
+import type { Height } from '../../protocol/types.js';
+import type { FeedChain } from './child-feed.js';
+
+export interface RecordedBlock {
+  block: CommittedBlock;
+  /** What history says that a child made of it. */
+  record: Applied | undefined;
+}
+
+const BLOCKS_AT_ONCE = 64;
+const BYTES_AT_ONCE = 256 * 1024;
+
+export class ReadAhead implements FeedChain {
+  /** The block that `get` gave last. */
+  given: RecordedBlock | undefined;
+  private readonly ready: RecordedBlock[] = [];
+  private reader: AsyncIterator<RecordedBlock> | undefined;
+  private reading: Promise<void> | undefined;
+
+  /** `failed`: a block that the child needs cannot be read. That is no fault of the child. */
+  constructor(
+    private readonly source: { to: Height; read(from: Height, to: Height): AsyncIterable<RecordedBlock> },
+    private readonly failed: (error: Error) => void,
+  ) {}
+
+  head(): { height: Height } {
+    return { height: this.source.to };
+  }
+
+  get(): CommittedBlock | undefined {
+    this.given = this.ready.shift();
+    return this.given?.block;
+  }
+
+  fetch(from: Height): Promise<void> {
+    return (this.reading ??= this.read(from)
+      .catch(this.failed)
+      .finally(() => (this.reading = undefined)));
+  }
+
+  async close(): Promise<void> {
+    await this.reading;
+    await this.reader?.return?.();
+  }
+
+  private async read(from: Height): Promise<void> {
+    const { source } = this;
+    // A long run of empty blocks waits for no child, and must not keep signals and progress waiting.
+    await nextTurn();
+    this.reader ??= source.read(from, source.to)[Symbol.asyncIterator]();
+    const last = Math.min(source.to, from + BLOCKS_AT_ONCE - 1);
+    const blocks: RecordedBlock[] = [];
+    for (let height = from, bytes = 0; height <= last && bytes < BYTES_AT_ONCE; height++) {
+      const next = await this.reader.next();
+      if (next.done || next.value.block.height !== height) throw new Error(`the source did not give block ${height}`);
+      blocks.push(next.value);
+      bytes += next.value.block.data.length;
+    }
+    this.ready.push(...blocks);
+  }
+}

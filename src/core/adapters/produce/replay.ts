@@ -1,0 +1,197 @@
+// `seq replay`: gives a lane's blocks to a child as a sequencer does, and holds each acknowledgement against history
+// (docs/APPLICATIONS.md). It stops at the first block that differs or that the child does not get through. The child is
+// never started again, and is asked for no block and no snapshot.
+import type { Clock, ClusterIdentity } from '../../base/ports.js';
+import type { Replayed, ReplayEnd } from '../../base/replayed.js';
+import { differences } from '../../format/state-history.js';
+import { LARGEST_BLOCK_BYTES } from '../../protocol/configuration.js';
+import type { Height } from '../../protocol/types.js';
+import { ChildFeed } from './child-feed.js';
+import { ChildHost, type HostOptions, type Session } from './child-host.js';
+import { appliedOf, type LaneMessage, type SeqMessage, type SnapshotPlace } from './child-messages.js';
+import { ReadAhead, type RecordedBlock } from './read-ahead.js';
+
+export interface ReplayOptions {
+  child: Pick<HostOptions, 'command' | 'args' | 'log'>;
+  identity: ClusterIdentity;
+  /** The lane's blocks are made by its child. */
+  produces: boolean;
+  /** The newest block of the source, and the last one to give. */
+  head: Height;
+  to: Height;
+  read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
+  /** Each call gives an older one. Undefined: the child begins without a snapshot. */
+  nextSnapshot(): Promise<(SnapshotPlace & { bytes: number }) | undefined>;
+  clock: Clock;
+  signal: AbortSignal;
+  progress(done: number, total: number): void;
+  warn(text: string): void;
+}
+
+/** The times of a sequencer, so that a child that is too slow there fails here, too. */
+const OPEN_MS = 10_000;
+const ACK_MS = 10_000;
+const LOADED_BYTES_PER_MS = 1000;
+
+/** Resolves or rejects when the child is gone. Rejects with what reading throws, and with the signal's reason. */
+export function replay(options: ReplayOptions): Promise<Replayed> {
+  return new Replay(options).run();
+}
+
+class Replay {
+  private readonly host: ChildHost;
+  private readonly session: Session;
+  private readonly feed: ChildFeed;
+  private readonly blocks: ReadAhead;
+  private readonly compared = { blocks: 0, digests: 0, results: 0 };
+  /** The blocks that the child has not acknowledged, the oldest first. */
+  private readonly sent: RecordedBlock[] = [];
+  private offered: SnapshotPlace | undefined;
+  private openedAt: Height | undefined;
+  private applied: Height = 0;
+  private version: string | undefined;
+  private isOver = false;
+  private cancelDeadline = (): void => {};
+  private settle: (outcome: ReplayEnd | Error) => void = () => {};
+
+  constructor(private readonly options: ReplayOptions) {
+    const { child, identity, produces, clock } = options;
+    this.host = new ChildHost({
+      ...child,
+      id: 'replay',
+      manyLanes: false,
+      applies: !produces,
+      maxBlockBytes: LARGEST_BLOCK_BYTES,
+      clock,
+    });
+    this.blocks = new ReadAhead(options, (error) => this.finish(error));
+    this.feed = new ChildFeed({
+      chain: this.blocks,
+      clock,
+      produces,
+      isOpen: () => this.openedAt !== undefined && !this.isOver,
+      wantsEmptyBlocks: () => this.host.has('empty-blocks'),
+      send: (message) => this.send(message),
+      fail: (why) => this.fail(why),
+      beginsToOwe: () => this.awaitAck(),
+      fed: () => this.advance(),
+    });
+    this.session = {
+      ...identity,
+      greeted: ({ version }) => (this.version = version),
+      snapshot: () => this.offer(),
+      hear: (message) => this.hear(message),
+      broken: (why) => this.fail(why),
+      drained: () => {
+        this.feed.pipeFull = false;
+        this.feed.tell();
+      },
+      ended: () => {},
+    };
+  }
+
+  async run(): Promise<Replayed> {
+    const { signal } = this.options;
+    signal.throwIfAborted();
+    const abort = (): void => this.finish(signal.reason as Error);
+    signal.addEventListener('abort', abort);
+    const outcome = await new Promise<ReplayEnd | Error>((resolve) => {
+      this.settle = resolve;
+      this.allow(OPEN_MS, 'say hello, or answer open,');
+      this.host.open(this.session);
+    });
+    signal.removeEventListener('abort', abort);
+    await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
+    if (outcome instanceof Error) throw outcome;
+    const { version, openedAt, applied, compared } = this;
+    return { ...outcome, version, snapshot: this.offered?.height, openedAt, applied, compared };
+  }
+
+  private async offer(): ReturnType<Session['snapshot']> {
+    this.cancelDeadline();
+    const offer = await this.options.nextSnapshot().catch((error: Error) => void this.finish(error));
+    if (this.isOver) return null;
+    this.offered = offer && { height: offer.height, path: offer.path, version: offer.version };
+    this.allow(OPEN_MS + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS), 'answer open');
+    return this.offered;
+  }
+
+  private send(message: SeqMessage): void {
+    if (message.type === 'committed') this.sent.push(this.blocks.given!);
+    if (!this.host.send(this.session, message)) this.feed.pipeFull = true;
+  }
+
+  private hear(message: LaneMessage): void {
+    if (this.isOver) return;
+    if (message.type === 'ack') this.compare(message);
+    else if (message.type === 'opened') this.opened(message);
+    else if (message.type === 'failed') this.fail(`it gave the lane up: ${message.reason}`);
+    else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} unasked`}`);
+  }
+
+  private opened({ height, declined }: Extract<LaneMessage, { type: 'opened' }>): void {
+    const { head, warn } = this.options;
+    if (this.openedAt !== undefined) return this.fail('it opened the lane twice');
+    if (declined && this.offered) {
+      warn(`the child declined the snapshot at block ${this.offered.height}`);
+      return this.host.open(this.session);
+    }
+    if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
+    this.cancelDeadline();
+    this.openedAt = height;
+    this.feed.told = height;
+    this.feed.tell();
+  }
+
+  private compare(ack: Extract<LaneMessage, { type: 'ack' }>): void {
+    const owed = this.feed.owed;
+    if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
+    const { block, record } = this.sent.shift()!;
+    if (record !== undefined) {
+      const replayed = appliedOf(ack, owed.items);
+      const hasDigests = record.digest !== undefined && replayed.digest !== undefined;
+      const hasResults = record.results !== undefined && replayed.results !== undefined;
+      if (hasDigests) this.compared.digests++;
+      if (hasResults) this.compared.results++;
+      if (hasDigests || hasResults) this.compared.blocks++;
+      if (differences(record, replayed).length > 0)
+        return this.finish({ end: 'different', block, recorded: record, replayed });
+    }
+    this.feed.acknowledged();
+    this.awaitAck();
+    this.feed.tell();
+  }
+
+  private advance(): void {
+    const { to, progress } = this.options;
+    if (this.isOver || this.openedAt === undefined) return;
+    this.applied = this.feed.applied;
+    if (this.applied >= to) this.finish({ end: 'through' });
+    else progress(this.applied - this.openedAt, to - this.openedAt);
+  }
+
+  private awaitAck(): void {
+    const { owed } = this.feed;
+    if (owed === undefined) this.cancelDeadline();
+    else this.allow(ACK_MS, `acknowledge block ${owed.height}`);
+  }
+
+  private allow(limitMs: number, what: string): void {
+    this.cancelDeadline();
+    this.cancelDeadline = this.options.clock.after(limitMs, () => this.fail(`it did not ${what} within ${limitMs} ms`));
+  }
+
+  private fail(why: string): void {
+    const block = this.sent[0]?.block;
+    const ofState = this.openedAt === undefined ? (this.offered?.height ?? 0) : this.applied;
+    this.finish({ end: 'failed', why, height: block?.height ?? ofState, block });
+  }
+
+  private finish(outcome: ReplayEnd | Error): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    this.cancelDeadline();
+    this.feed.stop();
+    this.settle(outcome);
+  }
+}

@@ -1,0 +1,22 @@
+// What a child made of the chain in `seq replay` (adapters/produce/replay.ts).
+import type { Applied } from '../format/state-history.js';
+import type { Height } from '../protocol/types.js';
+import type { CommittedBlock } from './ports.js';
+
+export type ReplayEnd =
+  | { end: 'through' }
+  | { end: 'different'; block: CommittedBlock; recorded: Applied; replayed: Applied }
+  /** Without a block, the child failed at its start, or between blocks. `height` is that of its state then. */
+  | { end: 'failed'; why: string; height: Height; block?: CommittedBlock | undefined };
+
+export type Replayed = ReplayEnd & {
+  version: string | undefined;
+  /** The height of the snapshot that the child was offered last. */
+  snapshot: Height | undefined;
+  /** The child began with this block in its state. Undefined: it did not open the lane. */
+  openedAt: Height | undefined;
+  /** The last block that the child got through, and that agrees. */
+  applied: Height;
+  /** Blocks whose digest, whose results, and of which either was compared with a record. */
+  compared: { blocks: number; digests: number; results: number };
+};

@@ -1,0 +1,162 @@
+// `seq replay` on stores and backups that the test writes, with real children.
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
+import { encodeExec, itemDigest } from '../../src/core/format/items.js';
+import { hashResults } from '../../src/core/format/state-history.js';
+import { ChainMaker, text } from '../support/blocks.js';
+import { openStore } from '../support/open-store.js';
+import { schemaProblems } from '../support/schemas.js';
+import { newHome, runSeq, type RunOptions } from '../support/spawn-seq.js';
+
+const HEAD = 200;
+const CHAIN = { cluster: 'c1', lane: 'sum' };
+/** Counts items. Its argument is code that runs before each reply, and may change it. */
+const CHILD = `const fs = require('fs'), say = (reply) => fs.writeSync(1, JSON.stringify(reply) + '\\n');
+let total = 0;
+say({ type: 'hello', protocol: 2, version: 'new', features: ['snapshot'] });
+require('readline').createInterface({ input: process.stdin }).on('line', (line) => {
+  const { type, lane, height, snapshot, items = [0, 1] } = JSON.parse(line);
+  if (type === 'open') total = snapshot ? Number(fs.readFileSync(snapshot.path + '/total')) : 0;
+  let reply = type === 'open' ? { type: 'opened', lane, height: snapshot?.height ?? 0 }
+    : { type: 'ack', lane, results: items.map(() => ++total), state: String(total) };
+  eval(process.argv[1]);
+  if (reply) say(reply);
+});`;
+
+/** Every tenth block is empty, unless a child makes them. The others have two items. Snapshots are at 51 and 151. */
+async function makeStore(options: { exec?: boolean; first?: number } = {}): Promise<string> {
+  const dir = newHome();
+  const store = await openStore({ dir, ...CHAIN, keepItems: 2 });
+  const chain = new ChainMaker(CHAIN.cluster, CHAIN.lane);
+  const writes: Promise<unknown>[] = [];
+  let total = 0;
+  for (let height = 1; height <= HEAD; height++) {
+    const items =
+      height % 10 === 0 && !options.exec ? [] : ['a', 'b'].map((key) => ({ key: key + height, data: text('x') }));
+    const taken = items.map(({ key, data }) => ({ key, digest: itemDigest(data) }));
+    const block = chain.block(options.exec ? encodeExec(taken, text('own')) : items);
+    const { hash } = block;
+    writes.push(store.append(block));
+    const results = hashResults(JSON.stringify(items.map(() => ++total)));
+    if (items.length > 0) store.history.keep({ height, hash, digest: String(total), results, version: 'old' });
+    if (height % 100 !== 51) continue;
+    const draft = await snapshotFolder(dir, CHAIN).draft();
+    writeFileSync(join(draft.path, 'total'), String(total));
+    const about = { height, hash, by: 'seq-a', version: 'old' };
+    await draft.publish(about);
+  }
+  await Promise.all(writes);
+  store.history.note({ agreed: HEAD, disputed: false, revision: 0 });
+  if (options.first) await store.trim(options.first);
+  await store.close();
+  return dir;
+}
+
+async function replay(flags: string[], change = '', options: RunOptions = {}) {
+  const child = [process.execPath, '-e', CHILD, change];
+  const ran = await runSeq(newHome(), ['replay', '-o', 'json', ...flags, '--', ...child], options);
+  const document = JSON.parse(ran.stdout);
+  expect(schemaProblems(document)).toEqual([]);
+  return { code: ran.code, stderr: ran.stderr, ...document };
+}
+
+let store: string;
+beforeAll(async () => void (store = await makeStore()));
+
+describe('replay', () => {
+  const keys = ['a77', 'b77'];
+  const snapshot = '--from-snapshot';
+  test.each<[string, string[], string, number, object]>([
+    ['the same logic', [], '', 0, { version: 'new', heightTo: '200', compared: { digests: 180, results: 180 } }],
+    [
+      'another digest',
+      [],
+      'if (height >= 77) reply.state = "x"',
+      1,
+      {
+        firstDifferent: { height: '77', keys, recorded: { version: 'old' }, replayed: { version: 'new', digest: 'x' } },
+      },
+    ],
+    [
+      'another result, and no digests',
+      [],
+      'delete reply.state; if (height === 77) reply.results[1] = 0',
+      1,
+      { heightTo: '76', firstDifferent: { height: '77', differs: ['results'] }, compared: { digests: 0 } },
+    ],
+    ['a difference above --to', ['--to', '76'], 'if (height >= 77) reply.state = "x"', 0, { heightTo: '76' }],
+    ['a crash', [], 'if (height === 77) process.exit(3)', 1, { failedAt: { height: '77', doing: 'block', keys } }],
+    ['failed', [], 'if (height === 77) reply.type = "failed"', 1, { failedAt: { height: '77' } }],
+    ['a stray line', [], 'if (height === 77) say("oops")', 1, { failedAt: { height: '77' } }],
+    ['a state beyond the chain', [], 'reply.height = 999', 1, { failedAt: { height: '0', doing: 'start' } }],
+    ['a state of its own', [], 'if (!height) { reply.height = 9; total = 18 }', 0, { heightFrom: '10' }],
+    ['the newest snapshot', [snapshot], '', 0, { snapshotHeight: '151', heightFrom: '152' }],
+    ['--to at a snapshot', [snapshot, '--to', '151'], '', 0, { snapshotHeight: '51', heightTo: '151' }],
+    ['one declined', [snapshot], 'reply.declined = snapshot?.height > 99', 0, { snapshotHeight: '51' }],
+    ['all declined', [snapshot], 'reply.declined = snapshot?.version === "old"', 0, { heightFrom: '1' }],
+    ['a crash at a snapshot', [snapshot], 'process.exit(1)', 1, { failedAt: { height: '151', doing: 'snapshot' } }],
+  ])('replay: %s', async (_, flags, change, code, data) => {
+    expect(await replay(['--store', store, ...flags], change)).toMatchObject({ code, data });
+  });
+
+  test('replay: a child that says nothing to compare → 0, with a warning', async () => {
+    const ran = await replay(['--store', store], 'delete reply.state; delete reply.results');
+    expect(ran).toMatchObject({ code: 0, data: { compared: { blocks: 0 } }, warnings: [expect.any(String)] });
+  });
+
+  test('replay: a producing child → gets the data of every block', async () => {
+    const ran = await replay(['--store', await makeStore({ exec: true })], 'if (height === 80) throw Error(line)');
+    expect(ran).toMatchObject({ data: { compared: { blocks: 79 }, failedAt: { height: '80', keys: ['a80', 'b80'] } } });
+    expect(ran.stderr).toContain(`"data":"${btoa('own')}"`);
+  });
+
+  test('replay: a damaged snapshot, a child that writes into the next → the store is as it was', async () => {
+    const dir = newHome();
+    cpSync(store, dir, { recursive: true });
+    const folder = snapshotFolder(dir, CHAIN);
+    const [newest, older] = await folder.list();
+    writeFileSync(join(folder.pathOf(newest!), 'total'), '000');
+    const before = readFileSync(join(dir, 'lanes.mdb'));
+    const scratch = newHome();
+    const change = 'if (snapshot) fs.rmSync(snapshot.path + "/total")';
+    const ran = await replay(['--store', dir, snapshot], change, { env: { TMPDIR: scratch } });
+    expect(ran).toMatchObject({ code: 0, data: { snapshotHeight: '51' }, warnings: [expect.stringContaining('151')] });
+    expect(await folder.prove(older!)).toMatchObject({ height: 51 });
+    expect(await folder.list()).toEqual([newest, older]);
+    expect(readFileSync(join(dir, 'lanes.mdb')).equals(before)).toBe(true);
+    expect(readdirSync(scratch)).toEqual([]);
+  });
+
+  test('replay: a backup → its snapshot and its blocks are used', async () => {
+    const backup = join(newHome(), 'backup');
+    expect((await runSeq(newHome(), ['backup', 'create', backup, '--store', store])).code).toBe(0);
+    const ran = await replay(['--backup', backup, '--lane', 'sum', snapshot], 'if (height === 177) process.exit(1)');
+    expect(ran.data).toMatchObject({ snapshotHeight: '151', failedAt: { height: '177', keys: ['a177', 'b177'] } });
+  });
+
+  test('replay: a trimmed store → an error whose command gets through', async () => {
+    const { error } = await replay(['--store', await makeStore({ first: 100 })]);
+    expect(error.code).toBe('BLOCK_TRIMMED');
+    // The child's source has line breaks, so its command is shown as advice.
+    const flags = error.advice[0].split(' -- ')[0].split(' ').slice(2);
+    expect(await replay(flags)).toMatchObject({ code: 0, data: { heightFrom: '152' } });
+  });
+
+  test('replay: SIGINT → the child is ended', async () => {
+    const change = 'if (height) reply = null; if (height === 1) console.error(process.pid); setInterval(() => {}, 999)';
+    const during: RunOptions['during'] = (seq) => void seq.stderr!.once('data', () => seq.kill('SIGINT'));
+    const ran = await replay(['--store', store], change, { during });
+    expect(ran.error).toMatchObject({ code: 'INTERRUPTED', changed: 'nothing' });
+    expect(existsSync(`/proc/${/child: (\d+)/.exec(ran.stderr)![1]}`)).toBe(false);
+  });
+
+  test.each([
+    [['--to', '201'], 66, 'HEIGHT_NOT_FOUND'],
+    [['--lane', 'other'], 66, 'STORE_NOT_FOUND'],
+    [['--backup', 'too'], 64, 'USAGE'],
+  ])('replay: %j → exit %i, %s', async (flags, code, error) => {
+    expect(await replay(['--store', store, ...flags])).toMatchObject({ code, error: { code: error } });
+  });
+});
