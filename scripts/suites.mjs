@@ -53,6 +53,7 @@ export const LONG = {
   'test/released/surface.test.ts': COMMANDS,
   'test/cli/alerts.test.ts': COMMANDS,
   'test/cli/client-package.test.ts': COMMANDS,
+  'test/integration/client-network.test.ts': 'waits for slow lines in real time',
   'test/cli/every-command.test.ts': COMMANDS,
   'test/cli/launcher.test.ts': COMMANDS,
   'test/cli/package.test.ts': COMMANDS,

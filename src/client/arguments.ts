@@ -1,5 +1,6 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
+import { AsyncResource } from 'node:async_hooks';
 import { createSecureContext } from 'node:tls';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
@@ -70,7 +71,13 @@ export function onReceiptOf(options: unknown): ((receipt: ItemReceipt) => unknow
   const handler = fieldsOf(options, example)['onReceipt'] ?? undefined;
   if (handler === undefined) return undefined;
   if (typeof handler !== 'function') throw usage('onReceipt is not a function', example);
-  return (receipt) => handler.call(options, receipt) as unknown;
+  return inCallersContext(handler, options);
+}
+
+/** Calls share requests, so without this a handler would see the AsyncLocalStorage of whichever call came first. */
+function inCallersContext(handler: CallableFunction, options: unknown): (value: unknown) => unknown {
+  const context = new AsyncResource('SequencerClient');
+  return (value) => context.runInAsyncScope(handler as (value: unknown) => unknown, options, value);
 }
 
 /** What a call of `submit` asks for besides receipts. */
@@ -89,7 +96,7 @@ export function wishesOf(options: unknown): Wishes {
     throw usage('onRefused is not a function', '{ onRefused: ({ key, reason }) => … }');
   return {
     wantsResults: wait !== null,
-    onRefused: onRefused === null ? undefined : (refusal) => onRefused.call(options, refusal) as unknown,
+    onRefused: onRefused === null ? undefined : inCallersContext(onRefused, options),
   };
 }
 

@@ -2,11 +2,11 @@
 // and knows neither Redis nor the disk. Every failure is a SeqError with a stable code.
 import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/base/error-codes.js';
-import { askStatus } from '../core/nodes/sequencer-client.js';
+import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { Querier } from '../core/submit/query.js';
-import { Sequencers, STATUS_MS } from '../core/submit/sequencers.js';
+import { Sequencers } from '../core/submit/sequencers.js';
 import { Session } from '../core/submit/session.js';
 import {
   blockRangeOf,
@@ -40,6 +40,9 @@ import type {
   SubmitOptions,
   SubmitResult,
 } from './types.js';
+
+/** While no address answers, the line may be slow or its kept connections dead. `status` asks on for this long. */
+const SLOW_STATUS_MS = 5000;
 
 /**
  * Talks to the sequencers of one cluster and one lane. It remembers the leader and keeps its connections, so a program
@@ -172,18 +175,17 @@ export class SequencerClient {
     );
   }
 
-  /** What each address answers now, asked once. An address that gives no answer says why, and is no error. */
+  /** What each address answers now. An address that gives no answer says why, and is no error. */
   async status(options?: CallOptions): Promise<SequencerAnswer[]> {
-    const ask = async (url: string, signal: AbortSignal): Promise<SequencerAnswer> => {
-      const answer = await askStatus(url, this.#sequencers.access, STATUS_MS, signal);
-      if (answer.answered) return { url, answered: true, status: answer.status };
-      const { why, code } = answer;
-      const known = code !== undefined && isErrorCode(code) ? { code } : {};
-      return { url, answered: false, why: forPrograms(why), ...known };
-    };
-    return this.#closable(options, (signal) => {
+    const giveUpAt = performance.now() + Math.min(this.#giveUpMs, SLOW_STATUS_MS);
+    return this.#closable(options, async (signal) => {
       setMaxListeners(0, signal);
-      return Promise.all(this.#urls.map((url) => ask(url, signal)));
+      for (;;) {
+        const answers = await Promise.all(this.#urls.map((url) => this.#sequencers.probe(url, signal)));
+        const mayBeSlow = answers.every((one) => !one.answered) && answers.some((one) => one.timedOut);
+        if (!mayBeSlow || performance.now() >= giveUpAt)
+          return answers.map((answer, at) => sequencerAnswerOf(this.#urls[at]!, answer));
+      }
     });
   }
 
@@ -216,4 +218,11 @@ export class SequencerClient {
       this.#running.delete(call);
     }
   }
+}
+
+function sequencerAnswerOf(url: string, answer: StatusAnswer): SequencerAnswer {
+  if (answer.answered) return { url, answered: true, status: answer.status };
+  const { why, code } = answer;
+  const known = code !== undefined && isErrorCode(code) ? { code } : {};
+  return { url, answered: false, why: forPrograms(why), ...known };
 }

@@ -110,9 +110,11 @@ async function* readFeeds(
       } catch (error) {
         if (signal.aborted || !(error instanceof SeqError)) throw error;
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
+        // The token was removed here. The next question for a status shows whether the others still take it.
+        const isTokenGone = refusal?.code === 'TOKEN_NEEDED';
         // An error after this feed has delivered a block is transient: the sequencer's next feed may continue.
         if (error.code === 'PEER_LACKS_BLOCKS' || error instanceof BlockTrimmed) {
-          if (at.height === height) lacking.set(url, error);
+          if (at.height === height && !isTokenGone) lacking.set(url, error);
         } else if (!PASSING.has(error.code)) throw error;
         if (isAhead && patience.isOver) continue;
         // A lane without work makes no blocks. Waiting at its head is not a failure while it has a leader.

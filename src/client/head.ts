@@ -4,19 +4,25 @@ import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../core/ba
 import { httpCall } from '../core/base/http-call.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
 import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
+import { hostOf } from '../core/nodes/probes.js';
 import type { Fault } from '../core/submit/faults.js';
 import { onAbort } from '../core/submit/on-abort.js';
-import { whyNobody, type Sequencers } from '../core/submit/sequencers.js';
+import { whyNobody, type Sequencers, type Target } from '../core/submit/sequencers.js';
 import { Patience, noSequencer } from './retry.js';
 import type { ConfirmedHead } from './types.js';
 
 const HEAD_MS = 10_000;
+const MOST_TURNS = 8;
+const TURNS_AT_ONE_SEQUENCER = 2;
 const MAX_REPLY_BYTES = 64 * 1024;
 
 type Up = Extract<StatusAnswer, { answered: true }>;
 
 /** The head, or why it is not known. `nobody`: no sequencer has answered. */
 type Attempt = { head: ConfirmedHead } | { head?: undefined; why: string; nobody: boolean; hopeless?: Fault };
+
+/** `by`: the sequencer that has confirmed the head, or has said that it cannot. */
+type HeadAnswer = ({ head: ConfirmedHead } | { head?: undefined; why: string }) & { by?: string | undefined };
 
 interface SharedAttempt {
   result: Promise<Attempt>;
@@ -28,8 +34,8 @@ export class Heads {
   /** The attempt that has not begun yet. A call may join only that one: its head is confirmed after the call began. */
   #next: SharedAttempt | undefined;
   #running: Promise<unknown> = Promise.resolve();
-  /** The address that confirmed the last head. */
-  #leader: string | undefined;
+  /** The address that confirmed the last head. `isBalancer`: more than one sequencer has answered there. */
+  #last: { url: string; isBalancer: boolean } | undefined;
 
   constructor(
     private readonly sequencers: Sequencers,
@@ -77,14 +83,28 @@ export class Heads {
 
   async #attempt(signal: AbortSignal): Promise<Attempt> {
     const { sequencers } = this;
-    // The last leader is asked alone first, so that a silent address does not delay every call.
-    const known = this.#leader === undefined ? undefined : await sequencers.askOne(this.#leader, signal);
-    const answers = known?.answered && isLeading(known) ? [known] : await sequencers.ask(signal);
+    // The last address is asked alone first, so that a silent one does not delay every call.
+    const last = this.#last;
+    this.#last = undefined;
+    const known = last && (await sequencers.askOne(last.url, signal));
+    const isShort = known?.answered && (isLeading(known) || last?.isBalancer);
+    const answers = isShort ? [known] : await sequencers.ask(signal);
     const up = answers.filter((answer) => answer.answered);
-    const answer = (await askLeader(up, sequencers, signal)) ?? whyNobody(answers);
-    this.#leader = typeof answer === 'string' ? undefined : leaderOf(up)?.url;
-    if (typeof answer !== 'string') return { head: answer };
-    return { why: answer, nobody: up.length === 0, hopeless: sequencers.hopeless(answers) };
+    const first = leaderOf(up);
+    let said = first || isShort ? undefined : await askNamedLeader(up, sequencers, signal);
+    if (said?.head) return { head: said.head };
+    for (const { url, status } of first ? [first] : up.filter((one) => mayBeBalancer(one, answers))) {
+      const own = await askInTurns({ url, status }, sequencers, signal);
+      // The follower itself was not meant. If it leads by now, the next attempt finds it by its status.
+      if (!first && own.by === status.id) continue;
+      if (own.head) {
+        this.#last = { url, isBalancer: own.by !== status.id || (url === last?.url && last.isBalancer) };
+        return { head: own.head };
+      }
+      said ??= own;
+    }
+    const why = said?.why ?? whyNobody(answers);
+    return { why, nobody: up.length === 0, hopeless: sequencers.hopeless(answers) };
   }
 }
 
@@ -96,56 +116,78 @@ function leaderOf(up: readonly Up[]): Up | undefined {
   return up.filter(isLeading).sort((a, b) => b.status.epoch - a.status.epoch)[0];
 }
 
-/** Asks the leader: one that was given, or the one that a follower names. Null when nobody names one. */
-async function askLeader(
+/** Asks the leader that a follower names. Undefined when nobody names one. */
+async function askNamedLeader(
   up: readonly Up[],
   sequencers: Sequencers,
   signal: AbortSignal,
-): Promise<ConfirmedHead | string | null> {
-  const first = leaderOf(up);
-  if (first) return askHead(first.url, sequencers, signal);
+): Promise<HeadAnswer | undefined> {
   const seen = up.flatMap(({ url: from, status: { leader, id } }) =>
     leader !== null && leader.id !== id && leader.url !== '' ? [{ ...leader, from }] : [],
   );
   const [named] = seen.sort((a, b) => b.epoch - a.epoch);
-  if (named === undefined) return null;
+  if (named === undefined) return undefined;
   // A process that is being drained answers with LANE_MOVED, and later calls need that when it has ended.
   if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
   if (sequencers.access.token !== undefined && isLessPrivate(named.from, named.url))
-    return `${named.id} leads at ${named.url}, and the token is not sent without TLS`;
+    return { why: `${named.id} leads at ${named.url}, and the token is not sent without TLS` };
   // A head does not say of which chain it is.
   const there = await sequencers.askOne(named.url, signal);
-  return there.answered ? askHead(there.url, sequencers, signal) : whyNobody([there]);
+  return there.answered ? askInTurns(there, sequencers, signal) : { why: whyNobody([there]) };
 }
 
-/** The head, or why it is not known. */
+/** A follower has answered here, and its leader is at none of the caller's other addresses. */
+function mayBeBalancer({ url: own, status: { leader } }: Up, answers: readonly StatusAnswer[]): boolean {
+  return leader !== null && !answers.some(({ url }) => url !== own && hostOf(url) === hostOf(leader.url));
+}
+
+/** Asks again while others than the leader answer at this address, as behind a balancer that takes turns. */
+async function askInTurns({ url, status }: Target, sequencers: Sequencers, signal: AbortSignal): Promise<HeadAnswer> {
+  const leader = status.role === 'leader' ? status.id : status.leader?.id;
+  const met = new Set([status.id]);
+  for (let turn = 1; ; turn += 1) {
+    // A balancer of connections has tied each kept one to its sequencer.
+    const answer = await askHead(url, sequencers, signal, turn === 1 ? 'kept' : 'new');
+    if (answer.head || answer.by === undefined || answer.by === leader) return answer;
+    met.add(answer.by);
+    if (turn >= (met.size > 1 ? MOST_TURNS : TURNS_AT_ONE_SEQUENCER)) return answer;
+  }
+}
+
 async function askHead(
   url: string,
-  { access, forwarding }: Sequencers,
+  { access, forwarding, probes }: Sequencers,
   signal: AbortSignal,
-): Promise<ConfirmedHead | string> {
+  connection: 'kept' | 'new' = 'kept',
+): Promise<HeadAnswer> {
+  const limitMs = probes.limitOf(url, HEAD_MS);
   const answer = await httpCall({
     url,
     path: '/v1/head',
     ...access,
-    limitMs: HEAD_MS,
-    connectMs: HEAD_MS,
+    agents: connection === 'kept' ? access.agents : undefined,
+    limitMs,
+    connectMs: limitMs,
+    sliding: true,
     maxReplyBytes: MAX_REPLY_BYTES,
     signal,
   });
-  if (answer.outcome !== 'answered') return answer.why;
+  if (answer.outcome !== 'answered') return { why: answer.why };
+  const by = answer.headers['seq-id']?.toString();
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);
-  if (error) forwarding.noteMove(url, error);
-  if (error) return `${error.message} (${error.why})`;
+  if (error) {
+    forwarding.noteMove(url, error);
+    return { why: `${error.message} (${error.why})`, by: error.code === 'NOT_CONFIRMED' ? by : undefined };
+  }
   const { height, hash, epoch } = said ?? {};
   return answer.status === 200 &&
     Number.isSafeInteger(height) &&
     Number.isSafeInteger(epoch) &&
     typeof hash === 'string' &&
     /^[0-9a-f]{64}$/.test(hash)
-    ? { height: height as number, hash, epoch: epoch as number }
-    : describeForeignAnswer(answer);
+    ? { head: { height: height as number, hash, epoch: epoch as number }, by }
+    : { why: describeForeignAnswer(answer) };
 }
 
 function notConfirmed(giveUpMs: number, why: string): SeqError {

@@ -14,6 +14,7 @@ export interface OwnAnswer {
 interface Passing {
   method: string;
   path: string;
+  headers: IncomingMessage['headers'];
   body: Buffer;
 }
 
@@ -46,7 +47,12 @@ export async function startHttpProxy(target: string): Promise<HttpProxy> {
   };
 
   async function serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
-    const request = { method: incoming.method!, path: incoming.url!, body: await whole(incoming) };
+    const request = {
+      method: incoming.method!,
+      path: incoming.url!,
+      headers: incoming.headers,
+      body: await whole(incoming),
+    };
     const own = proxy.instead(request);
     if (own) {
       outgoing.writeHead(own.status, own.headers ?? {}).end(own.body ?? '');

@@ -1,7 +1,7 @@
 // Asks running sequencers over HTTP for their status, from which a client picks one. It reports the answers and decides
 // nothing else.
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
-import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
+import { httpCall, type Agents, type ClientTls, type HttpCall } from '../base/http-call.js';
 import type { SequencerStatus } from '../base/ports.js';
 
 export interface SequencerAccess {
@@ -27,11 +27,11 @@ export type RemoteStatus = SequencerStatus & {
 
 /**
  * `code`: a sequencer answered with this error. `stranger`: the status of a sequencer of another cluster or lane.
- * Nothing may be sent to it.
+ * Nothing may be sent to it. `timedOut`: it was silent until a limit had passed.
  */
 export type StatusAnswer =
   | { url: string; answered: true; status: RemoteStatus }
-  | { url: string; answered: false; why: string; code?: string; stranger?: RemoteStatus };
+  | { url: string; answered: false; why: string; code?: string; stranger?: RemoteStatus; timedOut?: true };
 
 const MAX_STATUS_BYTES = 256 * 1024;
 const ASK_KEY_MS = 10_000;
@@ -40,7 +40,7 @@ export const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 /** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(
   url: string,
-  access: SequencerAccess & { onHang?: () => void },
+  access: SequencerAccess & Pick<HttpCall, 'onHang' | 'onStep'>,
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
@@ -53,7 +53,7 @@ export async function askStatus(
     maxReplyBytes: MAX_STATUS_BYTES,
     signal,
   });
-  if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why };
+  if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why, timedOut: answer.timedOut };
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);
   if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url))
@@ -80,7 +80,7 @@ export async function askKey(
   signal: AbortSignal,
 ): Promise<boolean | undefined> {
   const path = `/v1/trace?key=${encodeURIComponent(key)}`;
-  const limits = { limitMs: ASK_KEY_MS, connectMs: ASK_KEY_MS, maxReplyBytes: MAX_STATUS_BYTES };
+  const limits = { limitMs: ASK_KEY_MS, connectMs: ASK_KEY_MS, sliding: true, maxReplyBytes: MAX_STATUS_BYTES };
   const answer = await httpCall({ url, path, ...access, ...limits, signal });
   const said = answer.outcome === 'answered' && answer.status === 200 ? parseObject(answer.body) : undefined;
   return said?.['key'] === key && said['damaged'] === false ? said['item'] !== null : undefined;
@@ -107,14 +107,14 @@ export interface Choice {
  * Asks all sequencers at once. A leader with lease left is chosen as soon as it answers, so a hung sequencer delays
  * nobody. Otherwise it waits until all have answered or run out of time. Then it chooses one that is about to lead, a
  * follower that sees a leader with an address, or one that could lead. The last kind keeps the items until somebody
- * leads. `refusal` says why nothing may be sent to a sequencer. '' when sending is allowed.
+ * leads.
  */
 export async function chooseSequencer(
   urls: readonly string[],
   access: SequencerAccess,
   limitMs: number,
   signal: AbortSignal,
-  refusal: (status: RemoteStatus) => string = () => '',
+  ask: typeof askStatus = askStatus,
 ): Promise<Choice> {
   const answers: StatusAnswer[] = [];
   const leading = (answer: StatusAnswer) =>
@@ -122,10 +122,7 @@ export async function chooseSequencer(
   await new Promise<void>((resolve) => {
     if (urls.length === 0) resolve();
     for (const url of urls) {
-      void askStatus(url, access, limitMs, signal).then((given) => {
-        const why = given.answered ? refusal(given.status) : '';
-        const answer: StatusAnswer =
-          given.answered && why !== '' ? { url, answered: false, why, stranger: given.status } : given;
+      void ask(url, access, limitMs, signal).then((answer) => {
         answers.push(answer);
         if (leading(answer) || answers.length === urls.length) resolve();
       });

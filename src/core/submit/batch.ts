@@ -1,5 +1,5 @@
 // Picks and encodes the items of the next request. A batch takes the items of the waiting calls in their order, up to a
-// size that grows while requests succeed, and shrinks when one is too large or the inbox is full.
+// size that grows while requests succeed, and shrinks when one is too large or too slow, or the inbox is full.
 import { isUtf8 } from 'node:buffer';
 import { asBuffer, itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
@@ -31,6 +31,14 @@ const FIRST: BatchSize = { items: 4000, bytes: 1024 * 1024 };
 const LARGEST: BatchSize = { items: 16_000, bytes: 4 * 1024 * 1024 };
 const LINE_FRAMING_BYTES = 24;
 const LEAST_BUSY_BYTES = 64 * 1024;
+/** Above this, a batch's size may be what makes it slow. */
+const LARGE_BYTES = 64 * 1024;
+/** A large batch that takes longer than this is followed by a smaller one, and only half of it lets batches grow. */
+const SLOW_MS = 30_000;
+/** A batch that fails sooner has not failed for its size. */
+const SLOW_FAILURE_MS = 2000;
+/** On a slower line, a batch that leaves behind a batch of this size tends to arrive first, and is refused. */
+const OVERTAKEN = { bytes: 256 * 1024, belowBytesPerMs: 200, cautionMs: 30_000 };
 
 /** About what the item takes in a request. Escapes or base64 may add 40 %. */
 export function sizeOf({ key, bytes }: Outgoing): number {
@@ -46,14 +54,42 @@ export class Batcher {
   #size = FIRST;
   /** What a batch never grows beyond. A proxy may take less than the sequencers do. */
   #most = LARGEST;
+  /** Until then, no batch leaves behind a large one in flight. Infinity: the line is not known to be fast. */
+  #cautiousUntil = Infinity;
 
   size({ maxBatchItems, maxBodyBytes }: Limits): BatchSize {
     return { items: Math.min(this.#size.items, maxBatchItems), bytes: Math.min(this.#size.bytes, maxBodyBytes / 1.5) };
   }
 
-  grow(): void {
+  answered(batch: BatchSize, tookMs: number): void {
+    if (batch.bytes > OVERTAKEN.bytes) {
+      if (batch.bytes / tookMs < OVERTAKEN.belowBytesPerMs) this.#cautiousUntil = Infinity;
+      else if (this.#cautiousUntil === Infinity) this.#cautiousUntil = 0;
+    }
+    if (tookMs > SLOW_MS) this.#shrinkBelow(batch);
+    if (tookMs > SLOW_MS / 2) return;
     const { items, bytes } = this.#size;
     this.#size = { items: Math.min(this.#most.items, items * 2), bytes: Math.min(this.#most.bytes, bytes * 2) };
+  }
+
+  /** A limit on the way may have cut it off: this caller's, a proxy's or a sequencer's. */
+  failed(batch: BatchSize, tookMs: number): void {
+    if (tookMs > SLOW_FAILURE_MS) this.#shrinkBelow(batch);
+  }
+
+  /** This batch was sent in vain, because the one before it had not been taken when it arrived. */
+  cameTooEarly({ bytes }: BatchSize): void {
+    if (bytes > OVERTAKEN.bytes)
+      this.#cautiousUntil = Math.max(this.#cautiousUntil, performance.now() + OVERTAKEN.cautionMs);
+  }
+
+  /** Whether another batch may leave while this one is in flight. */
+  mayFollow({ bytes }: BatchSize): boolean {
+    return bytes <= OVERTAKEN.bytes || performance.now() >= this.#cautiousUntil;
+  }
+
+  #shrinkBelow({ bytes }: BatchSize): void {
+    if (bytes > LARGE_BYTES) this.#size = { ...this.#size, bytes: Math.min(this.#size.bytes, Math.ceil(bytes / 2)) };
   }
 
   /** The inbox had no room for this batch. */

@@ -30,6 +30,17 @@ export function accessFault(code: string | undefined, by: readonly { url: string
   };
 }
 
+/** These sequencers know the token, and do not even give it their status. */
+export function otherLanesFault(by: readonly { url: string }[], lane: string | undefined): Fault {
+  return {
+    code: 'TOKEN_SCOPE',
+    exit: EXIT.denied,
+    message: `${by.map(({ url }) => url).join(', ')} refused the token`,
+    why: lane ? `the token is not for lane ${lane}` : 'the token is only for certain lanes, and none of them was named',
+    next: [advice('name a lane of the token with --lane, or use another token')],
+  };
+}
+
 export function laneRemovedFault(url: string): Fault {
   return {
     code: 'LANE_REMOVED',

@@ -4,15 +4,14 @@ import { backoffMs, jittered } from '../protocol/backoff.js';
 import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
-import { httpCall } from '../base/http-call.js';
 import { advice } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
-import { askStatus } from '../nodes/sequencer-client.js';
 import { systemClock } from '../nodes/system-clock.js';
 import type { Height } from '../protocol/types.js';
 import { accessFault, interruptedFault, type Fault } from './faults.js';
 import { onAbort } from './on-abort.js';
-import { STATUS_MS, whyNobody, type Sequencers, type Target } from './sequencers.js';
+import { whyNobody, type Sequencers, type Target } from './sequencers.js';
+import { POST_TIMING, WatchedPost } from './watched-post.js';
 
 export interface QueryRequest {
   json: string;
@@ -32,11 +31,7 @@ export interface Answered {
 type Attempt = Answered | { problem: string; lacks?: boolean };
 
 const BACKOFF = { firstMs: 20, mostMs: 1000 };
-const ATTEMPT_MS = 30_000;
-/** While an answer is awaited, this often the sequencer is asked whether it lives. */
-const WATCH_MS = 500;
 const MAX_REPLY_BYTES = 5 * 1024 * 1024;
-const HEADERS = { 'content-type': 'application/json' };
 /** These come with 4xx, and another sequencer may answer. */
 const PASSING = new Set(['LANE_NOT_FOUND', 'LANE_MOVED', 'WRONG_CLUSTER', 'REQUEST_TIMEOUT']);
 const EXITS = new Map<string, ExitCode>([
@@ -96,25 +91,19 @@ export class Querier {
   }
 
   async #attempt({ url, status }: Target, { json, after, signal }: QueryRequest): Promise<Attempt> {
-    const { access, forwarding } = this.sequencers;
-    const stop = new AbortController();
-    const unwatch = onAbort(signal, () => stop.abort());
-    const watch = async (): Promise<void> => {
-      // On a connection of its own: the kept ones may all wait for this sequencer.
-      const alone = { ...access, agents: undefined };
-      const { answered } = await this.#share(url, () => askStatus(url, alone, STATUS_MS));
-      if (answered) timer?.refresh();
-      else if (timer) stop.abort(`${status.id} does not answer any more`);
-    };
-    let timer: NodeJS.Timeout | undefined = setTimeout(() => void watch(), WATCH_MS);
+    const { forwarding } = this.sequencers;
     const query = new URLSearchParams({ chain: `${status.cluster}/${status.lane}`, ...(after && { after }) });
-    if (signal.aborted) stop.abort();
-    const answer = await httpCall({
-      ...{ url, path: `/v1/query?${query.toString()}`, method: 'POST', body: Buffer.from(json), headers: HEADERS },
-      ...{ ...access, limitMs: ATTEMPT_MS, connectMs: STATUS_MS, maxReplyBytes: MAX_REPLY_BYTES, signal: stop.signal },
+    throwIfAborted(signal);
+    const post = new WatchedPost(this.sequencers, {
+      url,
+      path: `/v1/query?${query.toString()}`,
+      body: Buffer.from(json),
+      contentType: 'application/json',
+      maxReplyBytes: MAX_REPLY_BYTES,
+      timing: POST_TIMING,
     });
-    clearTimeout(timer);
-    timer = undefined;
+    const unwatch = onAbort(signal, () => post.cancel());
+    const answer = await post.answer({ misses: 1, patienceMs: Math.min(this.giveUpMs, POST_TIMING.attemptMs) });
     unwatch();
     if (answer.outcome !== 'answered') return { problem: answer.why };
     const body = answer.body.toString('utf8');

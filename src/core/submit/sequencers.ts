@@ -8,14 +8,15 @@ import { SeqError } from '../base/errors.js';
 import { continues, familyOf, generationOf } from '../format/generation.js';
 import { Agents, type ClientTls } from '../base/http-call.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
+import { hostOf, Probes, type Probed } from '../nodes/probes.js';
 import {
-  askStatus,
   chooseSequencer,
   type RemoteStatus,
   type SequencerAccess,
   type StatusAnswer,
 } from '../nodes/sequencer-client.js';
-import { accessFault, laneRemovedFault, wrongClusterFault, type Fault } from './faults.js';
+import { accessFault, laneRemovedFault, otherLanesFault, wrongClusterFault, type Fault } from './faults.js';
+import { Uplink } from './uplink.js';
 
 export interface Credentials {
   token?: string;
@@ -44,15 +45,22 @@ export interface Target {
   status: RemoteStatus;
 }
 
-/** The time limit of one request for a status. */
+/** The least time limit on each step of a request for a status. */
 export const STATUS_MS = 1000;
 /** Connections to one sequencer. A request beyond them waits for its turn. */
 const MAX_SOCKETS = 64;
 
 export class Sequencers {
   readonly forwarding = new ForwardingAddresses();
+  readonly probes = new Probes();
+  readonly uplink = new Uplink();
   #credentials: Credentials;
   #agents: Agents;
+  /** For the probes beside a request: the other connections may all wait for that sequencer. */
+  #watchAgents: Agents;
+  readonly #checks = new Map<string, Promise<Probed>>();
+  /** The addresses of the last search. Asking for them again may need the nodes. */
+  #lastUrls: readonly string[] = [];
   #wanted: { cluster?: string; lane?: string };
   #pinned = false;
   /** The record of lossless recoveries that led to the wanted generation. */
@@ -65,6 +73,7 @@ export class Sequencers {
     const { token, tls } = options;
     this.#credentials = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
     this.#agents = new Agents(tls, MAX_SOCKETS);
+    this.#watchAgents = new Agents(tls);
     this.#wanted = options.wanted ?? {};
   }
 
@@ -85,15 +94,15 @@ export class Sequencers {
   /** Ends all connections. A later request opens a new one. */
   close(): void {
     this.#agents.close();
+    this.#watchAgents.close();
   }
 
   /** Asks all addresses at once, and waits for all. */
   async ask(signal: AbortSignal): Promise<StatusAnswer[]> {
     const given = await this.options.urls();
     setMaxListeners(0, signal);
-    const raw = await Promise.all(
-      this.forwarding.besides(given).map((url) => askStatus(url, this.access, this.statusMs, signal)),
-    );
+    this.#lastUrls = this.forwarding.besides(given);
+    const raw = await Promise.all(this.#lastUrls.map((url) => this.probe(url, signal)));
     const answers = raw.map((answer) => this.#admit(answer));
     if (!signal.aborted) this.forwarding.skipSilent(answers);
     // Where all given addresses lead to other clusters, a silent forwarding address is no reason to wait.
@@ -103,16 +112,41 @@ export class Sequencers {
 
   /** A sequencer of another cluster or lane counts as one that gave no answer. */
   async askOne(url: string, signal: AbortSignal): Promise<StatusAnswer> {
-    return this.#admit(await askStatus(url, this.access, this.statusMs, signal));
+    return this.#admit(await this.probe(url, signal));
+  }
+
+  /** What the address answers, of whichever cluster it is. */
+  probe(url: string, signal: AbortSignal): Promise<StatusAnswer> {
+    return this.probes.ask(url, this.access, this.statusMs, signal);
+  }
+
+  /** Whether a sequencer lives, while requests wait for it. They share one probe. */
+  check(url: string): Promise<Probed> {
+    const running = this.#checks.get(url);
+    if (running) return running;
+    const access = { ...this.access, agents: this.#watchAgents };
+    const probe = this.probes.ask(url, access, this.statusMs).finally(() => this.#checks.delete(url));
+    this.#checks.set(url, probe);
+    return probe;
+  }
+
+  /** True as soon as a sequencer at another address has answered in time. */
+  anotherAnswers(url: string): Promise<boolean> {
+    const others = this.#lastUrls.filter((other) => hostOf(other) !== hostOf(url));
+    return new Promise((resolve) => {
+      const asked = others.map(async (other) => (await this.check(other)).answered && resolve(true));
+      void Promise.all(asked).then(() => resolve(false));
+    });
   }
 
   /** The best sequencer to send to. A leader is chosen as soon as it answers. */
   async search(signal: AbortSignal): Promise<{ target?: Target; answers: StatusAnswer[] }> {
     this.readCredentialsAgain();
     const urls = this.forwarding.besides(await this.options.urls());
+    this.#lastUrls = urls;
     setMaxListeners(0, signal);
-    const { target, answers } = await chooseSequencer(urls, this.access, this.statusMs, signal, (status) =>
-      this.#whyStranger(status),
+    const { target, answers } = await chooseSequencer(urls, this.access, this.statusMs, signal, async (...question) =>
+      this.#unlessStranger(await this.probes.ask(...question)),
     );
     if (!signal.aborted) this.forwarding.skipSilent(answers);
     // Another call may have pinned another cluster meanwhile.
@@ -130,8 +164,9 @@ export class Sequencers {
     if (read === undefined || isDeepStrictEqual(read, this.#credentials)) return false;
     this.#credentials = read;
     // Kept connections have the old certificates.
-    this.#agents.close();
+    this.close();
     this.#agents = new Agents(read.tls, MAX_SOCKETS);
+    this.#watchAgents = new Agents(read.tls);
     return true;
   }
 
@@ -153,7 +188,8 @@ export class Sequencers {
     if ((noOthersCome && silent.every(isStranger)) || silent.some(({ stranger }) => this.#succeedsOurs(stranger)))
       return wrongClusterFault(whyNobody(answers), this.statusSteps);
     const { code } = silent[0]!;
-    return silent.every((answer) => answer.code === code) ? accessFault(code, silent) : undefined;
+    if (!silent.every((answer) => answer.code === code)) return undefined;
+    return code === 'TOKEN_SCOPE' ? otherLanesFault(silent, this.#wanted.lane) : accessFault(code, silent);
   }
 
   /** A recovery has ended the generation that this caller has used. */
@@ -164,15 +200,20 @@ export class Sequencers {
   }
 
   /** The first sequencer that is admitted pins cluster and lane for good. */
-  #admit(answer: StatusAnswer): StatusAnswer {
+  #admit(given: StatusAnswer): StatusAnswer {
+    const answer = this.#unlessStranger(given);
     if (!answer.answered) return answer;
-    const { url, status } = answer;
-    const why = this.#whyStranger(status);
-    if (why !== '') return { url, answered: false, why, stranger: status };
+    const { status } = answer;
     this.#wanted = { cluster: status.cluster, lane: status.lane };
     this.#pinned = true;
     this.#lossless = status.lossless;
     return answer;
+  }
+
+  #unlessStranger(answer: StatusAnswer): StatusAnswer {
+    if (!answer.answered) return answer;
+    const why = this.#whyStranger(answer.status);
+    return why === '' ? answer : { url: answer.url, answered: false, why, stranger: answer.status };
   }
 
   /** '' for a sequencer of the wanted cluster and lane. */

@@ -14,12 +14,13 @@ import { systemClock } from '../nodes/system-clock.js';
 import { Batcher, type Batch, type BatchSize, type Part } from './batch.js';
 import { Call, type Caller, type CallOptions, type Outgoing, type Sequenced } from './call.js';
 import { givingUpFault, interruptedFault, isAccessCode, laneNotFoundFault, type Fault } from './faults.js';
-import { Flight, type FlightTiming } from './flight.js';
+import { Flight } from './flight.js';
 import { unwatchAbort, watchAbort } from './on-abort.js';
-import { STATUS_MS, whyNobody, type Sequencers, type Target } from './sequencers.js';
+import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { faultOf, isReceipt, verdictsOf, type Miss, type Verdict } from './verdicts.js';
+import { POST_TIMING, type PostTiming } from './watched-post.js';
 
-export interface SessionTiming extends FlightTiming {
+export interface SessionTiming extends PostTiming {
   /** The first retry comes at once. Then the pause doubles, up to this. */
   retryMs: number;
 }
@@ -34,6 +35,8 @@ export interface SessionOptions {
 interface Link extends Target {
   /** Whether it answered as the leader last time. Otherwise it forwards. */
   leads: boolean;
+  /** Who answered last. Behind a balancer, that changes. */
+  id: string;
   /** It takes a batch while earlier ones are in flight. */
   overlaps: boolean;
   /** The query that makes a sequencer of another chain refuse the batch. '' for a sequencer that does not check it. */
@@ -42,7 +45,8 @@ interface Link extends Target {
   answeredAt: number;
 }
 
-const TIMING: SessionTiming = { statusMs: STATUS_MS, connectMs: 1000, attemptMs: 30_000, watchMs: 500, retryMs: 100 };
+const TIMING: SessionTiming = { ...POST_TIMING, retryMs: 100 };
+const MOST_MISSED_PROBES = 2;
 const FIRST_PAUSE_MS = 5;
 /** How long a status is relied on where the sequencer forwards, or does not check the chain of a batch. */
 const STATUS_AGE_MS = 1000;
@@ -150,11 +154,18 @@ export class Session {
     }
     const flight = this.#flights[0]!;
     const { batch } = flight;
-    const answer = await flight.answer(this.#link?.leads ?? false);
+    const answer = await flight.answer({
+      misses: MOST_MISSED_PROBES,
+      patienceMs: Math.min(this.options.giveUpMs, this.#timing.attemptMs),
+      // A follower is not left for not leading, because it forwards again by itself.
+      leader: this.#link?.leads ? this.#link.id : undefined,
+    });
+    const tookMs = performance.now() - flight.sentAt;
     this.#flights.shift();
     const wasDeserted = flight.isDeserted;
     const miss = this.#settle(flight, answer);
     if (miss === undefined) {
+      this.#batcher.answered(batch, tookMs);
       this.#answered(answer);
       if (this.#flights.length > 0) this.#overlapLater();
       else this.#clearOverlapTimer();
@@ -163,6 +174,7 @@ export class Session {
     this.#rewind();
     if (miss.innocent) return;
     if (flight.options.isConditional && !miss.unknown) {
+      this.#batcher.cameTooEarly(batch);
       // Sent again without the condition, the items meet the real cause, if there is one.
       if (this.#link && (miss.code === undefined || miss.code === 'NO_ROUTE')) this.#link.overlaps = false;
       return;
@@ -172,6 +184,7 @@ export class Session {
     if (miss.code === 'BATCH_TOO_LARGE' && batch.items > 1) return this.#batcher.cap('items', batch);
     this.#link = undefined;
     if (wasDeserted) return;
+    this.#batcher.failed(batch, tookMs);
     if (miss.error) this.sequencers.forwarding.noteMove(flight.options.url, miss.error);
     for (const { call } of batch.parts) call.retries += 1;
     await this.#setback(miss.problem, { leastMs: this.#adapt(miss, batch, answer) });
@@ -205,13 +218,14 @@ export class Session {
   }
 
   #use(target: Target): Link {
-    const { role, cluster, lane, features } = target.status;
+    const { id, role, cluster, lane, features } = target.status;
     const has = (feature: string) => Array.isArray(features) && features.includes(feature);
     const now = performance.now();
     this.#found = target;
     return (this.#link = {
       ...target,
       leads: role === 'leader',
+      id,
       overlaps: has('chain') && has('after'),
       query: has('chain') ? `?chain=${encodeURIComponent(`${cluster}/${lane}`)}` : '',
       searchedAt: now,
@@ -228,9 +242,10 @@ export class Session {
     const wait = batch.parts.some(({ call }) => call.caller.wantsResults) ? `${link.query ? '&' : '?'}wait=result` : '';
     const query = link.overlaps ? `${link.query}${wait}&batch=${id}` : `${link.query}${wait}`;
     const path = before === undefined ? `/v1/submit${query}` : `/v1/submit/after${query}&after=${before}`;
-    const { access } = this.sequencers;
     const isConditional = before !== undefined;
-    this.#flights.push(new Flight(batch, { url: link.url, path, id, isConditional, access, timing: this.#timing }));
+    this.#flights.push(
+      new Flight(this.sequencers, batch, { url: link.url, path, id, isConditional, timing: this.#timing }),
+    );
     const { call, to } = batch.parts.at(-1)!;
     if (to < call.items.length || batch.parts.length < this.#calls.size) this.#overlapLater();
     return true;
@@ -242,7 +257,8 @@ export class Session {
     if (this.#overlapTimer || !link?.overlaps || !link.leads || flights.length === 0) return;
     const flying = flights.reduce((sum, { batch }) => sum + batch.bytes, 0);
     if (flights.length >= MOST_FLIGHTS || flying >= MOST_FLYING_BYTES) return;
-    const { sentAt } = flights.at(-1)!;
+    const { sentAt, batch } = flights.at(-1)!;
+    if (!this.#batcher.mayFollow(batch)) return;
     const dueAt = sentAt + Math.max(OVERLAP_MS, (sentAt - flights[0]!.sentAt) / 4);
     this.#overlapTimer = setTimeout(
       () => {
@@ -322,11 +338,11 @@ export class Session {
   /** Every item of a batch is settled. */
   #answered(answer: HttpAnswer): void {
     this.#failures = 0;
-    this.#batcher.grow();
     const link = this.#link;
     if (link === undefined || answer.outcome !== 'answered') return;
     link.answeredAt = performance.now();
     link.leads = answer.headers['seq-leader'] === undefined;
+    link.id = String(answer.headers['seq-id'] ?? link.id);
     if (link.leads || link.answeredAt - link.searchedAt < STATUS_AGE_MS) return;
     // It forwards. The search for the leader runs beside the batches, because a silent address would delay them.
     link.searchedAt = link.answeredAt;

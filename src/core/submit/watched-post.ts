@@ -1,0 +1,151 @@
+// One POST to a sequencer, and the watch beside it. The request may take as long as the line needs. It ends early when
+// the sequencer is silent, when it no longer leads, or when a firewall has forgotten the request's connection.
+// Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
+// answers in time rules that out.
+import { httpCall, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
+import type { Probed } from '../nodes/probes.js';
+import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import { STATUS_MS, type Sequencers } from './sequencers.js';
+
+export interface PostTiming {
+  /** The least limit on each step of a probe. */
+  statusMs: number;
+  /** The least limit on each step of a new connection. */
+  connectMs: number;
+  /** How long nothing may move in one attempt, besides the time that its upload may need. */
+  attemptMs: number;
+  /** How often the sequencer's status is read while an answer is awaited. */
+  watchMs: number;
+}
+
+export interface Post {
+  url: string;
+  path: string;
+  body: Buffer;
+  contentType: string;
+  maxReplyBytes: number;
+  timing: PostTiming;
+}
+
+export interface Watch {
+  /** After this many probes in a row without an answer, the sequencer is left. */
+  misses: number;
+  /** The longest silence that an upload can excuse. */
+  patienceMs: number;
+  /** The id of the sequencer, if it is to be left when it no longer leads. */
+  leader?: string | undefined;
+}
+
+export const POST_TIMING: PostTiming = { statusMs: STATUS_MS, connectMs: 1000, attemptMs: 30_000, watchMs: 500 };
+const MOST_STRETCH = 16;
+const EXPECTATION_FAILED = 417;
+
+export class WatchedPost {
+  readonly sentAt = performance.now();
+  readonly #stop = new AbortController();
+  readonly #answer: Promise<HttpAnswer>;
+  #movedAt = this.sentAt;
+  /** When the request left on a kept connection that has not confirmed it yet. */
+  #unconfirmedAt = Infinity;
+
+  constructor(
+    private readonly sequencers: Sequencers,
+    private readonly post: Post,
+  ) {
+    this.#answer = this.#send();
+  }
+
+  cancel(why?: string): void {
+    this.#stop.abort(why);
+  }
+
+  async answer(watch: Watch): Promise<HttpAnswer> {
+    const { sequencers } = this;
+    const { url, timing } = this.post;
+    let isOver = false;
+    let missed = 0;
+    const aliveAt = (): number => Math.max(this.#movedAt, sequencers.probes.answeredAt(url));
+    const isExcused = (): boolean =>
+      performance.now() - aliveAt() < Math.min(watch.patienceMs, transferMs(sequencers.uplink.bytes));
+    const look = async (): Promise<void> => {
+      const beganAt = performance.now();
+      const isLast = missed + 1 >= watch.misses;
+      const others = isLast && isExcused() ? sequencers.anotherAnswers(url) : undefined;
+      const said = await sequencers.check(url);
+      const isSlow = !said.answered && said.timedOut === true;
+      const mayBeQueued = isSlow && isExcused() && !(await others);
+      if (isOver) return;
+      missed = said.answered || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
+      if (said.answered) this.#judge(said, watch.leader);
+      else if (missed >= watch.misses && !mayBeQueued) this.#leave(`${url} does not answer any more: ${said.why}`);
+      timer.refresh();
+    };
+    const timer = setTimeout(() => void look(), timing.watchMs);
+    const answer = await this.#answer;
+    isOver = true;
+    clearTimeout(timer);
+    return answer;
+  }
+
+  async #send(): Promise<HttpAnswer> {
+    const { uplink, probes, access } = this.sequencers;
+    const { url, path, body, contentType, maxReplyBytes, timing } = this.post;
+    const { confirmations, stretch } = uplink;
+    const headers: Record<string, string> = { 'content-type': contentType };
+    // The body does not wait for the confirmation.
+    if (confirmations !== 'refused') headers['expect'] = '100-continue';
+    const onStep = (step: CallStep): void => {
+      this.#movedAt = performance.now();
+      if (step === 'reused' && confirmations === 'expected') this.#unconfirmedAt = this.#movedAt;
+      if (step === 'continued' || step === 'received') this.#unconfirmedAt = Infinity;
+      if (step === 'continued' && uplink.confirmations === 'doubtful') uplink.confirmations = 'expected';
+    };
+    uplink.bytes += body.length;
+    const answer = await httpCall({
+      ...access,
+      url,
+      path,
+      method: 'POST',
+      body,
+      headers,
+      limitMs: stretch * (timing.attemptMs + transferMs(uplink.bytes)),
+      connectMs: stretch * probes.limitOf(url, timing.connectMs),
+      sliding: true,
+      onStep,
+      maxReplyBytes,
+      signal: this.#stop.signal,
+    });
+    uplink.bytes -= body.length;
+    if (answer.outcome !== 'answered') {
+      if (answer.timedOut) uplink.stretch = Math.min(MOST_STRETCH, 2 * stretch);
+      return answer;
+    }
+    const tookMs = performance.now() - this.sentAt;
+    probes.noteRoundTrip(url, tookMs);
+    if (tookMs < timing.attemptMs) uplink.stretch = 1;
+    if (answer.status !== EXPECTATION_FAILED || confirmations === 'refused') return answer;
+    uplink.confirmations = 'refused';
+    return this.#send();
+  }
+
+  #judge({ status, askedAt }: Probed & { answered: true }, leader: string | undefined): void {
+    const { url, timing } = this.post;
+    if (leader !== undefined && askedAt > this.sentAt && hasLostLead(leader, status))
+      return this.cancel(`${leader} no longer leads`);
+    // A probe that left later has been answered, so a slow line does not explain that no confirmation has come.
+    const limitMs = this.sequencers.probes.limitOf(url, timing.statusMs);
+    if (askedAt < this.#unconfirmedAt || performance.now() - this.#unconfirmedAt < limitMs) return;
+    this.sequencers.uplink.confirmations = 'doubtful';
+    this.#leave(`${url} answers, but no longer on the kept connection`);
+  }
+
+  #leave(why: string): void {
+    this.sequencers.access.agents?.dropIdle();
+    this.cancel(why);
+  }
+}
+
+/** Behind a balancer, the status may be that of another sequencer. */
+function hasLostLead(leader: string, status: RemoteStatus): boolean {
+  return status.id === leader ? status.role !== 'leader' : status.role === 'leader' || status.leader?.id !== leader;
+}

@@ -1,0 +1,172 @@
+// The client on slow lines, behind firewalls and behind balancers (docs/CLIENT.md, "Slow and broken networks").
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { afterEach, expect, test } from 'vitest';
+import { httpCall } from '../../src/core/base/http-call.js';
+import { Probes } from '../../src/core/nodes/probes.js';
+import { Batcher } from '../../src/core/submit/batch.js';
+import { Sequencers } from '../../src/core/submit/sequencers.js';
+import { Session } from '../../src/core/submit/session.js';
+import { SequencerClient, type ClientOptions } from '../../src/index.js';
+import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { startHttpProxy } from '../support/http-proxy.js';
+import { startHttpServer } from '../support/http-server.js';
+import { SlowLine, type LineShape } from '../support/slow-line.js';
+
+const closers: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of closers.splice(0).reverse()) await close();
+});
+
+async function serve(api: FakeSequencer): Promise<string> {
+  const listen = { host: '127.0.0.1', port: 0 };
+  const server = await startHttpServer({ api, listen, maxBlockBytes: 1 << 20, bounds: { closeMs: 50 } });
+  closers.push(() => server.close());
+  return server.url;
+}
+function lineOf(shape?: LineShape): SlowLine {
+  const line = new SlowLine(shape);
+  closers.push(() => line.close());
+  return line;
+}
+function clientOf(urls: string[], options: Partial<ClientOptions> = {}): SequencerClient {
+  const client = new SequencerClient({ urls, ...options });
+  closers.push(() => client.close());
+  return client;
+}
+function followerOf(id: string, url = ''): FakeSequencer {
+  const api = new FakeSequencer(id);
+  api.state = { role: 'follower', leaseMs: 0, epoch: 0, leader: { id: 'seq-a', epoch: 7, url } };
+  api.head = async () => ({ confirmed: false, why: 'it follows' });
+  return api;
+}
+const items = (count: number, bytes = 1) =>
+  Array.from({ length: count }, (_, at) => ({ key: `k${at}`, data: 'x'.repeat(bytes) }));
+
+test('network: the probes wait behind the upload for longer than a dead leader gets → it is sent once', async () => {
+  const api = new FakeSequencer();
+  const line = lineOf({ bytesPerSecond: 50_000, queueMs: 10_000 });
+  const urls = [await line.to(await serve(api)), await line.to(await serve(followerOf('seq-b')))];
+  expect(await clientOf(urls).submit(items(25, 10_000))).toHaveLength(25);
+  expect(line.bytesUp).toBeLessThan(2 * 250_000);
+});
+
+test('network: a round trip above the first limit → submit, head and follow get through', async () => {
+  const url = await lineOf({ roundTripMs: 1100 }).to(await serve(new FakeSequencer()));
+  const submitted = clientOf([url]).submit(items(1));
+  const blocks = clientOf([url]).follow({ to: 1 });
+  const [receipts, head, block] = await Promise.all([submitted, clientOf([url]).head(), blocks.next()]);
+  expect([receipts.length, head.epoch, block.value?.height]).toEqual([1, 7, 1]);
+});
+
+test('probes: an answer comes late → the limit grows; none comes → it stays; a quick one → it is back', async () => {
+  const server = await serve(new FakeSequencer());
+  const slow = await lineOf({ roundTripMs: 100 }).to(server);
+  const dead = await lineOf({ roundTripMs: 3_600_000 }).to(server);
+  const probes = new Probes();
+  await until(async () => (await probes.ask(slow, {}, 50)).answered, 'a late answer');
+  for (let round = 0; round < 5; round++) expect(await probes.ask(dead, {}, 50)).toMatchObject({ timedOut: true });
+  expect([probes.limitOf(slow, 50) > 200, probes.limitOf(dead, 50)]).toEqual([true, 50]);
+  probes.noteRoundTrip(slow, 1);
+  expect(probes.limitOf(slow, 50)).toBe(50);
+});
+
+test('network: a leader falls silent under a large batch → it is left for one that answers', async () => {
+  const [old, next] = [new FakeSequencer(), followerOf('seq-b')];
+  const line = lineOf();
+  const client = clientOf([await line.to(await serve(old)), await serve(next)], { giveUpMs: Infinity });
+  old.intercept = () => {
+    line.cut();
+    next.become({});
+    return new Promise(() => {});
+  };
+  const [receipt] = await client.submit(items(1, 900_000));
+  expect([receipt?.height, next.items.length]).toEqual([1, 1]);
+});
+
+test.each([1, 8])(
+  'network: a firewall forgets %i kept connections → no limit of an attempt is awaited',
+  async (kept) => {
+    const line = lineOf();
+    const url = await line.to(await serve(new FakeSequencer()));
+    const sequencers = new Sequencers({ urls: async () => [url] }, 200);
+    closers.push(() => sequencers.close());
+    const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 3_600_000, watchMs: 50 } });
+    const submit = (key: string) => session.submit([{ number: 1, key, data: 'x', bytes: 1 }], {});
+    await submit('before');
+    await Promise.all(Array.from({ length: kept }, () => sequencers.ask(new AbortController().signal)));
+    line.forget();
+    expect((await submit('after')).retries).toBeGreaterThan(0);
+  },
+);
+
+test('network: a proxy refuses Expect with 417 → the items go without it', async () => {
+  const proxy = await startHttpProxy(await serve(new FakeSequencer()));
+  closers.push(() => proxy.close());
+  proxy.instead = ({ headers }) => (headers.expect === undefined ? undefined : { status: 417 });
+  expect(await clientOf([proxy.url], { giveUpMs: 0 }).submit(items(2))).toHaveLength(2);
+});
+
+test.each(['ab', 'ba', 'bca', 'bbba', 'abbb'])('balancer: turns %s, the leader is a → head answers', async (turns) => {
+  const apis = { a: new FakeSequencer(), b: followerOf('seq-b'), c: followerOf('seq-c') };
+  const urls = await Promise.all([...turns].map((name) => serve(apis[name as keyof typeof apis])));
+  const byConnection = await lineOf().to(...urls);
+  const byRequest = await startHttpProxy(await lineOf().to(...urls));
+  closers.push(() => byRequest.close());
+  for (const client of [clientOf([byConnection]), clientOf([byRequest.url])])
+    for (let call = 0; call < 3; call++) expect((await client.head()).epoch).toBe(7);
+});
+
+test('balancer: a follower answers the probes while the leader has the batch → it is not sent again', async () => {
+  const [leader, follower] = [new FakeSequencer(), followerOf('seq-b')];
+  const url = await lineOf().to(await serve(leader), await serve(follower));
+  const status = follower.status.bind(follower);
+  let asked = 0;
+  follower.status = () => ((asked += 1), status());
+  leader.intercept = (sent) => until(() => asked >= 6, 'some probes').then(() => leader.commit(sent));
+  await clientOf([url]).submit(items(1));
+  expect(leader.calls).toHaveLength(1);
+});
+
+test('http: a sliding limit → a silent host is still given up, and that is marked', async () => {
+  const url = await lineOf({ roundTripMs: 3_600_000 }).to(await serve(new FakeSequencer()));
+  const limits = { limitMs: 50, connectMs: 60_000, maxReplyBytes: 1000, sliding: true };
+  expect(await httpCall({ url, path: '/livez', ...limits })).toMatchObject({ timedOut: true });
+});
+
+const MIB = 1024 * 1024;
+// prettier-ignore
+test.each([
+  ['answered', MIB,  100,    2 * MIB, true],
+  ['answered', MIB,  8000,   2 * MIB, false],
+  ['answered', MIB,  20_000, MIB,     false],
+  ['answered', MIB,  35_000, MIB / 2, false],
+  ['answered', 1000, 35_000, MIB,     false],
+  ['failed',   MIB,  100,    MIB,     false],
+  ['failed',   MIB,  3000,   MIB / 2, false],
+  ['failed',   1000, 3000,   MIB,     false],
+] as const)('batch: %s, %i bytes in %i ms → the next has %i, and may follow a large one: %s', (end, bytes, ms, next, follows) => {
+  const batcher = new Batcher();
+  const limits = { maxBatchItems: 1e6, maxBodyBytes: 64 * MIB, maxBlockBytes: MIB, maxItemBytes: MIB, maxKeyBytes: 256 };
+  batcher[end]({ items: 1, bytes }, ms);
+  expect([batcher.size(limits).bytes, batcher.mayFollow({ items: 1, bytes: MIB })]).toEqual([next, follows]);
+});
+
+test('context: calls that share a request → each handler runs in the AsyncLocalStorage of its call', async () => {
+  const api = new FakeSequencer();
+  api.intercept = (sent) =>
+    sent.flatMap((one) =>
+      one.key?.startsWith('bad') ? { outcome: 'refused', reason: 'by-producer', why: 'no' } : api.commit([one]),
+    );
+  const client = clientOf([await serve(api)]);
+  const tenant = new AsyncLocalStorage<string>();
+  const seen: string[] = [];
+  const note = ({ key }: { key: string }) => seen.push(`${key} in ${tenant.getStore()}`);
+  const calls = ['a', 'b'].flatMap((name) =>
+    tenant.run(name, () => [
+      client.submitEach([{ key: name, data: 'x' }], { onReceipt: note }),
+      client.submit({ key: `bad-${name}`, data: 'x' }, { onRefused: note }),
+    ]),
+  );
+  await Promise.all(calls);
+  expect(seen.sort()).toEqual(['a in a', 'b in b', 'bad-a in a', 'bad-b in b']);
+});
