@@ -35,6 +35,8 @@ const FREE_TAIL_BYTES = 1024 * 1024;
 const ATTEMPTS = 5;
 /** Room for the table of readers and the first pages. */
 const FIRST_BYTES = 64 * 1024;
+/** Room for the first page of the table of readers. */
+const READER_BYTES = 4096;
 
 export interface PageCheck {
   readOnly: boolean;
@@ -44,7 +46,7 @@ export interface PageCheck {
 
 /** Throws STORE_UNREADABLE for a file that is not a database of `seq`. A writer accepts a missing or empty file. */
 export function checkPages(dir: string, path: string, { readOnly, mostPages }: PageCheck): void {
-  if (!readOnly && [path, `${path}-lock`].some(isEmpty)) mustHaveRoom(dir, path);
+  if (takesNoRoom(`${path}-lock`) || (!readOnly && takesNoRoom(path))) mustHaveRoom(dir, path, readOnly);
   if (!existsSync(path)) return;
   // Readers write to this file too: their slot in it tells which pages may not be reused yet. Never open it here:
   // closing it would drop the locks that this process may hold on it.
@@ -130,17 +132,22 @@ function lengthenForReader(dir: string, path: string, needed: number): void {
   }
 }
 
-const isEmpty = (path: string): boolean => !existsSync(path) || statSync(path).size === 0;
+/** LMDB gives its table of readers a length, and no blocks. The first of them is taken by a write through the map. */
+const takesNoRoom = (path: string): boolean => !statSync(path, { throwIfNoEntry: false })?.blocks;
 
-/** LMDB ends the process when it cannot make its files. A write finds that out; free space does not show a quota. */
-function mustHaveRoom(dir: string, path: string): void {
-  const trial = `${path}-room`;
+/**
+ * LMDB ends the process with a bus error when it cannot make its files. A write finds that out; free space does not
+ * show a quota. A reader makes the table of readers too, where it may write at all.
+ */
+function mustHaveRoom(dir: string, path: string, readOnly: boolean): void {
+  const trial = readOnly ? `${path}-room-${process.pid}` : `${path}-room`;
   try {
-    writeFileSync(trial, Buffer.alloc(FIRST_BYTES));
+    writeFileSync(trial, Buffer.alloc(readOnly ? READER_BYTES : FIRST_BYTES));
   } catch (error) {
-    throw readFailed(dir, error);
+    const { code } = error as NodeJS.ErrnoException;
+    if (!readOnly || code === 'ENOSPC' || code === 'EDQUOT') throw readFailed(dir, error);
   } finally {
-    rmSync(trial, { force: true });
+    if (existsSync(trial)) rmSync(trial, { force: true });
   }
 }
 
