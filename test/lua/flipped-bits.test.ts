@@ -87,3 +87,54 @@ test('the answers of a shared connection are shifted → a lane gets unknown, ne
   expect(await b.call({ script: 'inspect', brief: true }, LIMIT)).toMatchObject({ outcome: 'unknown' });
   expect((await must(b, { script: 'inspect', brief: true })).value.admission).toBe('pristine');
 });
+
+const LOST = { outcome: 'unknown' };
+const NO_BLOCK = { outcome: 'accepted', value: { entries: [] } };
+/** The default lane has the block, and lane `b` has nothing. A range that was cut off is read again at once. */
+const ALONE: [string, (node: RedisNode) => Promise<unknown>, object[]][] = [
+  [
+    'a script',
+    (node) => node.call({ script: 'bootstrap_prepare', nonce: 'b' }, LIMIT),
+    [LOST, { outcome: 'accepted' }],
+  ],
+  ['a range', (node) => node.read(RANGE, LIMIT), [NO_BLOCK, NO_BLOCK]],
+  ['the audit trail', (node) => node.readAudit(10, LIMIT), [LOST, { value: [] }]],
+];
+
+test.each(ALONE.flatMap(([name, ask, replies]) => [true, false].map((ownResp) => ({ name, ask, replies, ownResp }))))(
+  'a lane asks for $name alone, and the answer of another comes (own-resp $ownResp) → it is not believed',
+  async ({ ask, replies, ownResp }) => {
+    await store(PAYLOAD);
+    let heard: Buffer[] = [];
+    let instead: Buffer | undefined;
+    const url = await linkThat((answer) => {
+      heard.push(answer);
+      const passed = instead ?? answer;
+      instead = undefined;
+      return passed;
+    });
+    const pool = new LinePool();
+    onTestFinished(() => pool.close());
+    const a = nodeOf({ url, pool, ownResp });
+    const b = nodeOf({ url, pool, ownResp, identity: { ...IDENTITY, lane: 'b' } });
+    await ask(a);
+    heard = [];
+    await ask(a);
+    instead = Buffer.concat(heard);
+    expect([await ask(b), await ask(b)]).toMatchObject(replies);
+  },
+);
+
+test('a server that refuses the tag of a shared connection → what it says to the call is heard', async () => {
+  await store(PAYLOAD);
+  const pool = new LinePool();
+  const node = nodeOf({ url: server.url, pool });
+  const redis = plainClient(server);
+  onTestFinished(async () => {
+    await redis.acl('SETUSER', 'default', '+ping').finally(() => redis.disconnect());
+    pool.close();
+  });
+  expect(await node.read(RANGE, LIMIT)).toMatchObject(INTACT);
+  await redis.acl('SETUSER', 'default', '-ping');
+  expect(await node.read(RANGE, LIMIT)).toMatchObject(INTACT);
+});

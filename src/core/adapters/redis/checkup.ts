@@ -1,11 +1,11 @@
 // What `seq doctor` asks one server: INFO, the important settings, its clock, round trips, and every right by ACL
 // DRYRUN (which runs nothing). A question that the server refuses is a finding too.
 import type { NodeCheckup } from '../../base/ports.js';
-import { isErrorReply, send } from './connection.js';
+import { send } from './connection.js';
 import { list, parseInfo, text } from './replies.js';
 import { deniedOf, grantCommand, missingRights, type RightsAsked } from './missing-rights.js';
 import { aclRule, transactionRights } from './rights.js';
-import type { Wire } from './wire/wire.js';
+import { isErrorReply, type Wire } from './wire/wire.js';
 
 const SETTINGS = [
   'appendonly',

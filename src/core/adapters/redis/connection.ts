@@ -14,9 +14,10 @@ import { tlsCause } from '../../base/tls-causes.js';
 import type { NodeUrl } from './url.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { ClientWire } from './wire/client-wire.js';
-import type { Part, Wire } from './wire/wire.js';
+import { isErrorReply, type Part, type Wire } from './wire/wire.js';
 import { readOrUnknown } from './replies.js';
 import { noAnswer } from '../../protocol/no-answer.js';
+import { TaggedWire } from './wire/tagged-wire.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -52,10 +53,12 @@ export interface ConnectionSettings {
   gathers?: boolean;
   /** No call has a shorter limit than this, ms. */
   leastLimitMs?: number;
+  /** Many lanes use it: each answer must prove that it belongs to its call (wire/tagged-wire.ts). */
+  tagged?: boolean;
 }
 
 /** How a server is reached, apart from its address. User and password take precedence over those of the address. */
-export type ServerAccess = Omit<ConnectionSettings, 'address' | 'gathers' | 'leastLimitMs'>;
+export type ServerAccess = Omit<ConnectionSettings, 'address' | 'gathers' | 'leastLimitMs' | 'tagged'>;
 
 export type Answer<T> = { answered: true; value: T } | { answered: false; reply: Refused | Unknown };
 type Work<T> = (client: Wire, at: { step: Step }) => Promise<T>;
@@ -90,11 +93,6 @@ export function unknown(step: Step, cause: string, limitMs?: number): Unknown {
 /** The connection ended while the answer was due: no limit ran out. */
 export function isCut(reply: Refused | Unknown): boolean {
   return reply.outcome === 'unknown' && reply.step === 'call' && reply.limitMs === undefined;
-}
-
-/** True for an error that the server itself sent. */
-export function isErrorReply(error: unknown): error is Error {
-  return error instanceof Error && error.name === 'ReplyError';
 }
 
 /** Sends one command now. Rejects at once when the connection is not open. */
@@ -292,7 +290,8 @@ export class Connection {
     }
     const redis = containSocketErrors(new Redis(clientOptions(settings, connectLimitMs, this.attempts++)));
     let lastError: Error | null = null;
-    const client = settings.ownResp === false ? new ClientWire(redis) : new OwnWire(redis, settings.gathers);
+    const wire = settings.ownResp === false ? new ClientWire(redis) : new OwnWire(redis, settings.gathers);
+    const client = settings.tagged ? new TaggedWire(wire) : wire;
     redis.on('error', (error: Error) => {
       lastError = error;
     });
@@ -326,7 +325,7 @@ export class Connection {
       });
       redis.once('ready', () => {
         opening.step = 'handshake';
-        handshake(client, settings).then(
+        handshake(wire, settings).then(
           () => settle({ client }),
           (error: unknown) =>
             settle({

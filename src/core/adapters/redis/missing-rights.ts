@@ -1,10 +1,10 @@
 // Finds the ACL rights that a Redis user lacks, and builds the command that grants exactly those. Inside a script the
 // server does not say which command it denied. Each right is tried by ACL DRYRUN, which runs nothing.
-import { isErrorReply, send } from './connection.js';
+import { send } from './connection.js';
 import type { NodeKeys } from './keys.js';
 import { text } from './replies.js';
 import { channelsOf, keyPattern, rightsOf } from './rights.js';
-import type { Wire } from './wire/wire.js';
+import { isErrorReply, type Wire } from './wire/wire.js';
 
 export interface RightsAsked {
   keys: NodeKeys;

@@ -25,7 +25,6 @@ import { FastAppend } from './fast-append/fast-append.js';
 import type { WriteCall } from './fast-append/watched-state.js';
 import {
   Connection,
-  isErrorReply,
   readAnswer,
   send,
   unknown,
@@ -57,7 +56,7 @@ import { StreamReader, type EntryRange } from './stream-reader.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
-import type { Wire } from './wire/wire.js';
+import { isErrorReply, type Wire } from './wire/wire.js';
 import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
 import { noAnswer } from '../../protocol/no-answer.js';
 

@@ -13,10 +13,10 @@ import {
   type WrongKey,
 } from '../../../fuel/types.js';
 import type { NodeReply } from '../../../protocol/types.js';
-import { Connection, isErrorReply, readAnswer, send, type ServerAccess } from '../connection.js';
+import { Connection, readAnswer, send, type ServerAccess } from '../connection.js';
 import { entryFields, list, parseInfo, text, UnreadableReply } from '../replies.js';
 import { parseNodeUrl } from '../url.js';
-import type { Wire } from '../wire/wire.js';
+import { isErrorReply, type Wire } from '../wire/wire.js';
 
 export interface FuelNodeOptions extends ServerAccess {
   id: string;

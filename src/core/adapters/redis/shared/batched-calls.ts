@@ -88,10 +88,7 @@ export class BatchedCalls {
   }
 }
 
-/**
- * RESP matches answers to calls by their order alone, and one flipped bit in a count shifts it. A lane would then take
- * the configuration of another for its own, and keep it. The error ends the connection, and with it the shift.
- */
+/** A batch carries configurations, which a lane keeps. Its own tag holds also on a server that refuses PING. */
 function tagged(raw: unknown, tag: string): string {
   const json = text(raw);
   if (!json.startsWith(`["${tag}",`)) throw new Error('the answer is that of another call');

@@ -36,8 +36,10 @@ export class SharedLines {
   private preparedAt = -Infinity;
 
   constructor(settings: ConnectionSettings) {
-    const shared = { ...settings, gathers: true, leastLimitMs: LEAST_LIMIT_MS };
-    const [busy, quiet] = [new Connection(settings), new Connection(settings)];
+    const tagged = { ...settings, tagged: true };
+    const shared = { ...tagged, gathers: true, leastLimitMs: LEAST_LIMIT_MS };
+    const busy = new Connection(tagged);
+    const quiet = new Connection(tagged);
     this.calls = new Connection(shared);
     this.writes = new Connection(shared);
     this.bulk = new Connection(shared);

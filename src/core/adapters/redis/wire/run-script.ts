@@ -1,9 +1,9 @@
 // Runs a script by its digest, and loads it where the server does not have it.
 import type { Step } from '../../../protocol/types.js';
-import { isErrorReply, send } from '../connection.js';
+import { send } from '../connection.js';
 import { text } from '../replies.js';
 import type { ScriptParts, ScriptText } from '../scripts.js';
-import type { Part, Wire } from './wire.js';
+import { isErrorReply, type Part, type Wire } from './wire.js';
 
 /** NOSCRIPT proves that nothing ran, so the call is made once more. `at` tells which step it waits for. */
 export async function runScript(

@@ -22,3 +22,8 @@ export interface Wire {
   /** Sends the commands of `work` in as few packets as possible. */
   together<T>(work: () => T): T;
 }
+
+/** True for an error that the server itself sent. */
+export function isErrorReply(error: unknown): error is Error {
+  return error instanceof Error && error.name === 'ReplyError';
+}
