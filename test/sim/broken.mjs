@@ -182,7 +182,7 @@ export const broken = [
   // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
   {
     name: 'unadmitted-nodes-counted',
-    file: 'lane/follow/follower.ts',
+    file: 'lane/follow/node-tails.ts',
     from: "view?.admission === 'admitted' &&",
     to: 'view !== null &&',
     args: ['--seed', '5000', '--memory', '--seeds', '12'],

@@ -3,7 +3,7 @@
 import type { EmitEvent } from '../../base/events.js';
 import type { NodePort, SeenNodeState, SequencerStatus } from '../../base/ports.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
-import { seenHeads } from './follower.js';
+import { seenHeads } from './node-tails.js';
 import { leaderOf, type ProbeResult } from '../../nodes/probe.js';
 
 const NOT_ASKED = 'not asked yet';

@@ -4,7 +4,7 @@
 import type { EmitEvent } from '../../base/events.js';
 import type { Producer } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
-import { seenHeads } from './follower.js';
+import { seenHeads } from './node-tails.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import { MAX_ADOPT } from '../lead/leadership.js';
 import type { LinkPace } from './link-pace.js';
