@@ -1,10 +1,11 @@
 // What one request may cost: the event loop keeps turning, memory stays bounded, and a slow caller is not cut off.
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Pace } from '../../src/core/adapters/serve/pace.js';
 import { encodeItems } from '../../src/core/format/items.js';
+import { SlowLink, startTcpProxy } from '../../src/lab/tcp-proxy.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
 import { openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
@@ -122,4 +123,31 @@ test.each([
     await sleep(20);
   }
   expect(String((await answered)[0]).slice(0, 12)).toBe(answer);
+});
+
+test('slow: forwarding takes longer than a submission may wait, and bytes move → the receipts', async () => {
+  const [api, follower] = [new FakeSequencer(), new FakeSequencer('seq-b')];
+  const line = await startTcpProxy((await serveLanes(api)).port);
+  onTestFinished(() => line.close());
+  line.set('up', { link: new SlowLink(100_000) });
+  follower.state = { role: 'follower', leader: { id: api.id, epoch: 7, url: `http://127.0.0.1:${line.port}` } };
+  const { url } = await serveLanes(follower, { bounds: { submitMs: 100 } });
+  const response = await fetch(`${url}/v1/submit`, { method: 'POST', body: Buffer.alloc(100_000, 'x') });
+  expect([response.status, api.calls.length]).toEqual([200, 1]);
+});
+
+test('slow: the handshake with the leader never ends, and another one leads → it gets the item at once', async () => {
+  const follower = new FakeSequencer('seq-b');
+  const silent = createServer((socket) => {
+    onTestFinished(() => void socket.destroy());
+    follower.become({});
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const there = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  follower.state = { role: 'follower', leader: { id: 'seq-a', epoch: 6, url: there } };
+  const { url } = await serveLanes(follower, { bounds: { connectMs: 600_000, submitMs: 600_000 } });
+  expect([(await fetch(`${url}/v1/submit`, { method: 'POST', body: 'x' })).status, follower.items.length]).toEqual([
+    200, 1,
+  ]);
 });

@@ -30,7 +30,7 @@ export interface PeerRange {
   token?: string;
   tls?: ClientTls;
   signal: AbortSignal;
-  /** Time limit to connect, and between two blocks. */
+  /** The longest time in which nothing arrives. */
   idleMs?: number;
   /** Payload bytes kept while proving. A longer range is fetched a second time and compared with the proven hashes. */
   keepBytes?: number;
@@ -220,6 +220,9 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     range.signal.throwIfAborted();
     expect();
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.once('socket', (socket) => {
+        for (const step of ['connect', 'secureConnect']) socket.once(step, () => timer?.refresh());
+      });
       request.once('response', resolve);
       request.on('error', reject);
       request.end();

@@ -11,7 +11,7 @@ import { NotReached, type Archive } from './tail-archive.js';
 export interface PeerAccess {
   token?: string;
   tls?: ClientTls;
-  /** Time limit to connect, and between two blocks. */
+  /** The longest time in which nothing arrives. */
   limitMs: number;
   /** The blocks may come from the sequencer that a drained one names. Never where they are evidence of one store. */
   followsMoves?: boolean;
@@ -52,6 +52,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         ...secrets,
         limitMs,
         connectMs: limitMs,
+        sliding: true,
         maxReplyBytes: 32 * 1024 * 1024,
         signal,
       });

@@ -19,7 +19,7 @@ export async function peerSource(address: string, access: SequencerAccess, signa
   const url = address.replace(/\/+$/, '');
   const own = await chainAt(url, access, signal);
   if (typeof own !== 'string') return { chains: [own], registry: undefined };
-  const limits = { limitMs: LIMIT_MS, connectMs: LIMIT_MS, maxReplyBytes: MOST_LIST_BYTES };
+  const limits = { limitMs: LIMIT_MS, connectMs: LIMIT_MS, sliding: true, maxReplyBytes: MOST_LIST_BYTES };
   const answer = await httpCall({ url, path: '/v1/lanes', ...access, ...limits, signal });
   const { lanes, wanted } = (answer.outcome === 'answered' && parseObject(answer.body)) || {};
   if (!Array.isArray(lanes)) throw unanswered(url, own);

@@ -1,6 +1,6 @@
 // A follower forwards a submission to the leader, once. The hop header ends a loop of two sequencers that each take the
 // other for the leader. Each hop has its own connection, so that "not sent" is always certain.
-import { httpCall, type HttpAnswer, type HttpCall } from '../../base/http-call.js';
+import { httpCall, transferMs, type HttpAnswer, type HttpCall } from '../../base/http-call.js';
 
 export const HOP_HEADER = 'seq-hop';
 /** On every answer of a sequencer: its id. */
@@ -18,6 +18,8 @@ export function forward(chain: string, to: Omit<HttpCall, 'path' | 'method' | 'm
     path: `/v1/submit?chain=${encodeURIComponent(chain)}`,
     method: 'POST',
     headers: { ...to.headers, [HOP_HEADER]: '1' },
+    limitMs: to.limitMs + transferMs(to.body?.length ?? 0),
+    sliding: true,
     maxReplyBytes: MAX_REPLY_BYTES,
   });
 }

@@ -125,8 +125,14 @@ export class ReadIndex {
       // The reader waits for its own store anyway.
       path: `/v1/head?synced=false&chain=${encodeURIComponent(`${cluster}/${lane}`)}`,
       headers: { [HOP_HEADER]: '1' },
-      ...{ token: outgoingToken?.(), tls: outgoingTls?.(), agents, signal: succeeded.signal },
-      ...{ limitMs: readMs, connectMs, maxReplyBytes: MAX_REPLY_BYTES },
+      token: outgoingToken?.(),
+      tls: outgoingTls?.(),
+      agents,
+      signal: succeeded.signal,
+      limitMs: readMs,
+      connectMs,
+      sliding: true,
+      maxReplyBytes: MAX_REPLY_BYTES,
     });
     stop();
     if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;

@@ -70,6 +70,7 @@ interface ServerTls {
 interface Bounds {
   /** A submission whose outcome is not known by then is answered as unknown. */
   submitMs: number;
+  /** For each step of connecting to the leader. It can be long, because a leader is left when its lease ends. */
   connectMs: number;
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
@@ -78,7 +79,7 @@ interface Bounds {
   requestMs: number;
   /** A feed reader that takes nothing for this long is dropped. */
   stallMs: number;
-  /** A feed of items that has sent nothing for this long sends a heartbeat. */
+  /** A feed checks its token this often, and one of items sends a heartbeat. */
   heartbeatMs: number;
   loopAgeLimitMs: number;
   /** Time that close() gives requests under way. */
@@ -91,7 +92,7 @@ interface Bounds {
 
 export const DEFAULT_BOUNDS: Bounds = {
   submitMs: 30_000,
-  connectMs: 1000,
+  connectMs: 5000,
   holdMs: 4000,
   headMs: 5000,
   requestMs: 30_000,

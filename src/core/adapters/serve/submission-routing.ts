@@ -3,7 +3,7 @@
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
 import type { BatchOrder, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../../base/ports.js';
-import type { ClientTls, HttpAnswer } from '../../base/http-call.js';
+import type { CallStep, ClientTls, HttpAnswer } from '../../base/http-call.js';
 import type { Answered } from '../../base/http-answer.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { forward } from './forward.js';
@@ -281,11 +281,14 @@ async function passOn(
   const gone = submission.caller.signal;
   const broken = new AbortController();
   let succeeded: NodeJS.Timeout | undefined;
+  let isConnected = false;
+  const onStep = (step: CallStep): void => void (isConnected ||= step !== 'connecting');
   const stop = api.onLeadership((status) => {
     // Compare ids, not epochs: a leader that renewed its term still answers for what it accepted.
     const leads = status.role !== 'promoting' && status.leader?.id === leader.id;
     if (leads) clearTimeout(succeeded);
-    const lastMs = (): number => (items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
+    // A leader that was sent nothing has nothing to answer for.
+    const lastMs = (): number => (!isConnected ? 0 : items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
     succeeded = leads
       ? undefined
       : (succeeded ?? setTimeout(() => broken.abort(`${leader.id} no longer leads`), lastMs()));
@@ -302,6 +305,7 @@ async function passOn(
       limitMs,
       connectMs,
       signal: broken.signal,
+      onStep,
       token,
       tls,
     });

@@ -20,7 +20,7 @@ export function peerSnapshots(
 ): SnapshotSource {
   /** Undefined: the route is unknown there, as it is in earlier releases. */
   async function get(path: string, limitMs: number): Promise<Buffer | undefined> {
-    const limits = { limitMs, connectMs: LIST_MS, maxReplyBytes: MOST_MANIFEST_BYTES };
+    const limits = { limitMs, connectMs: LIST_MS, sliding: true, maxReplyBytes: MOST_MANIFEST_BYTES };
     const answer = await httpCall({ url, path: `/v1/snapshots${path}`, ...access, ...limits, signal });
     if (answer.outcome !== 'answered') throw new Error(answer.why);
     if (answer.status === 200) return answer.body;

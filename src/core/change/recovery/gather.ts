@@ -201,7 +201,7 @@ async function storeEvidence(
 
 /** A leader answers only after a quorum of its own nodes has confirmed its term. Its disk may hang. */
 async function confirmsHead(url: string, access: SequencerAccess, signal: AbortSignal): Promise<boolean> {
-  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, maxReplyBytes: 65_536 };
+  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: 65_536 };
   const answer = await httpCall({ url, path: '/v1/head?synced=false', ...access, ...limits, signal });
   return answer.outcome === 'answered' && answer.status === 200;
 }
@@ -287,6 +287,7 @@ async function oneBlock(
     ...access,
     limitMs: HTTP_MS,
     connectMs: HTTP_MS,
+    sliding: true,
     maxReplyBytes: 32 * 1024 * 1024,
     signal,
   });

@@ -135,7 +135,7 @@ async function findProcesses(
 
 /** Null: no process of many lanes answers at this address. */
 async function lanesOf(url: string, { http, signal }: WitnessOptions): Promise<Set<string> | null> {
-  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, maxReplyBytes: MAX_LIST_BYTES };
+  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: MAX_LIST_BYTES };
   const answer = await httpCall({ url, path: '/v1/lanes', ...http, ...limits, signal });
   if (answer.outcome !== 'answered' || answer.status !== 200) return null;
   const { lanes } = (parseObject(answer.body) ?? {}) as { lanes?: ({ lane?: unknown } | null)[] };
