@@ -168,6 +168,7 @@ const LONG_TEST_TOOLS = {
   strace: 'strace',
   jq: 'jq',
   python3: 'python3',
+  go: 'golang-go',
   pg_ctlcluster: 'postgresql',
 };
 

@@ -42,7 +42,9 @@ function namesOf(schema: unknown, found = new Set<string>()): Set<string> {
   return found;
 }
 
-const KINDS = readdirSync(join(root, 'schemas')).map((file): [string, string[]] => [
+/** openapi.json is the answer of no command, and the routes have released names of their own. */
+const FILES = readdirSync(join(root, 'schemas')).filter((file) => file !== 'openapi.json');
+const KINDS = FILES.map((file): [string, string[]] => [
   file.slice(0, -'.json'.length),
   [...namesOf(JSON.parse(readFileSync(join(root, 'schemas', file), 'utf8')))],
 ]);

@@ -20,7 +20,7 @@ export interface FeedForm {
   type: string;
   /** Sent with the headers. */
   opening?: string;
-  /** Sent while there is no block. A reader who gets heartbeats relies on them: see `whyCutOff`. */
+  /** Sent at intervals. A reader who gets heartbeats relies on them: see `whyCutOff`. */
   heartbeat?: string;
   /** The status of a feed that is complete without any text, where it is not 200. */
   emptyStatus?: number;
@@ -82,7 +82,6 @@ export class Feed {
   #isWriting = false;
   /** Heartbeat intervals that have ended since the last block. */
   #rested = 0;
-  #hasWritten = false;
   #wasCutOff = false;
 
   constructor(
@@ -161,7 +160,6 @@ export class Feed {
   async #write(piece: string): Promise<void> {
     this.#start();
     this.#isWriting = true;
-    this.#hasWritten = true;
     const bytes = Buffer.from(piece);
     for (let at = 0; at < bytes.length; at += PIECE_BYTES)
       if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
@@ -185,8 +183,7 @@ export class Feed {
       if (why !== undefined && this.#wasCutOff) throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
       this.#wasCutOff = why !== undefined;
       this.#start();
-      if (!this.#hasWritten) this.#response.write(heartbeat);
-      this.#hasWritten = false;
+      this.#response.write(heartbeat);
     } catch (error) {
       this.#fail(error);
     }

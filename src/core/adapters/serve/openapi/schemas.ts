@@ -107,6 +107,7 @@ export const SCHEMAS: Record<string, Schema> = {
     nodes: list(object({ id: text(), state: text(), why: text() })),
     'config?': text(),
     'lossless?': text(),
+    'provenance?': object({ generation: whole(), 'base?': text() }),
     inbox: object({ items: whole(), bytes: long(), limitBytes: long() }),
     startedAtMs: number(),
     loopAgeMs: number(),
