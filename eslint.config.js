@@ -1,5 +1,7 @@
 // Small and quiet: what the compiler does not see and what the house rules forbid.
 import tseslint from 'typescript-eslint';
+import { noLiteralSpread } from './scripts/lint/no-literal-spread.mjs';
+import { noPackedAssignment } from './scripts/lint/no-packed-assignment.mjs';
 
 // Rules that ask for types load the whole program, some ten seconds: `npm run check -- --fast` leaves them out.
 const typed = {
@@ -25,6 +27,13 @@ export default tseslint.config(
       'no-self-compare': 'error',
       'no-constant-binary-expression': 'error',
     },
+  },
+  {
+    files: ['**/*.{js,mjs,ts,tsx}'],
+    // A recording of a release is never edited.
+    ignores: ['test/released/*/**'],
+    plugins: { seq: { rules: { 'no-packed-assignment': noPackedAssignment, 'no-literal-spread': noLiteralSpread } } },
+    rules: { 'seq/no-packed-assignment': 'off', 'seq/no-literal-spread': 'off' },
   },
   // The compiler finds these in TypeScript.
   { files: ['**/*.{js,mjs}'], rules: { 'no-unused-vars': 'error', 'no-dupe-keys': 'error' } },
