@@ -17,12 +17,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { clientBundle, clientTypes } from './client-package.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
+import { writeLicences } from './licences.mjs';
 import { wholeScripts } from './lua.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
 import { root } from './paths.mjs';
@@ -34,16 +34,12 @@ const dev = process.argv.includes('--dev');
 const home = dev ? join(root, '.dev') : root;
 const manifestPath = join(home, 'oclif.manifest.json');
 
-// Loaded by every command or by every command that asks nodes: bundled. The rest (native, or rarely used) stays a
-// package. Ink and React from packages cost 700 ms of processor time to load, as one chunk 140 ms.
-// string-width: two versions are in use, each by its own importer
-const bundled = ['@oclif/core', 'ink', 'ioredis', 'react', 'table', 'yaml', 'zod', 'string-width'];
+// Every other package is bundled, so users run the versions that were tested, whatever their installer resolves. It is
+// also faster: Ink and React from packages cost 700 ms of processor time to load, as one chunk 140 ms.
+const NATIVE = ['lmdb', 'fs-native-extensions'];
 const aboutPath = join(root, 'package.json');
 const about = JSON.parse(readFileSync(aboutPath, 'utf8'));
-const { dependencies, oclif } = about;
-const external = Object.keys(dependencies)
-  .filter((name) => !bundled.includes(name))
-  .flatMap((name) => [name, `${name}/*`]);
+const { oclif } = about;
 
 function sources(folder) {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -113,19 +109,20 @@ const keepPlaces = {
   },
 };
 
-// oclif's wrap-ansi is bundled with it. Left outside, its `require` would find the ES module of another version, which
-// older Node versions refuse.
-const ownWrapAnsi = {
-  name: 'own-wrap-ansi',
-  setup(esbuild) {
-    esbuild.onResolve({ filter: /^wrap-ansi$/ }, ({ path, importer }) =>
-      /[\\/]@oclif[\\/]core[\\/]/.test(importer) ? { path: createRequire(importer).resolve(path) } : undefined,
-    );
-  },
-};
+/**
+ * A CommonJS module that is the target of an `import()` becomes a chunk with only a default export. Our own code knows
+ * that. A package that takes names from it would fail when it gets there, as the S3 library does for credentials.
+ * @param {import('esbuild').Metafile} metafile
+ */
+function refuseLazyCommonJs({ inputs }) {
+  for (const [importer, { imports }] of Object.entries(inputs))
+    for (const { path, kind } of imports)
+      if (kind === 'dynamic-import' && importer.includes('node_modules/') && inputs[path]?.format === 'cjs')
+        throw new Error(`${importer} imports the CommonJS module ${path} lazily, which a bundle cannot do`);
+}
 
 async function bundle(outdir) {
-  await build({
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: [
       join(root, 'src/cli/start/main.ts'),
@@ -135,7 +132,10 @@ async function bundle(outdir) {
     outdir,
     outbase: join(root, 'src'),
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [keepPlaces, ownWrapAnsi],
+    plugins: [keepPlaces],
+    // The ES modules of the S3 library can be split and shaken.
+    mainFields: ['module', 'main'],
+    metafile: true,
     // Names are kept, so that a stack trace can be read. Unused code is removed, so that it need not be parsed.
     minifySyntax: true,
     minifyWhitespace: true,
@@ -148,10 +148,12 @@ async function bundle(outdir) {
     jsx: 'automatic',
     sourcemap: 'linked',
     sourcesContent: false,
-    external: [...external, 'react-devtools-core', 'typescript', 'ts-node', 'tsx'],
+    external: [...NATIVE, 'react-devtools-core', 'typescript', 'ts-node', 'tsx'],
     banner: { js: WHOLE_BANNER },
     logLevel: 'warning',
   });
+  refuseLazyCommonJs(metafile);
+  writeLicences(metafile, outdir);
   // Replaces line by line, so that the source maps stay correct.
   for (const file of readdirSync(outdir, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.js'))

@@ -154,7 +154,7 @@ async function formatted(out: LogDestination, options: LogOptions): Promise<Dest
   const fd = options.fd ?? 1;
   const terminal = (fd === 1 ? process.stdout : fd === 2 ? process.stderr : undefined)?.isTTY ?? false;
   if (!(options.pretty ?? terminal)) return { write: (line: string) => out.write(printableDocument(line)) };
-  const { prettyFactory } = await import('pino-pretty');
+  const { prettyFactory } = (await import('pino-pretty')).default;
   const format = prettyFactory({
     messageKey: 'message',
     colorize: options.colour ?? terminal,
