@@ -15,13 +15,17 @@ const SECOND_STANDS = [
   /^log event (tenure-ended|halted) \| is gone$/,
   // The default lane has no label. To Prometheus, that is the same as the empty one.
   /^one lane: metrics \| seq_info\{lane\}$/,
-  // Corrected results: a hand-over was shown after its end, and an unknown code was searched for as a text.
-  /^one lane: seq status.* \| \.data\.handover[.:]/,
+  // A corrected result: an unknown code was searched for as a text.
   /^one lane: seq explain NO_SUCH_CODE \|/,
 ];
 
-/** Recorded by chance: a finding has a sample, and so labels, only while something is wrong. */
-const BY_CHANCE = [/ metrics \| seq_finding\{/];
+/** Recorded by chance. */
+const BY_CHANCE = [
+  // These have a sample, and so labels, only while something is wrong or after a node was behind.
+  / metrics \| seq_(finding|backfilled_blocks_total)\{/,
+  // A hand-over shows only for a moment after the stepdown.
+  /^one lane: seq status.* \| \.data\.handover[.:]/,
+];
 
 const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
 
