@@ -1,12 +1,12 @@
 // A chain moves between `chain.mdb` and `lanes.mdb`. test/released shows the same with files that the releases wrote.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readAbout } from '../../src/core/adapters/store/chain-file.js';
-import { openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
+import { laneFile, openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../src/core/adapters/store/migrate.js';
@@ -124,4 +124,48 @@ test('store downgrade: a lane, again, and one that is not there → moved, nothi
   expect(existsSync(join(dir, 'lanes.mdb'))).toBe(false);
   expect(await ask()).toMatchObject({ code: 0, data: { height: '4', moved: false } });
   await expectWhole(4);
+});
+
+/** `mark`: what the last start of this release noted. Earlier releases note nothing. */
+async function writeLanes(lanes: string[], mark: boolean | undefined, trimmed?: string): Promise<void> {
+  const stores = await LaneStores.open(dir);
+  await stores.keepRegistry({ cluster: 'c1.1', entries: [] });
+  for (const lane of lanes) {
+    const store = await stores.lane({ cluster: 'c1', lane });
+    const maker = new ChainMaker('c1', lane);
+    while (maker.height < 3) await store.append(maker.block());
+    if (lane === trimmed) await store.trim(2);
+  }
+  if (mark !== undefined) await stores.markFleet(mark);
+  await stores.close();
+}
+
+test.each([
+  { lanes: ['', 'a'], mark: true, asked: '', outcome: 'fleet' },
+  { lanes: ['', 'a'], mark: undefined, asked: '', outcome: 'fleet' },
+  { lanes: ['a', 'b'], mark: undefined, asked: '', outcome: 'fleet' },
+  { lanes: ['a'], mark: true, asked: '', outcome: 'fleet' },
+  { lanes: [''], mark: true, asked: '', outcome: 'fleet' },
+  { lanes: ['a'], mark: true, asked: 'a', outcome: 'STORE_OF_FLEET' },
+  { lanes: ['', 'a'], mark: undefined, asked: 'a', outcome: 'STORE_OF_FLEET' },
+  { lanes: ['', 'a'], mark: true, trimmed: 'a', asked: '', outcome: 'STORE_TRIMMED' },
+  { lanes: ['', 'a'], mark: false, asked: 'a', outcome: 'moved' },
+  { lanes: [''], mark: false, asked: '', outcome: 'moved' },
+  { lanes: ['a'], mark: false, asked: '', outcome: 'STORE_NOT_FOUND' },
+])('downgrade of lane $asked: lanes $lanes, of a fleet: $mark → $outcome', async (row) => {
+  await writeLanes(row.lanes, row.mark, row.trimmed);
+  const before = readFileSync(join(dir, 'lanes.mdb'));
+  const answer = await downgrade(dir, row.asked).catch((error) => ({ outcome: error.code, message: error.message }));
+  expect(answer.outcome).toBe(row.outcome);
+  expect(JSON.stringify(answer)).not.toContain('there is no store');
+  if (row.outcome !== 'moved') expect(readFileSync(join(dir, 'lanes.mdb')).equals(before)).toBe(true);
+});
+
+test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved back', async () => {
+  await writeLanes(['', 'a'], false);
+  await downgrade(dir, '');
+  const environment = openEnvironment(dir, join(dir, 'lanes.mdb'), {});
+  await laneFile(environment, '').meta.remove(Buffer.from('fleet'));
+  await environment.root.close();
+  expect(await downgrade(dir, '')).toEqual({ outcome: 'fleet', height: 3 });
 });

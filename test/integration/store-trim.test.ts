@@ -144,6 +144,7 @@ test('trim: one lane of two → only that lane has the format that earlier relea
     await fill(store, [maker.block(), maker.block(), maker.block()]);
     await store.trim(lane === 'a' ? 2 : 1);
   }
+  await stores.markFleet(false);
   await stores.close();
   expect([await formatOf('a'), await formatOf('b')]).toEqual([3, 1]);
   await expect(downgrade(dir, 'a')).rejects.toMatchObject({ code: 'STORE_TRIMMED', changed: 'nothing' });

@@ -102,7 +102,7 @@ test.each([
     await step('c upgraded', () => replace('c', TODAY));
     await step('a taken back', async () => {
       await hosts.stop('a');
-      if (lanes.length === 0) await stage.succeed(TODAY, ['store', 'downgrade', '--store', hosts.storeOf('a')]);
+      await stage.succeed(TODAY, ['store', 'downgrade', '--store', hosts.storeOf('a')]);
       await hosts.join(second, 'a');
     });
     await step('the second release leads alone', () => hosts.stop('b').then(() => hosts.stop('c')));

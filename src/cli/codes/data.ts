@@ -34,6 +34,14 @@ export const DATA = {
     causes: ['its sequencer ran with --keep', 'it joined from a snapshot, or from peers that were trimmed'],
     todo: ['restore a backup of the whole chain into a new directory, and downgrade that store'],
   },
+  STORE_OF_FLEET: {
+    meaning: 'One lane of the store of a fleet was to be downgraded. The fleet could not read that lane afterwards.',
+    causes: ['a sequencer with --lanes used the store last, and --lane or the context names a lane'],
+    todo: [
+      'to go on as a fleet, leave the lane out: the command then checks that release 0.1.0 can read every lane',
+      'to run this lane alone, start this release once on the store with --lane, stop it, and downgrade then',
+    ],
+  },
   STORE_OVER_BOUND: {
     meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [

@@ -54,6 +54,8 @@ export async function openRunStore(
     await stores.close();
     throw foreign(dir, 'cluster', theirs, cluster);
   }
+  // A disk that fails is reported by the lanes, which write to it next.
+  await stores.markFleet(isFleet).catch(() => undefined);
   const shared = networkDisk(dir);
   if (shared !== null)
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {

@@ -4,12 +4,19 @@ import { downgradeStore } from '../../cli/compose/stores.js';
 import { asLane } from '../../cli/config/settings.js';
 import type { Result } from '../../cli/present/result.js';
 
+const REASONS = {
+  moved: 'release 0.1.0 can open the store now',
+  there: 'the store needs no downgrade',
+  fleet: 'the store of a fleet needs no downgrade: release 0.1.0 opens it with --lanes',
+};
+
 export default class StoreDowngrade extends SeqCommand {
   static override summary = 'Prepare a store for release 0.1.0 again';
   static override description = [
     'Moves the chain of one lane (--lane; the default lane without it) into the file that release 0.1.0 reads when ' +
       'it runs a single lane. Stop the sequencer first. An interrupted move loses nothing, and can be repeated.',
-    'A sequencer that runs with --lanes needs no downgrade: release 0.1.0 opens its store as it is.',
+    'The store of a sequencer that runs with --lanes is not moved: the command checks that release 0.1.0 can read ' +
+      'every lane where it is. Release 0.2.0 needs no downgrade.',
   ].join('\n');
   static override examples = ['<%= config.bin %> store downgrade --store /var/lib/seq/a'];
   static override flags = {
@@ -26,10 +33,9 @@ export default class StoreDowngrade extends SeqCommand {
       signal: this.signal,
       progress: ({ done, total }) => progress.at(done, total),
     });
-    const reason = outcome === 'moved' ? 'release 0.1.0 can open the store now' : 'the store needs no downgrade';
     return {
       data: { store: flags.store, lane, height, moved: outcome === 'moved' },
-      verdict: { verdict: 'OK', reason, reasonCode: 'OK' },
+      verdict: { verdict: 'OK', reason: REASONS[outcome], reasonCode: 'OK' },
       facts: [
         ['store', flags.store],
         ['lane', lane === '' ? 'default' : lane],

@@ -235,6 +235,7 @@ export const ERROR_CODES = {
   STORE_NOT_FOUND: 'notFound',
   STORE_NO_ROOM: 'config',
   STORE_SILENT: 'safety',
+  STORE_OF_FLEET: 'precondition',
   STORE_OVER_BOUND: null,
   STORE_TRIMMED: 'precondition',
   STORE_UNREADABLE: 'config',

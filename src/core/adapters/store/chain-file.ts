@@ -87,6 +87,8 @@ export const META = {
   restored: Buffer.from('restored'),
   /** What holds for the history records (JSON: HistoryMark; stored-history.ts). */
   history: Buffer.from('history'),
+  /** In the default lane: whether a fleet used the store last (fleet-mark.ts). */
+  fleet: Buffer.from('fleet'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };

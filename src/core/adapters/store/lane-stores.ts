@@ -18,6 +18,7 @@ import {
   type ChainFile,
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
+import { markFleet } from './fleet-mark.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { readProof, writeProof } from './proof-record.js';
@@ -158,6 +159,10 @@ export class LaneStores {
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */
   keepRegistry(copy: RegistryCopy): Promise<void> {
     return written(this.dir, laneFile(this.environment, '').meta.put(META.registry, Buffer.from(JSON.stringify(copy))));
+  }
+
+  markFleet(isFleet: boolean): Promise<void> {
+    return markFleet(this.environment, this.dir, isFleet);
   }
 
   noteRestored(atMs: number): Promise<void> {

@@ -20,8 +20,9 @@ import {
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
+import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
-import { absent, noRoom, noSuchLane, notForEarlier, readFailed, twoChains } from './store-errors.js';
+import { absent, noRoom, noSuchLane, notForEarlier, ofFleet, readFailed, twoChains } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 export interface MoveWatcher {
@@ -73,14 +74,14 @@ async function moveIntoLanes(
 }
 
 export interface Downgrade {
-  /** `there`: the lane was in `chain.mdb` before. */
-  outcome: 'moved' | 'there';
+  /** `there`: the lane was in `chain.mdb` before. `fleet`: an earlier fleet reads every lane in `lanes.mdb`. */
+  outcome: 'moved' | 'there' | 'fleet';
   height: Height;
 }
 
 /**
- * Moves one lane into `chain.mdb`, for an earlier release that runs it alone. Throws as `LaneStores.open` does, or
- * STORE_NOT_FOUND (66) or STORE_TRIMMED (76).
+ * Moves one lane into `chain.mdb`, for an earlier release that runs it alone. The store of a fleet is only checked.
+ * Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
  */
 export async function downgrade(dir: string, lane: string, watcher: MoveWatcher = {}): Promise<Downgrade> {
   if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw absent(dir);
@@ -89,13 +90,19 @@ export async function downgrade(dir: string, lane: string, watcher: MoveWatcher 
   try {
     if (!existsSync(lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
-    if (!lanesIn(lanes).includes(lane)) return await alreadyThere(dir, lane, lanesIn(lanes));
+    // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
+    const isFleet = isOfFleet(lanes) || !existsSync(chainPath(dir));
+    if (isFleet && lane !== '') throw ofFleet(dir, lane);
+    if (!isFleet && !chainsIn(lanes).includes(lane)) return await alreadyThere(dir, lane, chainsIn(lanes));
     // An interrupted move, or a store that an earlier release used both ways, becomes one file first.
     await migrate(dir, () => lanes, { ...watcher, afterCrash: lock.afterCrash });
-    const [source, names] = [laneFile(lanes, lane), lanesIn(lanes)];
-    const about = readAbout(source, dir);
-    if (about === undefined) throw absent(dir);
-    if (about.format > FORMAT_VERSION) throw notForEarlier(dir, lane, readFirst(source));
+    const source = laneFile(lanes, lane);
+    if (isFleet) {
+      for (const each of chainsIn(lanes)) aboutForEarlier(laneFile(lanes, each), dir);
+      return { outcome: 'fleet', height: lastHeight(source) };
+    }
+    const names = lanesIn(lanes);
+    const about = aboutForEarlier(source, dir);
     const height = verifiedHead(source, dir, about)?.height ?? 0;
     mustHaveRoom(dir, names.length === 1 ? allocatedBytes(lanesPath(dir)) : payloadBytes(source));
     await replaceFirstChain(dir, (target) => copyChain({ dir, source, target, about }, watcher));
@@ -109,6 +116,13 @@ export async function downgrade(dir: string, lane: string, watcher: MoveWatcher 
     await environment?.root.close();
     lock.release(!lock.afterCrash);
   }
+}
+
+function aboutForEarlier(file: ChainFile, dir: string): About {
+  const about = readAbout(file, dir);
+  if (about === undefined) throw absent(dir);
+  if (about.format > FORMAT_VERSION) throw notForEarlier(dir, about.lane, readFirst(file));
+  return about;
 }
 
 async function alreadyThere(dir: string, lane: string, others: string[]): Promise<Downgrade> {

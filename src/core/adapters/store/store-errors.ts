@@ -229,6 +229,19 @@ export function notForEarlier(dir: string, lane: string, first: number): SeqErro
   });
 }
 
+export function ofFleet(dir: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'STORE_OF_FLEET',
+    message: `the store in ${dir} belongs to a fleet, so ${named(lane)} is not moved`,
+    why: 'with --lanes, release 0.1.0 reads every lane where it is now, and would not find a moved one',
+    changed: 'nothing',
+    next: [
+      advice('to go on as a fleet, run the same command without a lane: it checks that every lane can be read'),
+      advice('to run this lane alone, start this release once on the store with --lane, stop it, and downgrade then'),
+    ],
+  });
+}
+
 export function notEmpty(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_EMPTY',
