@@ -5,9 +5,9 @@ WORKDIR /src
 COPY . .
 RUN npm ci && npm pack
 WORKDIR /opt/seqctl
-RUN tar -xzf /src/seqctl-*.tgz --strip-components=1 && cp /src/package-lock.json .
-# The package's own scripts build it from sources that the archive does not have.
-RUN npm pkg delete scripts && npm ci --omit=dev
+RUN tar -xzf /src/seqctl-*.tgz --strip-components=1
+# The package's own scripts build it from sources that the archive does not have. Its shrinkwrap has no development packages.
+RUN npm pkg delete scripts devDependencies bundleDependencies && npm ci
 
 FROM node:22-bookworm-slim
 COPY --from=build /opt/seqctl /opt/seqctl

@@ -8,6 +8,8 @@ import ts from 'typescript';
 import { root } from './paths.mjs';
 
 const src = join(root, 'src');
+/** It merges with the declaration of Node or the DOM, and stands in for it in a project that has neither. */
+const ABORT_SIGNAL = 'declare global {\n    interface AbortSignal {}\n}\n';
 
 /** Its own bundle: nothing of it is shared with the commands, so neither makes the other load more. */
 export async function clientBundle(outdir) {
@@ -52,7 +54,7 @@ export function clientTypes(outdir) {
     if (first) throw new Error(`${relative(root, file)}: ${ts.flattenDiagnosticMessageText(first.messageText, '\n')}`);
     const target = join(outdir, 'types', relative(src, file).replace(/\.ts$/, '.d.ts'));
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, outputText);
+    writeFileSync(target, outputText.includes('AbortSignal') ? outputText + ABORT_SIGNAL : outputText);
     for (const [, name] of outputText.matchAll(/\b(?:from |import\()['"](\.[^'"]+)\.js['"]/g)) {
       const next = `${resolve(dirname(file), name)}.ts`;
       if (!todo.includes(next)) todo.push(next);

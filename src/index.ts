@@ -22,5 +22,5 @@ export type {
 export { isErrorCode } from './core/base/error-codes.js';
 export type { ErrorCode } from './core/base/error-codes.js';
 export { SeqError } from './core/base/errors.js';
-export type { CommittedBlock, SequencerStatus } from './core/base/ports.js';
+export type { CommittedBlock, SequencerStatus } from './core/base/public-types.js';
 export type { Epoch, Hash, Height } from './core/protocol/types.js';

@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/base/error-codes.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
-import type { CommittedBlock } from '../core/base/ports.js';
+import type { CommittedBlock } from '../core/base/public-types.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';

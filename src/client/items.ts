@@ -3,7 +3,7 @@ import { advice } from '../core/base/steps.js';
 import { cursorText } from '../core/format/cursor.js';
 import { decodeBlockData, itemDigest } from '../core/format/items.js';
 import { SeqError } from '../core/base/errors.js';
-import type { CommittedBlock } from '../core/base/ports.js';
+import type { CommittedBlock } from '../core/base/public-types.js';
 import { blockOf } from './arguments.js';
 import type { ChainItem } from './types.js';
 

@@ -88,6 +88,16 @@ describe('a project that uses the package', () => {
     expect(compile(['--module', 'esnext', '--moduleResolution', 'bundler', '--noEmit'])).toBe('');
   });
 
+  test('client: the shipped types check without the types of Node or the DOM', () => {
+    const entries = ['seqctl', 'seqctl/app', 'seqctl/dist/index.js'];
+    writeFileSync(join(project, 'bare.ts'), entries.map((name, at) => `export * as e${at} from '${name}';`).join('\n'));
+    const compilerOptions = { strict: true, module: 'node16', lib: ['es2022'], types: [], noEmit: true };
+    writeFileSync(join(project, 'bare.json'), JSON.stringify({ compilerOptions, files: ['bare.ts'] }));
+    const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+    const ran = spawnSync(process.execPath, [tsc, '-p', 'bare.json'], { cwd: project, encoding: 'utf8' });
+    expect([ran.status, ran.stdout]).toEqual([0, '']);
+  });
+
   test('client: importing it loads no package and no other file of the package', async () => {
     const script =
       "import { register } from 'node:module';" +

@@ -1,10 +1,12 @@
 // What is published works by itself: packed, installed into an empty folder, run from there.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { condaTool } from '../../scripts/conda-tools.mjs';
-import { environment, newHome, root } from '../support/spawn-seq.js';
+import { environment, newHome, root, runSeq } from '../support/spawn-seq.js';
 import { wholeScript } from '../../src/core/adapters/redis/lua-files.js';
 
 const SCRIPTS = readdirSync(join(root, 'lua')).flatMap((file) => /^(.*)\.lua$/.exec(file)?.[1] ?? []);
@@ -38,7 +40,15 @@ function expectContents(paths: string[], size: number): void {
     ...Object.values(exports['.']),
     ...SCRIPTS.map((name) => `dist/lua/${name}.lua`),
     ...readdirSync(join(root, 'schemas')).map((name) => `schemas/${name}`),
-    ...['oclif.manifest.json', 'package.json', 'LICENSE', 'CHANGELOG.md', 'examples/ledger.mjs', 'dist/commands.json'],
+    ...[
+      'oclif.manifest.json',
+      'package.json',
+      'LICENSE',
+      'dist/THIRD-PARTY-LICENSES.txt',
+      'CHANGELOG.md',
+      'examples/ledger.mjs',
+      'dist/commands.json',
+    ],
   ].map((path) => path.replace(/^\.\//, ''));
   const has = (path: string) => paths.some((one) => one === path || one.startsWith(`${path.replace(/\/$/, '')}/`));
   expect(wanted.filter((path) => !has(path))).toEqual([]);
@@ -76,7 +86,7 @@ test('package: packed and installed into an empty prefix → seq and seqctl work
   );
   mkdirSync(prefix);
   writeFileSync(join(prefix, 'package.json'), '{"name":"empty","version":"1.0.0","private":true}');
-  const installed = npm(['install', '--prefer-offline', archive()], prefix);
+  const installed = npm(['install', '--prefer-offline', '--engine-strict', archive()], prefix);
   expect(installed.status, installed.stderr).toBe(0);
 
   const run = (program: string, args: string[]) =>
@@ -104,6 +114,68 @@ test('package: packed and installed into an empty prefix → seq and seqctl work
   });
   expect(handed.stdout).toBe('1\n2\n3\n');
 }, 300_000);
+
+const readJson = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'));
+
+test('package: what it does not bundle is installed in the tested version, and what it bundles has its licence', () => {
+  const { packages } = readJson(root, 'package-lock.json');
+  const installed = readJson(prefix, 'package-lock.json').packages;
+  for (const name of Object.keys(readJson(root, 'package.json').dependencies)) {
+    const copies = Object.keys(installed).filter((path) => path.endsWith(`node_modules/${name}`));
+    expect(
+      copies.map((path) => installed[path].version),
+      name,
+    ).toEqual([packages[`node_modules/${name}`].version]);
+  }
+  const licences = readFileSync(join(prefix, 'node_modules/seqctl/dist/THIRD-PARTY-LICENSES.txt'), 'utf8');
+  for (const name of ['@aws-sdk/client-s3', 'fastify', 'zod']) {
+    expect(installed).not.toHaveProperty([`node_modules/${name}`]);
+    expect(licences).toContain(`==== ${name} ${packages[`node_modules/${name}`].version} (`);
+  }
+});
+
+test('package: its shrinkwrap installs by itself, has no development package, and does not stay in the clone', () => {
+  const clone = newHome();
+  for (const path of ['scripts/shrinkwrap.mjs', 'scripts/paths.mjs', 'package.json', 'package-lock.json'])
+    cpSync(join(root, path), join(clone, path));
+  // Nothing is built here.
+  writeFileSync(join(clone, 'scripts/prepare.mjs'), '');
+  const [{ filename }] = JSON.parse(npm(['pack', '--json'], clone).stdout);
+  expect(readdirSync(clone)).not.toContain('npm-shrinkwrap.json');
+  spawnSync('tar', ['-xzf', filename], { cwd: clone });
+  const unpacked = join(clone, 'package');
+  const { packages } = readJson(unpacked, 'npm-shrinkwrap.json');
+  expect(packages).toHaveProperty(['node_modules/lmdb']);
+  expect(packages).not.toHaveProperty(['node_modules/vitest']);
+  // As the Dockerfile does.
+  npm(['pkg', 'delete', 'scripts', 'devDependencies', 'bundleDependencies'], unpacked);
+  expect(npm(['ci', '--dry-run', '--engine-strict', '--prefer-offline'], unpacked)).toMatchObject({ status: 0 });
+});
+
+// The library loads each source of credentials only when it is needed, so each is a chunk of its own.
+test.each([
+  ['a profile', 'aws_access_key_id = tester\naws_secret_access_key = secret'],
+  ['a process', `credential_process = echo '{"Version":1,"AccessKeyId":"tester","SecretAccessKey":"secret"}'`],
+])('package: the bundled S3 library signs with the credentials of %s', async (_, profile) => {
+  const signatures: string[] = [];
+  const bucket = createServer((request, response) => {
+    signatures.push(request.headers.authorization ?? 'none');
+    response.end('<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>');
+  });
+  await new Promise<void>((resolve) => bucket.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void bucket.close());
+  const home = newHome();
+  writeFileSync(join(home, 'aws'), `[default]\nregion = us-east-1\n${profile}\n`);
+  const env = {
+    AWS_CONFIG_FILE: join(home, 'aws'),
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(bucket.address() as AddressInfo).port}`,
+    AWS_EC2_METADATA_DISABLED: 'true',
+  };
+  const bin = join(prefix, 'node_modules/seqctl/bin/run.js');
+  const { stderr } = await runSeq(home, ['backup', 'ls', 's3://backups/seq'], { bin, env });
+  expect(stderr).toContain('BACKUP_NOT_FOUND');
+  expect(signatures[0]).toContain('Credential=tester/');
+});
 
 /** The whole program at work: Redis, the native store, HTTP. */
 function expectToSequence(command: string[], home: string): void {

@@ -25,12 +25,13 @@ function compiled(source: string, program: string, types: string[]): string {
   return join(project, 'program.mjs');
 }
 
+/** Release 0.2.0 needed them. Today's package does not. */
 const NODE_TYPES = ['--types', 'node', '--typeRoots', join(root, 'node_modules', '@types'), '--skipLibCheck'];
 
 describe.each(RELEASES.filter((commit) => existsSync(sourceOf(commit))))('the program of %s', (commit) => {
   test('with either package, against a sequencer of either version → the same output', async () => {
     const old = builtRelease(commit);
-    const clients = [compiled(sourceOf(commit), old, NODE_TYPES), compiled(sourceOf(commit), root, NODE_TYPES)];
+    const clients = [compiled(sourceOf(commit), old, NODE_TYPES), compiled(sourceOf(commit), root, [])];
     for (const server of [old, root])
       await onStage(async (stage) => {
         const flags = [...stage.nodeFlags, '--bootstrap', '--eager', '--ttl', '10s', '--node-timeout', '2s'];

@@ -239,10 +239,11 @@ describe('packages', () => {
   });
 
   test('arrows: every package that is imported is a declared dependency', () => {
-    const { dependencies, optionalDependencies = {} } = JSON.parse(
-      readFileSync(join(src, '../package.json'), 'utf8'),
-    ) as { dependencies: object; optionalDependencies?: object };
-    const declared = new Set([...Object.keys(dependencies), ...Object.keys(optionalDependencies)]);
+    const { dependencies, devDependencies } = JSON.parse(readFileSync(join(src, '../package.json'), 'utf8')) as {
+      dependencies: object;
+      devDependencies: object;
+    };
+    const declared = new Set([...Object.keys(dependencies), ...Object.keys(devDependencies)]);
     const isOfNode = (name: string): boolean => name.startsWith('node:') || builtinModules.includes(name);
     const names = imports
       .filter(({ packageName }) => packageName !== '' && !isOfNode(packageName))
