@@ -66,6 +66,8 @@ async function runTests(suite, files, workers) {
       'run',
       ...files,
       '--no-isolate',
+      // Where a failure counts at once, slowness must be none. A test that hangs is still found, below.
+      ...(suite.secondAttempt ? [] : ['--testTimeout=0']),
       `--maxWorkers=${workers}`,
       ...(workers > 1 ? ['--fileParallelism'] : []),
       `--reporter=${join(root, 'scripts', 'heartbeat-reporter.mjs')}`,

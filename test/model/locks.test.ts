@@ -5,7 +5,6 @@ import type { LockMutant } from '../support/memory-locks.js';
 import { exploreLocks, pauseMachine, removeNodesOfLease } from './locks.js';
 
 const SEEDS = Number(process.env['SEQ_SEEDS'] ?? 8);
-const LIMIT_MS = 60_000 + SEEDS * 5000;
 
 test.each([false, true])(
   `locks: ${SEEDS} seeds, fences above the clocks: %s → one holder at a time, fences grow, no lasting stall`,
@@ -18,7 +17,6 @@ test.each([false, true])(
     }
     expect(grants).toBeGreaterThan(2 * SEEDS);
   },
-  LIMIT_MS,
 );
 
 /** The search begins at a seed that is known to find it, and goes on if the model has changed since. */

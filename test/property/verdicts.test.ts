@@ -269,7 +269,7 @@ test('verdicts: 1,000 generated states → recover, repair plan, watch and ready
       'readyz: false',
     ]),
   );
-}, 120_000);
+});
 
 /** The answers of the verbs that read the streams. */
 async function ofStreams(nodes: readonly NodePort[]) {
@@ -311,4 +311,4 @@ test('verdicts: 1,000 generated states → history, check all, stream verify, in
     }),
     { numRuns: 1000 },
   );
-}, 120_000);
+});

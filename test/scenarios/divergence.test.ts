@@ -103,7 +103,7 @@ test(`${SEEDS} seeded bugs → the first height that differs is named within 2 s
     await cluster.until(isNamed, 2000, `seed ${seed}: the ${kind} bug of ${wrong.id} at ${first()} is named`);
     for (const one of all) if (one !== wrong) expect(ledger(one.id).distrusted, `seed ${seed}`).toBe('');
   }
-}, 120_000);
+});
 
 test('the leader is outvoted → it steps down and answers nothing; it stays out when the others have gone', async () => {
   const { cluster, all, ledger } = await replicas('abc');

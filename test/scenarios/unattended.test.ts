@@ -29,8 +29,8 @@ async function recoveredAfterMs(kind: FleetFault['kind'], lanes: number, forMs: 
 test('one node is silent and another restarts → the silent one is waited for, and then done without', async () => {
   const { silentNodeMs } = HOST_TIMES.recovery;
   expect(await recoveredAfterMs('restart', 1, 3 * silentNodeMs)).toBeGreaterThan(silentNodeMs);
-}, 120_000);
+});
 
 test('a power cut, and a silent node makes each turn longer than a post is live → the lanes are recovered', async () => {
   expect(await recoveredAfterMs('power', 33, 80_000)).toBeDefined();
-}, 120_000);
+});

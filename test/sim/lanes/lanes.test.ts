@@ -14,7 +14,6 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
     const { lanes } = await runFleet(drawFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
   },
-  120_000,
 );
 
 // 5011: the recovery gives out an epoch again that only the nodes knew.
@@ -27,7 +26,6 @@ test.each([3, 5, 5011, 700999, 703022])(
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
     expect(JSON.stringify(lanes[0]!.history.entries)).toContain('nothing acknowledged is lost');
   },
-  120_000,
 );
 
 test.each([
@@ -45,19 +43,18 @@ test.each([
     const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : [])).join('\n');
     expect(notes).toMatch(new RegExp(`is ${how}.*${WAITED}.*${end}`, 's'));
   },
-  120_000,
 );
 
 test('npm run sim -- --lanes --auto-recover --seed 702024: no store has joined → an operator is asked for', async () => {
   const { lanes } = await runFleet(drawAutoFleet(702024));
   expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
   expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store had joined the roster yet');
-}, 120_000);
+});
 
 test('lanes: one seed twice → one history', async () => {
   const story = async () => JSON.stringify(await runFleet(drawFleet(1)));
   expect(await story()).toBe(await story());
-}, 120_000);
+});
 
 test('lanes: every server comes back empty, and the fleet is recovered from its stores → no anomaly', async () => {
   const { lanes } = await runFleet(drawFleet(215));
@@ -67,4 +64,4 @@ test('lanes: every server comes back empty, and the fleet is recovered from its 
   // A store of this seed knows no epoch of its first block. A follower never reads an entry with the id `1-0`.
   const entries = lanes.flatMap(({ history }) => history.final.nodes.flatMap((node) => node.entries));
   expect(entries.filter(({ epoch }) => epoch === 0)).toEqual([]);
-}, 120_000);
+});
