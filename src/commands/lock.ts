@@ -44,7 +44,10 @@ export default class Lock extends SeqCommand {
   /** oclif drops the `--` marker: what follows it is the command, whatever it contains. */
   override async init(): Promise<void> {
     const marker = this.argv.indexOf('--');
-    if (marker >= 0) [this.words, this.argv] = [this.argv.slice(marker + 1), this.argv.slice(0, marker)];
+    if (marker >= 0) {
+      this.words = this.argv.slice(marker + 1);
+      this.argv = this.argv.slice(0, marker);
+    }
     if (this.words.length > 0) lendStdout();
     await super.init();
   }

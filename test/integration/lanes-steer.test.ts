@@ -78,7 +78,8 @@ async function underLoad(one: SequencerProcess, lane: string, work: () => Promis
 beforeAll(async () => {
   servers = await Promise.all([1, 2, 3].map(() => startRedis()));
   expect((await seq('cluster init')).code).toBe(0);
-  [a, b] = [start('seq-a'), start('seq-b')];
+  a = start('seq-a');
+  b = start('seq-b');
   await Promise.all([a, b].map((one) => one.line(/no open lane fits the pattern/)));
   expect((await seq(`lane add ${TILES.join(' ')} other`)).code).toBe(0);
   await Promise.all([a, b].map(ready));

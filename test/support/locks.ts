@@ -27,7 +27,8 @@ export class LockRun {
       new Promise((resolve) =>
         this.child.once(event, (code: number | null, signal: string) => resolve(code ?? signal)),
       );
-    [this.ended, this.closed] = [end('exit'), end('close')];
+    this.ended = end('exit');
+    this.closed = end('close');
   }
 
   /** Resolves with the first match in that stream. Rejects when the output ends without one. */

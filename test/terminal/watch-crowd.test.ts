@@ -26,7 +26,8 @@ beforeAll(async () => {
   servers = await Promise.all(Array.from({ length: 9 }, () => startRedis({ args: ['--maxmemory', '32mb'] })));
   const on = (name: string) =>
     servers.map(({ url }, at) => new RedisNode({ id: idOf(at), url, identity: { cluster: CLUSTER, lane: name } }));
-  [nodes, lane] = [on(''), on('orders')];
+  nodes = on('');
+  lane = on('orders');
   for (const [where, name] of [
     [nodes, ''],
     [lane, 'orders'],

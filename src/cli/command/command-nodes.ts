@@ -82,7 +82,8 @@ export class CommandNodes {
   async open(request: OpenRequest): Promise<Cluster> {
     const bundle = this.command.given()['from-bundle'] as string | undefined;
     const cluster = bundle === undefined ? await this.live(request) : await this.remembered(bundle);
-    [this.cluster, this.opened] = [cluster, aimAt(cluster)];
+    this.cluster = cluster;
+    this.opened = aimAt(cluster);
     for (const { id, from, to } of cluster.readdressed)
       this.command.warning(`${id} is asked at ${to}: ${from} does not show the memory that counts as ${id}`);
     const counted = ASK_STRANGERS.test(this.command.id) ? 'it is not counted' : 'it is not asked and not counted';

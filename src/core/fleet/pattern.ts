@@ -41,8 +41,10 @@ function fits(pattern: string, lane: string): boolean {
   while (l < lane.length) {
     if (pattern[p] === '*') [star, from] = [p++, l];
     else if (pattern[p] === '?' || pattern[p] === lane[l]) [p, l] = [p + 1, l + 1];
-    else if (star >= 0) [p, l] = [star + 1, ++from];
-    else return false;
+    else if (star >= 0) {
+      p = star + 1;
+      l = ++from;
+    } else return false;
   }
   while (pattern[p] === '*') p++;
   return p === pattern.length;

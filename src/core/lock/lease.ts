@@ -159,7 +159,8 @@ export class Lease {
       // A renewal takes a free lock, too. That is safe only if the lease has lasted until a quorum accepted it.
       if (isOver()) return;
       if (hasLapsed(this.accepted, answers, ttlMs)) {
-        [this.renewedAt, this.refusals] = [clock.now() - stopMs, hasQuorum(answers) ? [] : answers];
+        this.renewedAt = clock.now() - stopMs;
+        this.refusals = hasQuorum(answers) ? [] : answers;
         return moved();
       }
       if (hasQuorum(answers)) {

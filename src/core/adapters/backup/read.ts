@@ -89,7 +89,8 @@ export async function windowFrom(target: BackupTarget, chain: NotedChain, to: He
     for (const { height, timestamp, data } of blocks.flat().reverse()) {
       if (height === to) oldestMs = timestamp - dedupMs;
       else if (timestamp < oldestMs || keyed >= dedupItems) return from;
-      [from, keyed] = [height, keyed + keyNamesOf(data).length];
+      from = height;
+      keyed += keyNamesOf(data).length;
     }
   }
   return keyed >= dedupItems ? first : undefined;

@@ -131,7 +131,10 @@ function isIdOf(id: Buffer, height: Buffer, epoch: Buffer): boolean {
 let ownerBytes: Buffer = Buffer.alloc(0);
 let ownerText = '';
 function ownerOf(raw: Buffer): string {
-  if (raw !== ownerBytes) [ownerBytes, ownerText] = [raw, raw.toString()];
+  if (raw !== ownerBytes) {
+    ownerBytes = raw;
+    ownerText = raw.toString();
+  }
   return ownerText;
 }
 

@@ -63,7 +63,8 @@ export class Scrub {
     const { keys, windowDamaged } = options;
     if (!windowDamaged() && this.suspects.some((name) => keys.unproven.has(name))) return this.anew(this.end);
     this.inWindow = false;
-    [this.at, this.end] = [options.first(), options.windowFrom() - 1];
+    this.at = options.first();
+    this.end = options.windowFrom() - 1;
     return this.at <= this.end || this.restart();
   }
 
