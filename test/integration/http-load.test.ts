@@ -26,6 +26,7 @@ test.each([
   ['a deep query that never closes', 'query', 'application/json', DEEP.slice(0, 400_000), 400],
   ['a deep line', 'submit', 'application/x-ndjson', `{"data":${DEEP}}`, 400],
   ['a wide line', 'submit', 'application/x-ndjson', `{"data":${WIDE}}`, 400],
+  ['too many lines', 'submit', 'application/x-ndjson', `{"data":"${'x'.repeat(200_000)}"}${'\n1'.repeat(20_000)}`, 413],
   ['a batch that is not declared', 'submit', 'application/json', `{"a":${DEEP}}\n{"a":${WIDE}}`, 400],
   ['one deep item', 'submit', 'application/json', `{"a":${DEEP}}`, 200],
 ])('load: %s → answered without being parsed', async (_, route, type, body, status) => {
@@ -34,6 +35,22 @@ test.each([
   onTestFinished(() => parse.mockRestore());
   const response = await fetch(`${url}/v1/${route}`, { method: 'POST', body, headers: { 'content-type': type } });
   expect([response.status, parse.mock.calls.filter(([text]) => text.length > 100_000).length]).toEqual([status, 0]);
+});
+
+test('load: 400,000 small items wait → a further batch is refused unparsed, until they are answered', async () => {
+  const api = new FakeSequencer();
+  let fail!: () => void;
+  const stalled = new Promise<never>((_, reject) => (fail = () => reject(new Error('it ends'))));
+  api.intercept = () => stalled;
+  const { url } = await serveLanes(api, { bounds: { submitMs: 600_000 } });
+  const headers = { 'content-type': 'application/x-ndjson' };
+  const post = async (body: string) => (await fetch(`${url}/v1/submit`, { method: 'POST', body, headers })).status;
+  const waiting = Array.from({ length: 20 }, () => post('{"data":""}\n'.repeat(20_000)));
+  await until(() => api.calls.length === 20, 'the batches');
+  expect(await post('nonsense')).toBe(503);
+  fail();
+  await Promise.all(waiting);
+  expect(await post('nonsense')).toBe(400);
 });
 
 test('pace: three workers that never wait → they take turns, and the event loop turns between them', async () => {

@@ -8,9 +8,6 @@ import type { HttpLimits } from './limits.js';
 import type { Pace } from './pace.js';
 import { Shares } from './shares.js';
 
-/** A body of up to this size is read and parsed in no time. */
-export const SMALL_BODY_BYTES: number = 64 * 1024;
-
 export interface BodyLane {
   lane: string;
   limits: Pick<HttpLimits, 'maxBodyBytes' | 'maxHeldBytes'>;
@@ -19,7 +16,7 @@ export interface BodyLane {
 export class BodyReader {
   readonly #shares = new Shares();
 
-  /** `pace`: many large bodies may be complete at one moment, and are then used one after the other. */
+  /** `pace`: many bodies may be complete at one moment, and are then used one after the other. */
   constructor(private readonly pace?: Pace) {}
 
   get heldBytes(): number {
@@ -44,7 +41,7 @@ export class BodyReader {
         this.#shares.add(to.lane, bytes);
         mine += bytes;
       });
-      if (mine > SMALL_BODY_BYTES) await this.pace?.turn();
+      await this.pace?.turn();
       return await use(exactly(body, declared ?? mine));
     } finally {
       this.#shares.add(to.lane, -mine);

@@ -80,9 +80,8 @@ export class Feed {
   #moved: SequencerStatus | undefined;
   #failure: { error: unknown } | undefined;
   #isWriting = false;
-  /** Heartbeat intervals that have ended since the last block. */
-  #rested = 0;
-  #wasCutOff = false;
+  /** The store's height at the last heartbeat, if the sequencer was cut off then. */
+  #cutOffAt: Height | undefined;
 
   constructor(
     private readonly api: SequencerApi,
@@ -138,7 +137,6 @@ export class Feed {
           await pace.turn();
         }
         this.#next = block.height + 1;
-        this.#rested = 0;
         // Neither a stored block nor one without items lets the event loop turn by itself.
         await pace.turn();
       }
@@ -179,9 +177,10 @@ export class Feed {
       this.options.authorize();
       if (heartbeat === undefined || this.#isWriting || this.#response.writableNeedDrain) return;
       const status = this.api.status();
-      const why = this.#rested++ > 0 ? whyCutOff(status) : undefined;
-      if (why !== undefined && this.#wasCutOff) throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
-      this.#wasCutOff = why !== undefined;
+      const why = this.#next > status.height ? whyCutOff(status) : undefined;
+      if (why !== undefined && this.#cutOffAt === status.height)
+        throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
+      this.#cutOffAt = why === undefined ? undefined : status.height;
       this.#start();
       this.#response.write(heartbeat);
     } catch (error) {

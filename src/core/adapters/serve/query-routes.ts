@@ -7,10 +7,9 @@ import type { QueryOutcome } from '../../base/state-machine.js';
 import { parseCursor } from '../../format/cursor.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
-import { BodyReader } from './body.js';
+import type { BodyReader } from './body.js';
 import { HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
 import { refuseOtherChain } from './other-chain.js';
-import type { Pace } from './pace.js';
 import type { ReadIndex } from './read-index.js';
 import type { Shares } from './shares.js';
 import { withoutByteOrderMark } from './submission.js';
@@ -22,7 +21,7 @@ export interface QueryRouteOptions {
   prefix: string;
   indexOf(api: SequencerApi): ReadIndex;
   authorize(request: FastifyRequest): void;
-  pace: Pace;
+  bodies: BodyReader;
   /** How long a read waits for the child. */
   readMs: number;
   /** Each read that waits holds a connection, so they must leave most connections to submissions. */
@@ -69,9 +68,8 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
 };
 
 export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): void {
-  const { apiOf, prefix, readMs, reads } = options;
+  const { apiOf, prefix, readMs, reads, bodies } = options;
   const lanes = new WeakMap<SequencerApi, LaneReads>();
-  const bodies = new BodyReader(options.pace);
 
   async function counted<T>(request: FastifyRequest, read: (api: SequencerApi, lane: LaneReads) => Promise<T>) {
     const api = apiOf(request);

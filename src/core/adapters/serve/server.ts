@@ -104,9 +104,10 @@ export const DEFAULT_BOUNDS: Bounds = {
   adminConnections: 64,
 };
 
-/** In one turn of the event loop: the time for all that readers ask for, and the time for parsing large submissions. */
+/** In one turn of the event loop: the time for feeds and costly reads, for parsing queries, and for submissions. */
 const READING_SLICE_MS = 5;
-const PARSING_SLICE_MS = 50;
+const QUERY_SLICE_MS = 20;
+const SUBMISSION_SLICE_MS = 50;
 
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const READ_CONNECTIONS = 64;
@@ -161,8 +162,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const feeds = { open: 0, shares: new Shares() };
   // A lane that is alone has nobody to leave connections to.
   const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
-  const submissions = { shares: new Shares(WAITING_GREED), mostOfLane, answeredAt: -Infinity };
-  const bodies = new BodyReader(new Pace(PARSING_SLICE_MS));
+  const submissions = { shares: new Shares(WAITING_GREED), items: new Shares(), mostOfLane, answeredAt: -Infinity };
+  const bodies = new BodyReader(new Pace(SUBMISSION_SLICE_MS));
+  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS));
   const recent = new RecentSubmissions();
   const outgoing = {
     connectMs: bounds.connectMs,
@@ -184,7 +186,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     const { headMs, stallMs, heartbeatMs } = bounds;
     readRoutes(app, { ...shared, headMs });
     feedRoutes(app, { ...shared, feeds, indexOf, pace, stallMs, heartbeatMs, draining: () => directory.draining });
-    queryRoutes(app, { ...shared, indexOf, pace, reads, readMs });
+    queryRoutes(app, { ...shared, indexOf, bodies: queryBodies, reads, readMs });
     termsRoute(app, one);
     traceRoute(app, { ...one, recent, readable });
     snapshotRoutes(app, { ...shared, stallMs });

@@ -3,6 +3,7 @@
 // its line, so that a leader of an earlier release takes the same items under the same keys.
 import { createHash } from 'node:crypto';
 import type { Item } from '../../base/ports.js';
+import { HttpError } from './envelope.js';
 import type { HttpLimits } from './limits.js';
 import { checkSize, parseLines, withoutByteOrderMark } from './submission.js';
 
@@ -15,6 +16,23 @@ export interface ParsedBatch {
 }
 
 const BLANK = [0x20, 0x09, 0x0a, 0x0d];
+
+/** How many items a batch has, without parsing any. Throws 413 for too many. */
+export function countLines(sent: Buffer, { maxBatchItems }: HttpLimits): number {
+  const body = withoutBlankEnd(sent);
+  let lines = 1;
+  for (let at = body.indexOf(0x0a); at >= 0 && lines <= maxBatchItems; at = body.indexOf(0x0a, at + 1)) lines += 1;
+  if (lines <= maxBatchItems) return lines;
+  throw new HttpError({
+    status: 413,
+    code: 'BATCH_TOO_LARGE',
+    message: `more than ${maxBatchItems} items in one request`,
+    why: 'a request is held in memory until it is committed',
+    next: ['send fewer items per request'],
+    retryable: false,
+    facts: { limit: maxBatchItems },
+  });
+}
 
 /** `header` is the Idempotency-Key of the request, '' for none. */
 export function parseBatch(sent: Buffer, header: string, limits: HttpLimits): ParsedBatch {

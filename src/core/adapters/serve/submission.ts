@@ -150,17 +150,6 @@ export function parseLines(body: Buffer, limits: HttpLimits): Item[] {
     const number = items.length + 1;
     const at = `line ${number}`;
     const facts = { line: number };
-    if (number > limits.maxBatchItems) {
-      throw new HttpError({
-        status: 413,
-        code: 'BATCH_TOO_LARGE',
-        message: `more than ${limits.maxBatchItems} items in one request`,
-        why: 'a request is held in memory until it is committed',
-        next: ['send fewer items per request'],
-        retryable: false,
-        facts: { limit: limits.maxBatchItems },
-      });
-    }
     const text = body.toString('utf8', start, end);
     if (isOvergrown(text)) throw malformed(`${at} has too many values for an item`, LINE_FORM, [], facts);
     let value: unknown;

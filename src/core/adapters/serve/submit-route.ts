@@ -7,7 +7,7 @@
 // OUTCOME_UNKNOWN, never as a failure.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
-import { SMALL_BODY_BYTES, type BodyReader } from './body.js';
+import type { BodyReader } from './body.js';
 import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, type HttpFailure } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
@@ -17,7 +17,7 @@ import type { RecentSubmissions } from './recent-submissions.js';
 import { NDJSON } from './routes.js';
 import type { Shares } from './shares.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
-import { parseBatch } from './submission-batch.js';
+import { countLines, parseBatch } from './submission-batch.js';
 import { parseSingle, refuseUndeclaredBatch } from './submission.js';
 import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 
@@ -34,8 +34,12 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Told of every submission. */
   recent: RecentSubmissions;
   /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
-  submissions: { shares: Shares; mostOfLane: number; answeredAt: number };
+  submissions: { shares: Shares; items: Shares; mostOfLane: number; answeredAt: number };
 }
+
+const SMALL_BODY_BYTES = 64 * 1024;
+/** Twice what an inbox holds. Bytes alone are no bound, because a small item is far larger once it is parsed. */
+const MOST_HELD_ITEMS = 400_000;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
   const { apiOf, prefix, bodies, limitsOf, metrics, recent, submissions } = options;
@@ -73,6 +77,13 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       // A slow body may have outlived its token.
       options.authorize(request);
       if (!batch) refuseUndeclaredBatch(sent, type);
+      const count = batch ? countLines(sent, limits) : 1;
+      if (!submissions.items.hasRoom(routing.lane, count, MOST_HELD_ITEMS))
+        throw unavailable(
+          'BUSY',
+          'too many submissions are being held',
+          `items that wait for their commit fill this lane's share of memory, at most ${MOST_HELD_ITEMS} items`,
+        );
       const { items, body, keysInHeader } = batch
         ? parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits)
         : {
@@ -94,6 +105,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       reply.raw.on('close', gone);
       const record = recent.begin(routing.lane, items, hopped);
       submissions.shares.add(routing.lane, 1);
+      submissions.items.add(routing.lane, count);
       try {
         const routed = await routeSubmission(
           { items, body, keysInHeader, order, headers: passedHeaders(request, results), hopped, caller },
@@ -110,6 +122,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         throw error;
       } finally {
         submissions.shares.add(routing.lane, -1);
+        submissions.items.add(routing.lane, -count);
         if (!hopped) submissions.answeredAt = performance.now();
         reply.raw.off('close', gone);
       }
