@@ -20,6 +20,7 @@ const ORDER = [
   'scan',
   'etcd',
   'submit',
+  'items',
   'leadership',
   'failover',
   'lock',
