@@ -116,6 +116,7 @@ export const LONG = {
   'test/integration/status.test.ts': LEASES,
   'test/integration/store-damage.test.ts': LEASES,
   'test/integration/state-machine.test.ts': LEASES,
+  'test/integration/replay.test.ts': COMMANDS,
   'test/integration/stuck-locks.test.ts': LEASES,
   'test/terminal/watch-changes.test.ts': LEASES,
   'test/terminal/watch-cost.test.ts': 'measures what the screen costs',
