@@ -203,10 +203,10 @@ describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md', () => {
   });
 
   test('Redis servers upgraded one by one → no request fails', async () => {
-    const [restart, wait] = blocksOf('Upgrade the Redis servers one by one');
+    const [restart] = blocksOf('Upgrade the Redis servers one by one');
     for (const name of NODES) {
       await on([name], restart);
-      await on(['old'], wait);
+      await hosts.run('old', 'SEQ_CONFIG=/etc/seq/config.yaml seq wait --for restart-safe --timeout 1m', PATIENT);
       const log = await hosts.run(name, 'cat /var/log/redis/redis-server.log');
       expect([log.includes('loaded from append only file'), log.includes('NOPERM')]).toEqual([true, false]);
     }
