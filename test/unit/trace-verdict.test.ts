@@ -5,7 +5,7 @@ import type { ItemTrace } from '../../src/core/inspect/report/trace.js';
 
 const witness = { id: 'seq-a', url: '', clockAheadMs: 0, clockErrorMs: 1, rememberedSinceMs: null };
 const none: ItemTrace = {
-  ...{ key: 'k', item: null, waits: false, leads: true, damaged: [], steps: [], witnesses: [witness], silent: [] },
+  ...{ key: 'k', item: null, waits: false, leads: true, damaged: [], steps: [], sources: [witness], silent: [] },
 };
 
 test.each<[string, Partial<ItemTrace>, number, string]>([
@@ -14,7 +14,7 @@ test.each<[string, Partial<ItemTrace>, number, string]>([
   ['no leader answers: a follower may be behind', { leads: false }, 3, 'ITEM_UNKNOWN'],
   ['one does not answer', { silent: [{ url: 'http://b', why: 'silent' }] }, 3, 'ITEM_UNKNOWN'],
   ['a store is damaged there', { damaged: ['seq-a'] }, 3, 'ITEM_UNKNOWN'],
-  ['nobody answers', { witnesses: [], leads: false }, 3, 'ITEM_UNKNOWN'],
+  ['nobody answers', { sources: [], leads: false }, 3, 'ITEM_UNKNOWN'],
 ])('%s → %i', (_what, given, exit, code) => {
   const { exit: said, verdict } = traceResult({ ...none, ...given }, { key: 'k' });
   expect([said, verdict?.reasonCode]).toEqual([exit, code]);

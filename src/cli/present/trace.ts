@@ -1,7 +1,7 @@
 // What `seq trace` shows: where the item is, and what happened to it, in the order of time.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
-import type { ItemTrace, TraceStep, Witness } from '../../core/inspect/report/trace.js';
+import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/report/trace.js';
 import type { Result } from './result.js';
 import { isoTime } from './text.js';
 import type { WantedItem } from '../../core/format/trace.js';
@@ -10,7 +10,7 @@ import type { WantedItem } from '../../core/format/trace.js';
 const CLOCK_WARNING_MS = 50;
 
 export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
-  const { item, key, steps, witnesses, silent } = trace;
+  const { item, key, steps, sources, silent } = trace;
   const { exit, ...verdict } = judge(trace, wanted);
   const first = steps[0]?.atMs;
   return {
@@ -18,7 +18,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
       key,
       item,
       steps: steps.map((step) => ({ ...step, at: isoTime(step.atMs) })),
-      sequencers: witnesses,
+      sequencers: sources,
       silent,
     },
     verdict,
@@ -46,10 +46,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
               rows: steps.map((step) => rowOf(step, first)),
             },
           ],
-    warnings: [
-      ...silent.map(({ url, why }) => `${url} says nothing of it: ${why}`),
-      ...witnesses.flatMap(clockWarning),
-    ],
+    warnings: [...silent.map(({ url, why }) => `${url} says nothing of it: ${why}`), ...sources.flatMap(clockWarning)],
     next: nextOf(item, verdict.reasonCode, 'key' in wanted),
     exit,
   };
@@ -57,7 +54,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
 
 type Judged = NonNullable<Result['verdict']> & { exit: NonNullable<Result['exit']> };
 
-function judge({ item, waits, leads, damaged, steps, witnesses, silent }: ItemTrace, wanted: WantedItem): Judged {
+function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrace, wanted: WantedItem): Judged {
   const name = 'key' in wanted ? wanted.key : `item ${wanted.index} of block ${wanted.height}`;
   if (item !== null)
     return {
@@ -70,10 +67,10 @@ function judge({ item, waits, leads, damaged, steps, witnesses, silent }: ItemTr
     const why =
       damaged.length > 0
         ? `the store of ${damaged.join(', ')} is damaged there, and is being repaired`
-        : witnesses.length === 0
+        : sources.length === 0
           ? 'no sequencer answered'
           : silent.length > 0
-            ? `${silent.length} of ${witnesses.length + silent.length} sequencers did not answer`
+            ? `${silent.length} of ${sources.length + silent.length} sequencers did not answer`
             : 'none of those that answered leads, and a follower may be behind';
     return {
       verdict: 'UNKNOWN',
@@ -90,7 +87,7 @@ function judge({ item, waits, leads, damaged, steps, witnesses, silent }: ItemTr
       exit: EXIT.no,
     };
   // One that has ended announces nothing, so it is not asked. What it had received is not known.
-  const asked = witnesses.map(({ id }) => id).join(', ');
+  const asked = sources.map(({ id }) => id).join(', ');
   const came = steps.length > 0 ? '' : ', or remembers that it came';
   return {
     verdict: 'WARN',
@@ -110,7 +107,7 @@ function rowOf({ atMs, sequencer, what, detail }: TraceStep, firstMs: number) {
   return { at: isoTime(atMs), after: `${atMs - firstMs} ms`, sequencer, what, detail };
 }
 
-function clockWarning({ id, clockAheadMs, clockErrorMs }: Witness): string[] {
+function clockWarning({ id, clockAheadMs, clockErrorMs }: TraceSource): string[] {
   const off = Math.abs(clockAheadMs);
   if (off <= clockErrorMs + CLOCK_WARNING_MS) return [];
   return [

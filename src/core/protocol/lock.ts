@@ -54,12 +54,12 @@ export function vouchers({
   configuration,
   nodes,
 }: Agreed<LocksView>): { id: string; call: Extract<NodeCall, { script: 'vouch_locks' }> }[] {
-  const witnesses = nodes.filter(({ value }) => !value.blind);
-  const endsDoubt = witnesses.length >= quorumFor(configuration);
+  const knowing = nodes.filter(({ value }) => !value.blind);
+  const endsDoubt = knowing.length >= quorumFor(configuration);
   const known = {
     version: versionText(configuration.version),
     fence: String(highest(nodes.map(({ value }) => BigInt(value.fence)))),
-    ...(endsDoubt && { busyMs: Math.max(...witnesses.map(({ value }) => value.longestMs)) }),
+    ...(endsDoubt && { busyMs: Math.max(...knowing.map(({ value }) => value.longestMs)) }),
   };
   return nodes
     .filter(({ value }) => value.doubtMs > 0 && (endsDoubt || value.fence !== known.fence))

@@ -11,7 +11,7 @@ export interface TraceOptions {
   urls: readonly string[];
   access: SequencerAccess;
   wanted: WantedItem;
-  /** The lane that is meant. A sequencer of another one is no witness. null: whichever the addresses are of. */
+  /** The lane that is meant. A sequencer of another one is no source. null: whichever the addresses are of. */
   lane: string | null;
   limitMs: number;
   /** ms since 1970. */
@@ -27,7 +27,7 @@ export interface TraceStep {
   detail: string;
 }
 
-export interface Witness {
+export interface TraceSource {
   id: string;
   url: string;
   /** Its clock minus this machine's, in ms, and half of the exchange: how far that may be wrong. */
@@ -46,7 +46,7 @@ export interface ItemTrace {
   /** Sequencers whose memory of the key is damaged. */
   damaged: string[];
   steps: TraceStep[];
-  witnesses: Witness[];
+  sources: TraceSource[];
   silent: { url: string; why: string }[];
 }
 
@@ -69,7 +69,7 @@ export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
     leads: all.some(({ told }) => told.role === 'leader'),
     damaged: all.flatMap(({ told }) => (told.damaged ? [told.id] : [])),
     steps: steps.sort((a, b) => a.atMs - b.atMs || ORDER.indexOf(a.what) - ORDER.indexOf(b.what)),
-    witnesses: all.map(({ url, told, aheadMs, errorMs }) => ({
+    sources: all.map(({ url, told, aheadMs, errorMs }) => ({
       id: told.id,
       url,
       clockAheadMs: aheadMs,

@@ -91,7 +91,9 @@ export class Membership {
   /** Returns the ids of nodes whose address has changed. */
   learn(seen: ProbeResult): string[] {
     const shown = seen.replies.map((reply) =>
-      reply?.outcome === 'accepted' && isWitness(reply.value, this.options.cluster) ? reply.value.config : '',
+      reply?.outcome === 'accepted' && mayShowConfiguration(reply.value, this.options.cluster)
+        ? reply.value.config
+        : '',
     );
     for (const { level = 1 } of admittedViews(seen)) this.recordLevel = Math.max(this.recordLevel, level);
     const moved = this.take(this.chosen(shown) ?? this.first(seen), seen);
@@ -198,7 +200,7 @@ export class Membership {
 }
 
 /** A removed server may be the only listed one that knows the new members. */
-function isWitness(view: NodeView, cluster: string): boolean {
+function mayShowConfiguration(view: NodeView, cluster: string): boolean {
   if (isRetired(view)) return clusterNamed(view.cluster) === cluster && whyStray(view.config, view.epoch) === '';
   return view.cluster === cluster && view.admission !== 'foreign';
 }
