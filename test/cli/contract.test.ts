@@ -257,6 +257,24 @@ describe('config file', () => {
     ).toEqual(['-rw------- config.yaml']);
   });
 
+  test('config show: settings of seq run, in a context or the environment → shown with their origin', async () => {
+    const own = newHome();
+    const settings = ['keep=7d', 'eager=true', 'store=/data', 'peer=http://me:secret@a:1'].map(
+      (one) => `--setting=${one}`,
+    );
+    await runSeq(own, ['context', 'set', 'a', '--use', '--node', 'redis://127.0.0.1:1', ...settings]);
+    const { stdout } = await runSeq(own, ['config', 'show', '-o', 'json'], { env: { SEQ_LOG_LEVEL: 'debug' } });
+    expect(JSON.parse(stdout).data.settings).toEqual(
+      expect.arrayContaining([
+        { name: 'keep', value: '7d', origin: 'context', from: 'context a' },
+        { name: 'eager', value: true, origin: 'context', from: 'context a' },
+        { name: 'store', value: '/data', origin: 'context', from: 'context a' },
+        { name: 'log-level', value: 'debug', origin: 'environment', from: 'SEQ_LOG_LEVEL' },
+      ]),
+    );
+    expect([stdout.includes('"peer"'), stdout.includes('secret')]).toEqual([true, false]);
+  });
+
   test('context: set, use, rm', async () => {
     const own = newHome();
     await runSeq(own, ['context', 'set', 'a', '--node', 'redis://127.0.0.1:1']);

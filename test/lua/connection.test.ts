@@ -188,6 +188,8 @@ test('password needed, wrong, right → NOAUTH twice, then accepted; no secret i
 
 test.each([
   ['s3cret-pw\n\n \r\n', /accepted/],
+  ['', /NOAUTH.*the password file is empty/],
+  ['\n', /NOAUTH.*is empty/],
   ['s3cret-pw  \n', /NOAUTH.*begins or ends with spaces/],
   ['\ufeffs3cret-pw', /NOAUTH.*byte-order mark/],
   ['s3cret-pw\n# of r1\n', /NOAUTH.*several lines/],

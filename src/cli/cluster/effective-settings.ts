@@ -2,7 +2,18 @@
 // never its value.
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
-import { asCount, asDuration, asLane, asSize, asSwitch, asText, setting } from '../config/settings.js';
+import {
+  asCount,
+  asDuration,
+  asLane,
+  asSize,
+  asSwitch,
+  asText,
+  setting,
+  SETTING_READERS,
+  type Sources,
+} from '../config/settings.js';
+import { withoutSecrets } from '../support/node-url.js';
 import { formatDuration, formatSize } from '../support/units.js';
 import type { NodeSettings, Surroundings } from './settings.js';
 
@@ -51,7 +62,19 @@ export function effectiveSettings(around: Surroundings): { settings: EffectiveSe
     from,
     value: typeof value === 'boolean' ? value : show ? show(value as never) : String(value),
   }));
-  return { settings, nodes: nodesOf(around) };
+  const others = Object.keys(SETTING_READERS)
+    .map((key) => key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`))
+    .filter((name) => !settings.some((shown) => shown.name === name))
+    .flatMap((name) => ifSet(sources, name));
+  return { settings: [...settings, ...others], nodes: nodesOf(around) };
+}
+
+/** A setting whose default depends on the command is shown only when it is set, and as it was written. */
+function ifSet(sources: Sources, name: string): EffectiveSetting[] {
+  const { value, origin, from } = setting(sources, name, asText, '');
+  if (origin === 'default') return [];
+  const text = withoutSecrets(String(value));
+  return [{ name, origin, from, value: text === 'true' || text === 'false' ? text === 'true' : text }];
 }
 
 function nodesOf(around: Surroundings): EffectiveNode[] {

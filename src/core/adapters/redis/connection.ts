@@ -380,6 +380,8 @@ async function handshake(client: Wire, settings: ConnectionSettings): Promise<vo
 function refusePassword(error: unknown, password: string): void {
   if (!isErrorReply(error)) throw error;
   if (error.message.includes('without any password configured')) return;
+  if (error.message.startsWith('WRONGPASS') && password === '')
+    error.message = 'WRONGPASS the password file is empty, or the password command prints nothing';
   if (error.message.startsWith('WRONGPASS') && /^\s|\s$|\n/.test(password))
     error.message = 'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines';
   throw error;
