@@ -26,6 +26,7 @@ const ORDER = [
   'lock',
   'wan',
   'slow-links',
+  'slow-callers',
   'crowd',
   'store',
   'disk',

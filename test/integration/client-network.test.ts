@@ -1,6 +1,8 @@
 // The client on slow lines, behind firewalls and behind balancers (docs/CLIENT.md, "Slow and broken networks").
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
+import { sequencersOf } from '../../src/cli/submit/addresses.js';
+import type { NodePort } from '../../src/core/base/ports.js';
 import { httpCall } from '../../src/core/base/http-call.js';
 import { Probes } from '../../src/core/nodes/probes.js';
 import { Batcher } from '../../src/core/submit/batch.js';
@@ -148,7 +150,44 @@ test.each([
   const batcher = new Batcher();
   const limits = { maxBatchItems: 1e6, maxBodyBytes: 64 * MIB, maxBlockBytes: MIB, maxItemBytes: MIB, maxKeyBytes: 256 };
   batcher[end]({ items: 1, bytes }, ms);
-  expect([batcher.size(limits).bytes, batcher.mayFollow({ items: 1, bytes: MIB })]).toEqual([next, follows]);
+  expect([batcher.size(limits).bytes, batcher.mayFollow({ items: 1, bytes: MIB }, MIB)]).toEqual([next, follows]);
+});
+
+test('batch: it has shrunk → no second one of that size shares the line with it', () => {
+  const batcher = new Batcher();
+  const small = { items: 10, bytes: 200_000 };
+  expect(batcher.mayFollow(small, small.bytes)).toBe(true);
+  batcher.failed({ items: 20, bytes: 400_000 }, 30_000);
+  expect(batcher.mayFollow(small, small.bytes)).toBe(false);
+});
+
+test('network: a proxy cuts off large uploads with 408 → smaller batches, and no giving up', async () => {
+  const api = new FakeSequencer();
+  const proxy = await startHttpProxy(await serve(api));
+  closers.push(() => proxy.close());
+  const now = performance.now.bind(performance);
+  let skippedMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + skippedMs);
+  closers.push(() => clock.mockRestore());
+  proxy.instead = ({ body }) => {
+    skippedMs += body.length / 10;
+    return body.length > 300_000 ? { status: 408 } : undefined;
+  };
+  expect(await clientOf([proxy.url], { giveUpMs: 1000 }).submit(items(100, 10_000))).toHaveLength(100);
+});
+
+test('addresses: the nodes are further away than their limit → it doubles until one answers', async () => {
+  const limits: number[] = [];
+  const call = async (_: unknown, limitMs: number) => {
+    limits.push(limitMs);
+    const sequencers = [{ url: 'http://a', role: 'leader' }];
+    return limitMs < 600 ? { outcome: 'unknown' } : { outcome: 'accepted', value: { sequencers } };
+  };
+  const nodes = [{ call } as unknown as NodePort];
+  const cluster = { nodes, nodeTimeoutMs: 100, identity: { cluster: '' }, settings: { lane: '', sequencers: [] } };
+  const { urls } = sequencersOf(cluster, {}).options;
+  for (let round = 0; round < 4; round++) await urls();
+  expect([await urls(), limits]).toEqual([['http://a'], [100, 200, 400, 800, 800]]);
 });
 
 test('context: calls that share a request → each handler runs in the AsyncLocalStorage of its call', async () => {

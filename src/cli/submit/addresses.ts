@@ -14,6 +14,8 @@ interface AskedCluster {
   settings: { lane: string; sequencers: readonly string[] };
 }
 
+const LONGEST_NODE_LIMIT_MS = 5000;
+
 export function checkAddresses(urls: readonly string[] = []): void {
   for (const url of urls) {
     const target = targetOf(url, '/');
@@ -32,9 +34,13 @@ export function sequencersOf(
   }
   const { nodes, nodeTimeoutMs, identity, settings } = cluster;
   let nodesAnswered = 0;
+  let limitMs = nodeTimeoutMs;
   const urls = async (): Promise<string[]> => {
-    const seen = await announcedAddresses(nodes, nodeTimeoutMs, settings.sequencers);
+    const seen = await announcedAddresses(nodes, limitMs, settings.sequencers);
     nodesAnswered = seen.nodesAnswered;
+    // The default limit is made for sequencers beside their nodes. A caller may be far away.
+    const isTooShort = nodesAnswered === 0 && seen.urls.length === 0;
+    if (isTooShort && limitMs < LONGEST_NODE_LIMIT_MS) limitMs = Math.min(LONGEST_NODE_LIMIT_MS, 2 * limitMs);
     return seen.urls;
   };
   const wanted = { lane: settings.lane, ...(identity.cluster === '' ? {} : { cluster: identity.cluster }) };

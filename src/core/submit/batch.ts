@@ -54,7 +54,7 @@ export class Batcher {
   #size = FIRST;
   /** What a batch never grows beyond. A proxy may take less than the sequencers do. */
   #most = LARGEST;
-  /** Until then, no batch leaves behind a large one in flight. Infinity: the line is not known to be fast. */
+  /** Until then, batches overlap only while they are small. Infinity: the line is not known to be fast. */
   #cautiousUntil = Infinity;
 
   size({ maxBatchItems, maxBodyBytes }: Limits): BatchSize {
@@ -72,9 +72,11 @@ export class Batcher {
     this.#size = { items: Math.min(this.#most.items, items * 2), bytes: Math.min(this.#most.bytes, bytes * 2) };
   }
 
-  /** A limit on the way may have cut it off: this caller's, a proxy's or a sequencer's. */
-  failed(batch: BatchSize, tookMs: number): void {
-    if (tookMs > SLOW_FAILURE_MS) this.#shrinkBelow(batch);
+  /** A limit of this caller, a proxy or a sequencer may have cut it off. True: the next is smaller. */
+  failed(batch: BatchSize, tookMs: number): boolean {
+    if (tookMs <= SLOW_FAILURE_MS) return false;
+    this.#shrinkBelow(batch);
+    return batch.items > 1 && batch.bytes > this.#size.bytes;
   }
 
   /** This batch was sent in vain, because the one before it had not been taken when it arrived. */
@@ -83,13 +85,16 @@ export class Batcher {
       this.#cautiousUntil = Math.max(this.#cautiousUntil, performance.now() + OVERTAKEN.cautionMs);
   }
 
-  /** Whether another batch may leave while this one is in flight. */
-  mayFollow({ bytes }: BatchSize): boolean {
-    return bytes <= OVERTAKEN.bytes || performance.now() >= this.#cautiousUntil;
+  /** Whether a batch may leave behind `last`. Batches that share a slow line take as long as one of their sum. */
+  mayFollow(last: BatchSize, flyingBytes: number): boolean {
+    if (performance.now() >= this.#cautiousUntil) return true;
+    return last.bytes <= OVERTAKEN.bytes && flyingBytes < this.#size.bytes / 2;
   }
 
   #shrinkBelow({ bytes }: BatchSize): void {
-    if (bytes > LARGE_BYTES) this.#size = { ...this.#size, bytes: Math.min(this.#size.bytes, Math.ceil(bytes / 2)) };
+    if (bytes <= LARGE_BYTES) return;
+    this.#size = { ...this.#size, bytes: Math.min(this.#size.bytes, Math.ceil(bytes / 2)) };
+    this.#cautiousUntil = Infinity;
   }
 
   /** The inbox had no room for this batch. */

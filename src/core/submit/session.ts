@@ -47,6 +47,7 @@ interface Link extends Target {
 
 const TIMING: SessionTiming = { ...POST_TIMING, retryMs: 100 };
 const MOST_MISSED_PROBES = 2;
+const REQUEST_TIMEOUT = 408;
 const FIRST_PAUSE_MS = 5;
 /** How long a status is relied on where the sequencer forwards, or does not check the chain of a batch. */
 const STATUS_AGE_MS = 1000;
@@ -184,9 +185,11 @@ export class Session {
     if (miss.code === 'BATCH_TOO_LARGE' && batch.items > 1) return this.#batcher.cap('items', batch);
     this.#link = undefined;
     if (wasDeserted) return;
-    this.#batcher.failed(batch, tookMs);
+    const hasShrunk = this.#batcher.failed(batch, tookMs);
     if (miss.error) this.sequencers.forwarding.noteMove(flight.options.url, miss.error);
     for (const { call } of batch.parts) call.retries += 1;
+    // Its bytes were moving, only too slowly for a limit on the way. That is no reason to give up.
+    if (hasShrunk && answer.outcome === 'answered' && answer.status === REQUEST_TIMEOUT) return;
     await this.#setback(miss.problem, { leastMs: this.#adapt(miss, batch, answer) });
   }
 
@@ -258,7 +261,7 @@ export class Session {
     const flying = flights.reduce((sum, { batch }) => sum + batch.bytes, 0);
     if (flights.length >= MOST_FLIGHTS || flying >= MOST_FLYING_BYTES) return;
     const { sentAt, batch } = flights.at(-1)!;
-    if (!this.#batcher.mayFollow(batch)) return;
+    if (!this.#batcher.mayFollow(batch, flying)) return;
     const dueAt = sentAt + Math.max(OVERLAP_MS, (sentAt - flights[0]!.sentAt) / 4);
     this.#overlapTimer = setTimeout(
       () => {
