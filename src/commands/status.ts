@@ -1,6 +1,7 @@
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Fleet } from '../cli/compose/listed-lanes.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
+import type { Scope } from '../cli/compose/scope.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
 import { withLocks } from '../cli/present/cluster/locks.js';
@@ -46,7 +47,7 @@ export default class Status extends SeqCommand {
     const locks = showsLocks
       ? readLocks(answering, '', { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock })
       : null;
-    if (listed !== null) return withLocks(await this.performLanes(listed), await locks);
+    if (listed !== null) return withLocks(await this.performLanes(listed, scope), await locks);
     const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
     const { view } = await readLane(scope.options(reading));
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
@@ -57,13 +58,17 @@ export default class Status extends SeqCommand {
     return others === null ? result : (await import('../cli/present/cluster/overview.js')).besideLanes(result, others);
   }
 
-  private async performLanes(fleet: Fleet): Promise<Result> {
+  private async performLanes(fleet: Fleet, scope: Scope): Promise<Result> {
     this.kind = 'lane.ls';
     const [{ overviewOf }, { fleetStatusResult }] = await Promise.all([
       import('../core/inspect/survey/overview.js'),
       import('../cli/present/cluster/overview.js'),
     ]);
-    return fleetStatusResult(await overviewOf(fleet.lanes('closed too')), await this.isBrief());
+    const [survey, home] = await Promise.all([
+      overviewOf(fleet.lanes('closed too')),
+      readLane(scope.options({ known: scope.cluster.views })),
+    ]);
+    return fleetStatusResult(survey, await this.isBrief(), home.view.powerCut);
   }
 
   private async performFuel(cluster: FuelCluster): Promise<Result> {

@@ -7,7 +7,9 @@ import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
 import { commonCluster } from '../../src/core/inspect/view/cluster-name.js';
 import { carryOut, handToLeader } from '../../src/core/change/recovery/recover.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
-import { decideRecovery, type StoreEvidence } from '../../src/core/change/recovery/plan.js';
+import type { StoreEvidence } from '../../src/core/change/recovery/evidence.js';
+import { decideRecovery } from '../../src/core/change/recovery/plan.js';
+import type { StoreBlocks } from '../../src/core/change/recovery/read-store.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
 import { changeMembers } from '../../src/core/change/operate/change-members.js';
 import { freeLocks } from '../../src/core/change/operate/free-locks.js';
@@ -249,25 +251,22 @@ export class Operator {
       return `${decision.admitted.length} nodes are admitted`;
     }
     const { plan } = decision;
+    const doubts = plan.doubts.map(({ text }) => text).join('; ');
     // The operator refuses such a plan: here no node has forgotten anything that a quorum does not know.
     if (
       plan.nodes.some((node) => node.action === 'left-out') ||
-      plan.doubts.some((doubt) => doubt.includes('CONTRADICTS'))
+      plan.doubts.some(({ kind }) => kind === 'contradiction' || kind === 'outdone')
     )
-      throw refusal('CONFIRMATION_NEEDED', plan.doubts.join('; '));
+      throw refusal('CONFIRMATION_NEEDED', doubts);
     await carryOut(plan, evidence, options);
     return (
       `${plan.cluster} from height ${plan.top.height}, epoch ` +
-      `${plan.epoch}${plan.doubts.length > 0 ? ` (${plan.doubts.join('; ')})` : ''}`
+      `${plan.epoch}${plan.doubts.length > 0 ? ` (${doubts})` : ''}`
     );
   }
 
   /** What the HTTP server of a running sequencer would answer. */
-  private store(
-    url: string,
-    lowest: number | null,
-    blocks: Map<string, Map<number, NonNullable<ReturnType<Faulty['processes'][number]['store']['get']>>>>,
-  ): StoreEvidence {
+  private store(url: string, lowest: number | null, blocks: StoreBlocks): StoreEvidence {
     const who = this.world.processes.find((one) => `http://${one.id}` === url);
     const sequencer = who?.sequencer;
     if (!who?.up || !sequencer || who.pauses > 0) return { id: url, url, cluster: '', chain: null, why: 'no answer' };

@@ -2,13 +2,8 @@
 // 1…5; `r 5b`: another block 5; `r 5b@7`: of epoch 7 (1 otherwise); `w`: wiped; `-`: silent; `a`: admitted; `m`:
 // marked by a recovery that was broken off; `p`: being filled again by a leader. docs/PROTOCOL.md section 8.
 import { describe, expect, test } from 'vitest';
-import {
-  decideRecovery,
-  type Chain,
-  type Evidence,
-  type NodeEvidence,
-  type StoreEvidence,
-} from '../../src/core/change/recovery/plan.js';
+import type { Chain, Evidence, NodeEvidence, StoreEvidence } from '../../src/core/change/recovery/evidence.js';
+import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 
 const hash = (height: number, fork = ''): string =>
@@ -44,6 +39,7 @@ function node(id: string, text: string): NodeEvidence {
     node: state === 'w' ? '' : id,
     incarnation: 'n0',
     config: '',
+    timeMs: 0,
     pending: state === 'm' ? 'rec-1' : state === 'p' ? 'aa-1' : '',
     runId: `run-${id}`,
     epoch: 9,
@@ -171,8 +167,8 @@ describe('recover: evidence → plan', () => {
     expect(
       `${plan.cluster} e${plan.epoch} ${plan.top.height}:${plan.nodes.map(({ action }) => action).join(',')}`,
     ).toBe(outcome);
-    expect(plan.doubts.length, plan.doubts.join('\n')).toBe(doubts.length);
-    doubts.forEach((doubt, at) => expect(plan.doubts[at]).toMatch(doubt));
+    expect(plan.doubts.length, JSON.stringify(plan.doubts)).toBe(doubts.length);
+    doubts.forEach((doubt, at) => expect(plan.doubts[at]!.text).toMatch(doubt));
     // Every node continues with the whole chain, and nothing overwrites what it keeps.
     for (const one of plan.nodes) if (one.action !== 'left-out') expect(one.fillFrom).toBe(one.facts.head + 1);
     expect(plan.digest).toMatch(/^[0-9a-f]{16}$/);
@@ -208,7 +204,9 @@ describe('recover: which servers end the old generation', () => {
   test('a member that nobody asked → it counts as silent', () => {
     const decide = (...texts: string[]) => decideRecovery({ nodes: texts.map(placed), stores: [] }, 'c.1');
     expect(decide('r 5')).toMatchObject({ code: 'NO_QUORUM' });
-    expect(decide('r 5', 'r 5')).toMatchObject({ plan: { doubts: [expect.stringMatching(/^r3 did not answer/)] } });
+    expect(decide('r 5', 'r 5')).toMatchObject({
+      plan: { doubts: [{ text: expect.stringMatching(/^r3 did not answer/) }] },
+    });
   });
 
   test.each<[string, string[], string[], string]>([

@@ -1,7 +1,8 @@
 // What stores that lag, leave or begin above block 1 mean for a recovery, and for the stores that follow it.
 import { expect, test } from 'vitest';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { gather, type StoreAtHand } from '../../src/core/change/recovery/gather.js';
+import { gather } from '../../src/core/change/recovery/gather.js';
+import type { StoreAtHand } from '../../src/core/change/recovery/read-store.js';
 import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
 import { catchUpFromPeers } from '../../src/core/lane/follow/catch-up.js';

@@ -15,8 +15,13 @@ test.each([
   ['such a lane, back at the members of the default lane', true, '123', '1234', '123', false],
 ])('%s', (_, isOtherLane, planned, newest, home, isDoubted) => {
   const roster = { isVouched: true, givenUp: 2, least: undefined, home: text(home), isOtherLane, others: [] };
-  const plan = { top: 1, configuration: parseConfiguration(text(planned))!, newest: parseConfiguration(text(newest)) };
-  expect(rosterDoubts({ roster, stores: [] }, plan)).toEqual(
+  const plan = {
+    top: 1,
+    provenances: [],
+    configuration: parseConfiguration(text(planned))!,
+    newest: parseConfiguration(text(newest)),
+  };
+  expect(rosterDoubts({ roster, stores: [] }, plan).map(({ text }) => text)).toEqual(
     isDoubted ? ['the nodes know other members than the stores'] : [],
   );
 });

@@ -296,9 +296,17 @@ export const VERDICTS = {
     ],
   },
   STORE_ABSENT: {
-    meaning: 'A store of the roster does not run. After a power cut, the automatic recovery would wait for it.',
-    causes: ['its sequencer was taken out of service', 'the store was emptied, copied or restored from a backup'],
-    todo: ['start its sequencer with that store', 'only if the store is gone for good: seq store forget STORE'],
+    meaning:
+      'A store of the roster does not run, or the roster has none. A power cut would not be recovered by itself.',
+    causes: [
+      'its sequencer was taken out of service',
+      'the store was emptied, copied or restored from a backup',
+      'the cluster is used only for locks',
+    ],
+    todo: [
+      'start its sequencer with that store; in a cluster of locks, start any sequencer',
+      'only if the store is gone for good: seq store forget STORE',
+    ],
   },
   RETENTION_LOST: {
     meaning:

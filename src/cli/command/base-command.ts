@@ -150,24 +150,24 @@ export abstract class SeqCommand extends Command {
     return this.nodes.aim();
   }
 
-  /** The lanes of `--lanes`. */
-  protected async fleet(pattern: string): Promise<Fleet> {
+  /** The lanes of `--lanes`. `withUnlisted`: a command that judges also covers those of `cluster init --lane`. */
+  protected async fleet(pattern: string, covers?: { withUnlisted: boolean }): Promise<Fleet> {
     (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
     const [{ Fleet }, cluster] = await Promise.all([import('../compose/listed-lanes.js'), this.cluster({ lane: '' })]);
     this.step('asking every node about its lanes');
-    return Fleet.open(cluster, pattern, this.signal);
+    return Fleet.open(cluster, pattern, this.signal, covers);
   }
 
   /** The same, or null where the default lane is meant: without `--lanes`, and for `*` when there is no other. */
-  protected async namedLanes(pattern: string | undefined): Promise<Fleet | null> {
+  protected async namedLanes(pattern: string | undefined, covers?: { withUnlisted: boolean }): Promise<Fleet | null> {
     if (pattern === undefined) return null;
-    const fleet = await this.fleet(pattern);
+    const fleet = await this.fleet(pattern, covers);
     return (await fleet.isDefaultAlone()) ? null : fleet;
   }
 
   /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
   protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope> {
-    const listed = await this.namedLanes(pattern);
+    const listed = await this.namedLanes(pattern, { withUnlisted: true });
     const [{ Scope }, cluster] = await Promise.all([
       import('../compose/scope.js'),
       listed?.cluster ?? this.cluster(request),
@@ -181,7 +181,7 @@ export abstract class SeqCommand extends Command {
     work: (lane: Cluster) => Promise<Result>,
     listing: Listing = 'open',
   ): Promise<Result> {
-    const fleet = await this.fleet(pattern);
+    const fleet = await this.fleet(pattern, { withUnlisted: true });
     const progress = this.longReading('read', 'lanes');
     const shown = { progress: progress.at, brief: await this.isBrief() };
     return fleet.runEach(listing, work, shown).finally(() => progress.end());

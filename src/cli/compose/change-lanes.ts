@@ -124,7 +124,22 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
     ...scope.warnings,
     ...(pattern === undefined ? leaveRefused(plan, again) : []),
   ];
-  const done = await changeEveryLane<Done>({ ...request, ...scope, access, change: guarded, again, review, confirm });
+  // The default lane may have left a server, or found a new one, so the lanes are sought where it is now.
+  const relist = async (): Promise<readonly string[]> => {
+    if (scope.home !== '' || scope.warnings.length > 0 || (pattern === undefined && scope.leavesLanes)) return [];
+    const now = await findLane(node === undefined ? access : await seekingAlso(cluster, node), '');
+    return lanesHeld({ ...access, nodes: await openFound(access, now) });
+  };
+  const done = await changeEveryLane<Done>({
+    ...request,
+    ...scope,
+    access,
+    change: guarded,
+    again,
+    review,
+    confirm,
+    relist,
+  });
   const home = dryRun || node === undefined ? null : await findLane(await seekingAlso(cluster, node), scope.home);
   if (home !== null) await giveLanes(await openFound(access, home), cluster);
   const nodes = home?.members ?? cluster.nodes;

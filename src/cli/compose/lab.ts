@@ -127,7 +127,10 @@ async function recoverLab(
     );
     const request: RecoveryRequest = {
       ...confirming,
-      ...(await recoveryOf(found, written, (close) => closers.push(close))),
+      ...(await recoveryOf(found, written, {
+        host: confirming.operator.host,
+        onClose: (close) => closers.push(close),
+      })),
       ...{ wanted: () => true, leavesLanes: false, peers: [], http: {} },
       command: unconfirmed(confirming.command),
       // The lab knows every server that it ever started.

@@ -32,7 +32,12 @@ export class Fleet {
   ) {}
 
   /** Asks no node. Throws BAD_LANE for a pattern that no lane can fit. */
-  static async open(cluster: Cluster, pattern: string, signal: AbortSignal): Promise<Fleet> {
+  static async open(
+    cluster: Cluster,
+    pattern: string,
+    signal: AbortSignal,
+    { withUnlisted = false } = {},
+  ): Promise<Fleet> {
     const { settings, identity } = cluster;
     const lanes = await cluster.lanes();
     const reader = new LaneReader({
@@ -43,6 +48,7 @@ export class Fleet {
       newId: 'seq-new',
       cluster: identity.cluster,
       pattern,
+      withUnlisted,
       wanted: lanePattern(pattern),
       openLane: lanes.open,
     });

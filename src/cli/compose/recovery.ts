@@ -1,22 +1,36 @@
 // Joins a recovery (core/change/recovery) to the nodes, the stores on disk and the operator, for `seq cluster recover`
 // and `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed.
 // Doubts need a flag of their own.
+import { resolve } from 'node:path';
+import { SeqError } from '../../core/base/errors.js';
 import { laneNamesText } from '../../core/change/members/every-lane.js';
 import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
-import { rosterForRecovery } from '../../core/change/roster.js';
+import { knownStores, type ReadHere } from '../../core/change/recovery/known-stores.js';
+import { postsForRecovery, rosterForRecovery } from '../../core/change/roster.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
-import type { FolderAtHand } from '../../core/change/recovery/witnesses.js';
+import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/confirm.js';
 import { laneAccess } from './lanes.js';
 import type { Cluster } from './open-cluster.js';
 
+interface Reader {
+  /** The name of this machine. */
+  host: string;
+  onClose(close: () => Promise<void>): void;
+}
+
 /** The part of a request that says where the nodes and the stores are. */
 export async function recoveryOf(
   cluster: Cluster,
   dirs: readonly { id: string; dir: string }[],
-  onClose: (close: () => Promise<void>) => void,
-): Promise<Pick<RecoveryRequest, 'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'random' | 'roster'>> {
+  { host, onClose }: Reader,
+): Promise<
+  Pick<
+    RecoveryRequest,
+    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster'
+  >
+> {
   const { lane } = cluster.identity;
   const stores: FolderAtHand[] = [];
   for (const { id, dir } of dirs) {
@@ -32,14 +46,44 @@ export async function recoveryOf(
     stores.push(atHand(folder, { id, dir }));
   }
   const access = await laneAccess(cluster);
+  const seen = await postsForRecovery(access, cluster.identity.cluster, stores);
+  const roster = rosterForRecovery(seen, cluster.identity.cluster, stores);
+  const given = new Map(dirs.map(({ dir }, at) => [resolve(dir), stores[at]]));
+  const readHere = storesOf({ host, onClose }, await cluster.machine.storeReader(), given);
+  const known = await knownStores(access, seen, readHere);
   return {
     access,
-    roster: await rosterForRecovery(access, cluster.identity.cluster, stores),
+    roster,
+    known,
+    readHere,
     home: lane,
     cluster: cluster.identity.cluster,
     listed: cluster.readdressed.map(({ id, from }) => ({ id, url: from })),
     stores,
     random: cluster.machine.random,
+  };
+}
+
+/** Opens each store of this machine once. One that cannot be read is a store that was not asked. */
+function storesOf(
+  { host, onClose }: Reader,
+  open: (dir: string) => StoreFolder,
+  opened: Map<string, FolderAtHand | undefined>,
+): ReadHere {
+  const read = (dir: string): FolderAtHand | undefined => {
+    try {
+      const folder = open(dir);
+      onClose(() => folder.close());
+      return atHand(folder, { id: dir, dir });
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+      return undefined;
+    }
+  };
+  return (seat) => {
+    if (seat.host !== host) return undefined;
+    if (!opened.has(seat.dir)) opened.set(seat.dir, read(seat.dir));
+    return opened.get(seat.dir);
   };
 }
 

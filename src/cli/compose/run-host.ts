@@ -54,7 +54,7 @@ export async function runHost(
     closers.push(() => cluster.close());
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
-    const facts: HostFacts = { host: settings.hostname, producer: settings.producer };
+    const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts));
     const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log });
     closers.push(() => backup?.stop());

@@ -2,6 +2,7 @@
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
 import { seq } from '../../core/base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
+import { MOST_KEYS_JUDGED } from '../../core/change/members/lanes-held.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
 import { isLate } from '../../core/protocol/no-answer.js';
@@ -71,10 +72,16 @@ export class Scope {
     // A node that has cost its timeout once is not waited for again.
     const answering = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');
     const asked = answering.length >= quorum ? answering : nodes;
-    const replies = await tellAll(asked, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs));
+    const [replies, scans] = await Promise.all([
+      tellAll(asked, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)),
+      Promise.all(asked.map(async (node) => node.scanLanes?.(nodeTimeoutMs, MOST_KEYS_JUDGED))),
+    ]);
+    const hasKeysOfLanes = scans.some((scan) => scan?.outcome === 'accepted' && scan.value.names.length > 0);
     const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
-    if (counts.every((count) => count === 0)) return null;
-    const fleet = await (await import('./listed-lanes.js')).Fleet.open(this.cluster, '*', signal);
+    if (counts.every((count) => count === 0) && !hasKeysOfLanes) return null;
+    const fleet = await (
+      await import('./listed-lanes.js')
+    ).Fleet.open(this.cluster, '*', signal, { withUnlisted: true });
     for (const { id, url } of skipsSilent ? nodes : []) {
       const view = views.get(id);
       if (view?.outcome === 'unknown' && isLate(view)) fleet.reader.hanging.assume(url, view);

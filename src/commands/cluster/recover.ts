@@ -10,16 +10,12 @@ import type { Result } from '../../cli/present/result.js';
 import { unconfirmed } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
-import { advice, inLane, isSeq, seq, shellLine, type NextStep } from '../../core/base/steps.js';
+import { advice, isSeq, seq, shellLine } from '../../core/base/steps.js';
 import { requireFinished } from '../../core/change/members/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
-import {
-  applyRecovery,
-  planRecovery,
-  type Recovery,
-  type RecoveryRequest,
-} from '../../core/change/recovery/recovery.js';
+import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
+import { insteadOfRecovery, stepsToApply } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
 export default class ClusterRecover extends ChangeCommand {
@@ -86,9 +82,10 @@ export default class ClusterRecover extends ChangeCommand {
     const command = unconfirmed(this.asGiven);
     const stores = (flags.store ?? []).map((dir) => ({ id: dir, dir }));
     const leavesLanes = Boolean(flags['leave-lanes']);
+    const options = this.changeOptions(flags, found);
     const request: RecoveryRequest = {
-      ...this.changeOptions(flags, found),
-      ...(await recoveryOf(found, stores, (close) => this.onClose(close))),
+      ...options,
+      ...(await recoveryOf(found, stores, { host: options.operator.host, onClose: (close) => this.onClose(close) })),
       wanted: flags.lanes === undefined ? () => !leavesLanes : lanePattern(flags.lanes),
       leavesLanes,
       fenceAbove,
@@ -96,10 +93,7 @@ export default class ClusterRecover extends ChangeCommand {
       peers: [...new Set([...(flags.peer ?? []), ...found.settings.sequencers])],
       http: await this.callerAccess(),
       command,
-      insteadOf: (why) => [
-        ...(why === 'NO_QUORUM' || why === 'NODE_MOVED' ? [] : [advice(`${command} --store DIR`)]),
-        seq(why === 'NOT_INITIALISED' ? 'cluster init' : 'status'),
-      ],
+      insteadOf: (why, lane) => insteadOfRecovery(why, lane, command),
     };
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.witnesses.names, flags.lanes);
@@ -145,17 +139,3 @@ function fenceFlag(text: string | undefined): bigint | undefined {
 const START_SINGLE_LANES = advice(
   'start the sequencers of single lanes again; a process with --lanes goes on by itself',
 );
-
-/** What helps the lanes that cannot be recovered, then the command that recovers the others. */
-function stepsToApply(
-  { lanes, recovers, relists, doubts, digest }: Recovery,
-  command: string,
-  acceptsLoss: boolean,
-): NextStep[] {
-  const refused = lanes.find(({ state }) => state === 'refused');
-  const first = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
-  if (!relists && !lanes.some(({ state }) => state === 'planned')) return first;
-  const loss = doubts.length > 0 && !acceptsLoss ? ' --accept-possible-loss' : '';
-  const confirm = recovers.length > 0 ? ` --confirm ${digest.slice(0, 8)}` : '';
-  return [...first, shellLine(`${command}${loss}${confirm}`)];
-}

@@ -6,6 +6,7 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
 import { addLanes } from '../../core/change/members/add-lanes.js';
+import { readRoster } from '../../core/change/roster.js';
 import { levelOf } from '../../core/format/level.js';
 import { withSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom } from '../../core/protocol/open-settings.js';
@@ -58,6 +59,7 @@ export default class LaneAdd extends ChangeCommand {
       ...fleet,
       names,
       settings,
+      roster: settings.autoRecover ? (await readRoster(fleet)).roster : undefined,
       random,
       reason,
       operator,

@@ -76,7 +76,7 @@ export interface NodePort {
   /** The newest operator records (`seq:ops:audit`), newest first. When a port cannot read them, history omits them. */
   readAudit?(limit: number, limitMs: number): Promise<NodeReply<Record<string, string>[]>>;
   /** The names of the lanes that have keys on this server, listed or not; and its list, whether that counts or not. */
-  scanLanes?(limitMs: number): Promise<NodeReply<LanesScanned>>;
+  scanLanes?(limitMs: number, mostKeys?: number): Promise<NodeReply<LanesScanned>>;
   /** Entries that were superseded or set aside on this node (`seq:block:orphans`), newest first, without payloads. */
   readOrphans?(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>>;
   /** One orphan with its payload, by its id in that stream. Its hash is checked. */

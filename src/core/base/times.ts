@@ -85,6 +85,10 @@ export const HOST_TIMES = {
     doubtMs: 2 * SECOND,
     /** What a recovery waits for is logged after this time. */
     tellMs: 3 * SECOND,
+    /** A store that is away for less than this is being restarted. */
+    restartMs: 30 * SECOND,
+    /** The stores note a lock's fence this often. The minute without locks after a recovery covers that. */
+    fenceMs: 20 * SECOND,
     /** A drained store waits this long for another one to note that it has left. */
     leaveMs: 2 * SECOND,
   },

@@ -8,13 +8,13 @@ import { operatorPost, parsePost } from '../format/roster.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { isMember, isOn, merged, type Roster, type Seat } from '../protocol/roster.js';
+import { isMember, isOn, merged, type Post, type Roster, type Seat } from '../protocol/roster.js';
 import { MAX_NUMBER } from '../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './members/find-lane.js';
 import { inTurns } from './members/lane-nodes.js';
 import { LANES_AT_ONCE } from './members/lanes-held.js';
 import type { KnownRoster } from './recovery/roster-evidence.js';
-import type { FolderAtHand } from './recovery/witnesses.js';
+import type { FolderAtHand } from './recovery/read-store.js';
 
 const POLL_MS = 50;
 /** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
@@ -153,16 +153,27 @@ export async function forgetStores(
   return changeRoster(at, (roster) => merged(merged(roster, known), change), { founds: true });
 }
 
+/** The posts of the cluster that the nodes name, or else the given stores. */
+export function postsForRecovery(at: RegistryNodes, cluster: string, stores: readonly FolderAtHand[]): Promise<Posts> {
+  return new RosterPosts(idForRecovery(cluster, stores), at).exchange(at.nodes);
+}
+
+function idForRecovery(cluster: string, stores: readonly FolderAtHand[]): string {
+  return clusterIdOf(cluster) || (recordsIn(stores)[0]?.cluster ?? '');
+}
+
+function recordsIn(stores: readonly FolderAtHand[]): { cluster: string; post: Post }[] {
+  return stores.map(({ roster }) => parsePost(roster ?? '')).filter((one) => one !== null && one !== 'newer');
+}
+
 /** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */
-export async function rosterForRecovery(
-  at: RegistryNodes,
+export function rosterForRecovery(
+  seen: Posts,
   cluster: string,
   stores: readonly FolderAtHand[],
-): Promise<KnownRoster | undefined> {
-  const records = stores.map(({ roster }) => parsePost(roster ?? '')).filter((one) => one !== null && one !== 'newer');
-  const id = clusterIdOf(cluster) || (records[0]?.cluster ?? '');
-  const given = records.flatMap((one) => (one.cluster === id ? one.post : []));
-  const seen = await new RosterPosts(id, at).exchange(at.nodes);
+): KnownRoster | undefined {
+  const id = idForRecovery(cluster, stores);
+  const given = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
   const roster = given.reduce((all, post) => merged(all, post.roster), seen.roster);
   if (roster.switched === 0 && roster.confirmed.generation === 0) return undefined;
   const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
@@ -171,7 +182,8 @@ export async function rosterForRecovery(
     .map(([store, seat]) => ({
       id: store,
       text: seatText({ id: store, ...seat }),
-      runsAs: absent.has(store) ? null : seat.name,
+      seat,
+      isRunning: !absent.has(store),
     }));
   const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
   return { ...roster, others, members: [...new Set(members)] };
@@ -185,7 +197,7 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
   const home = await findLane(access, '');
   if (!home.configuration?.settings.autoRecover) return [];
   const { others = [], members = [], ...roster } = known ?? { switched: 1 };
-  const absent = others.filter(({ runsAs }) => runsAs === null);
+  const absent = others.filter(({ isRunning }) => !isRunning);
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
   await forgetStores(
     at,

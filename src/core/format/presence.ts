@@ -43,6 +43,8 @@ function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
 /** Written by a sequencer in its lane, and by a process of a fleet in the lane of the processes. */
 const WRITER = {
   host: text,
+  /** The directory of its store, so that a recovery can name it, or read it. */
+  store: text,
   /** Differs between any two processes. */
   instance: text,
   /** Both by the writer's own clock. */
@@ -144,7 +146,7 @@ const FACTS = { ...WRITER, ...HOST, ...SEQUENCER, ...LEADER, ...ENDED, ...PROCES
 /** A fact that is undefined is not written. */
 type Values<Table> = { [Name in keyof Table]?: (Table[Name] extends Fact<infer Value> ? Value : never) | undefined };
 
-export type HostFacts = Values<typeof HOST & Pick<typeof WRITER, 'host'>>;
+export type HostFacts = Values<typeof HOST & Pick<typeof WRITER, 'host' | 'store'>>;
 export type SequencerFacts = Values<typeof WRITER & typeof HOST & typeof SEQUENCER & typeof LEADER & typeof ENDED>;
 export type ProcessFacts = Values<typeof WRITER & typeof PROCESS>;
 export type OrderFacts = Values<typeof ORDER>;

@@ -1,6 +1,6 @@
 // How a fleet's process leaves: it hands its lanes over, waits for its callers, and logs what remains. A signal begins
 // a drain and limits it to --drain-timeout. An operator's drain has no limit, and can be taken back.
-import { namesText } from '../change/members/lane-nodes.js';
+import { namesText } from '../base/names-text.js';
 import type { FleetProcess } from './fleet/fleet-process.js';
 import { remainingText } from '../fleet/processes.js';
 import { aborted, pause } from '../nodes/pause.js';

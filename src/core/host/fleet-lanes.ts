@@ -44,6 +44,7 @@ export class FleetLanes implements LaneSource {
       ...{ id, instance, timing, capacity, priority, pid, clock, pattern: settings.lanes, host: settings.hostname },
       ...(utilization && { utilization }),
       ...(busyLanes !== undefined && { busyLanes }),
+      store: ports.facts.store,
       url: () => host.server()?.url ?? '',
       home: () => this.members(),
       processPort: (node) => node.inLane!(PROCESS_LANE),
@@ -99,6 +100,7 @@ export class FleetLanes implements LaneSource {
   async watch(over: AbortSignal): Promise<void> {
     const { ports, lanes, turns } = this.host;
     if (!(await this.process.join(over))) return;
+    this.host.accepted();
     const hold = new DefaultLaneHold();
     const copy = new RegistryCopier(ports);
     let toldEmpty = false;

@@ -15,6 +15,7 @@ import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
+import { requireOnChain } from '../lane/require-on-chain.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
 import { RegistryTurns } from './registry-turns.js';
 import { watchGrowth } from './store-growth.js';
@@ -59,6 +60,7 @@ export class Host {
       ...{ settings, ports, instance, lanes, turns },
       server: () => this.server,
       fail: (error) => this.fail(error),
+      accepted: () => this.roster?.accept(),
       stopGivenUp: () => this.stopGivenUp(),
     };
     this.roster = ports.roster && new RosterKeeper(parts, ports.roster);
@@ -76,6 +78,7 @@ export class Host {
       this.server = await this.ports.serve?.(this.directory(), () => source.members());
       this.url = this.server?.url ?? '';
       for (const { lane } of lanes.running()) this.startLane(lane, this.url);
+      if (source.only !== undefined) this.roster?.accept();
       await this.serveUntilStopped();
     } finally {
       if (this.roster) await this.roster.stop();
@@ -151,6 +154,7 @@ export class Host {
     let lane: HostedLane;
     try {
       store = await ports.openStore(seat.identity, seat.agreed);
+      await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
       lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit });
     } catch (error) {
       await Promise.all([store?.close(), ...seat.nodes.map((node) => node.close())]);

@@ -45,7 +45,7 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
-  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings): string } | undefined;
+  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings, members: readonly NodePort[]): string } | undefined;
 }
 
 export class HostedLane implements RunningLane {
@@ -71,7 +71,7 @@ export class HostedLane implements RunningLane {
     const members = seat.nodes.map(({ id, url }) => ({ id, url, memory: '' }));
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
-    this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings));
+    this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings, seat.nodes));
     try {
       this.sequencer = new Sequencer(this.parts);
     } catch (error) {

@@ -37,6 +37,8 @@ export interface HostParts {
   turns: RegistryTurns;
   server(): HostServer | undefined;
   fail(error: SeqError): void;
+  /** The process has its port, and no other one has its id. Only now its store may join the roster. */
+  accepted(): void;
   /** Stops the lanes whose generation the store has given up. Resolves when all their blocks are synced. */
   stopGivenUp(): Promise<void>;
 }

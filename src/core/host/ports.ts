@@ -12,7 +12,7 @@ import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { SequencerOptions } from '../lane/options.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
-import type { FolderAtHand } from '../change/recovery/witnesses.js';
+import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
 import type { LaneDirectory } from './directory.js';
 import type { Bound } from './keep-plan.js';

@@ -8,6 +8,9 @@ import type { Epoch } from './types.js';
 export const MAX_FENCE_BASE = 9_000_000_000_000_000_000n;
 export const MAX_FENCE: bigint = 2n ** 63n - 1n;
 
+/** A recovery advances a base by a second at least, whatever the clocks say: that is room for a million terms. */
+export const LEAST_ADVANCE = 1_000_000n;
+
 /** `<base>@<time>`: the base, and the nodes' time in µs at which it was set. A lane that has none is at `0@0`. */
 export type FenceBase = string;
 
@@ -51,6 +54,11 @@ export function nextBase(
   const timeMs = medianTime(nodeTimesMs);
   const base = highest([above, ...[undefined, ...known].map((one) => advancedBase(one, timeMs))]);
   return `${base}@${microseconds(timeMs)}`;
+}
+
+/** What a base has advanced to for a lock that is granted now by the quorum with the latest clocks. */
+export function mostOfLocks(base: FenceBase | undefined, nodeTimesMs: readonly number[], quorum: number): bigint {
+  return advancedBase(base, medianTime([...nodeTimesMs].sort((a, b) => b - a).slice(0, quorum)));
 }
 
 /** Of two middle values the lower one: a single clock that is ahead must not win. */

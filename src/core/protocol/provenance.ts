@@ -22,7 +22,7 @@ export interface Provenance {
   base?: string | undefined;
 }
 
-/** What a store notes when it is opened in a generation. Its provenance follows from its head, without another write. */
+/** What a store notes when it is opened in a generation. Its provenance then follows from its head alone. */
 export interface GenerationProof {
   /** The generation in which it was opened, and that generation's fence base. */
   opened: Required<Provenance>;

@@ -11,6 +11,7 @@ interface Parting {
   /** The node has no lower block. The chains may have parted before this height. */
   lowest: boolean;
   theirs: Hash;
+  isAdmitted: boolean;
 }
 
 /** One sentence. '' when no node answers or none differs. */
@@ -42,6 +43,17 @@ export async function whereTheyPart(
     .join('; ');
 }
 
+/** How many admitted nodes hold another block than the store at a height that both have. */
+export async function nodesThatDiffer(
+  nodes: readonly NodePort[],
+  store: Pick<ChainStore, 'head' | 'header'>,
+  limitMs: number,
+  clock: Clock,
+): Promise<number> {
+  const partings = await Promise.all(nodes.map((node) => partingOf(node, store, limitMs, clock)));
+  return partings.filter((parting) => parting?.isAdmitted).length;
+}
+
 async function partingOf(
   node: NodePort,
   store: Pick<ChainStore, 'head' | 'header'>,
@@ -55,6 +67,7 @@ async function partingOf(
   );
   if (probe.outcome !== 'accepted' || probe.value.cluster === '') return null;
   const { floor, floorHash, head } = probe.value;
+  const isAdmitted = probe.value.admission === 'admitted';
   const theirs = async (height: Height): Promise<Hash | undefined> => {
     if (height === floor) return floorHash;
     const read = await bounded(node.read({ from: height, to: height, limit: 2, data: false }, limitMs), limitMs, clock);
@@ -65,13 +78,13 @@ async function partingOf(
     return hash === undefined ? undefined : hash === store.header(height)?.hash ? null : hash;
   };
   let high = Math.min(head, store.head().height);
-  if (high < floor || high < 1) return null;
+  if (high < floor || store.header(high) === undefined) return null;
   let at = await differs(high);
   if (at === null || at === undefined) return null;
   let low = floor;
   const below = floor === 0 ? null : await differs(floor);
   if (below === undefined) return null;
-  if (below !== null) return { height: floor, lowest: true, theirs: below };
+  if (below !== null) return { height: floor, lowest: true, theirs: below, isAdmitted };
   while (high - low > 1) {
     const middle = Math.floor((low + high) / 2);
     const there = await differs(middle);
@@ -79,5 +92,5 @@ async function partingOf(
     if (there === null) low = middle;
     else [high, at] = [middle, there];
   }
-  return { height: high, lowest: false, theirs: at };
+  return { height: high, lowest: false, theirs: at, isAdmitted };
 }

@@ -6,8 +6,8 @@ import { pause } from '../../../src/core/nodes/pause.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
-import { rosterForRecovery } from '../../../src/core/change/roster.js';
-import type { FolderAtHand } from '../../../src/core/change/recovery/witnesses.js';
+import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/roster.js';
+import type { FolderAtHand } from '../../../src/core/change/recovery/read-store.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';
@@ -24,8 +24,9 @@ export async function recoverFleet(fleet: SimFleet, hosts = fleet.processes): Pr
   for (; ; await pause(fleet.clock, AGAIN_MS))
     try {
       const request = requestOf(fleet, hosts, life, random);
+      const { access, cluster, stores } = request;
       if (fleet.plan.autoRecover)
-        request.roster = await rosterForRecovery(request.access, request.cluster, request.stores);
+        request.roster = rosterForRecovery(await postsForRecovery(access, cluster, stores), cluster, stores);
       const plan = await planRecovery(request);
       const plans = plan.recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan : []));
       // A careful operator waits for every node and every lane.

@@ -3,6 +3,7 @@
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import { powerCutText } from '../../../core/inspect/view/power-cut.js';
 import { restartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
@@ -30,6 +31,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       sequencers: view.sequencers,
       absent: view.absent,
       restart: restartSafety(view),
+      powerCut: view.powerCut,
       format: format ?? null,
     },
     verdict: view,
@@ -52,6 +54,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       ],
       ['margin', view.reasonCode === 'NODE_DENIED' ? 'unknown' : marginText(margin, view.quorum)],
       ['restart', restartSafety(view).why],
+      ['power cut', powerCutText(view.powerCut)],
       ...(format ? [['format', formatText(format.level, format.sequencers)] as [string, string]] : []),
       ...(pending === null
         ? []

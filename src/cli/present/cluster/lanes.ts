@@ -2,7 +2,7 @@
 // (schemas/lane.add.json, schemas/lane.rm.json).
 import { seq, shellLine } from '../../../core/base/steps.js';
 import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
-import { namesText } from '../../../core/change/members/lane-nodes.js';
+import { namesText } from '../../../core/base/names-text.js';
 import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
 import type { Result } from '../result.js';
 

@@ -10,6 +10,7 @@ import {
   type LaneRow,
 } from '../../../core/inspect/survey/overview.js';
 import { countsText, worstFirst } from '../../../core/inspect/survey/whole.js';
+import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import type { Result, Table } from '../result.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
@@ -24,7 +25,8 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
 }
 
 /** `brief`: for a person, who gets the worst lanes only. */
-export function fleetStatusResult(survey: Overview, brief: boolean): Result {
+export function fleetStatusResult(survey: Overview, brief: boolean, ofRoster: PowerCut): Result {
+  const powerCut = powerCutOfAll(ofRoster, survey.manual);
   const { whole, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
@@ -38,11 +40,14 @@ export function fleetStatusResult(survey: Overview, brief: boolean): Result {
     ],
     rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),
   };
+  const result = surveyResult(survey, lanes);
   return {
-    ...surveyResult(survey, lanes),
+    ...result,
+    data: { ...(result.data as object), powerCut },
     facts: [
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
       ['margin', margin === null ? null : marginText(margin)],
+      ['power cut', powerCutText(powerCut)],
     ],
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
   };
@@ -56,14 +61,16 @@ export function besideLanes(
   const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
   const restart = { safe: false, why: unsafe };
+  const powerCut = powerCutOfAll((status.data as { powerCut: PowerCut }).powerCut, survey?.manual);
   const data = {
     ...(status.data as object),
+    powerCut,
     lanes: { verdict, reason, counts },
     ...(unsafe === '' ? {} : { restart }),
   };
   const facts: Result['facts'] = (status.facts ?? []).map(([name, value]) => [
     name,
-    (name === 'restart' && unsafe) || value,
+    (name === 'restart' && unsafe) || (name === 'power cut' && powerCutText(powerCut)) || value,
   ]);
   facts.push(['lanes', reason]);
   if (verdict === 'OK') return { ...status, data, facts };

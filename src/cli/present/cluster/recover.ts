@@ -53,7 +53,8 @@ function chainText({ chain, top }: RecoveryPlan): string {
 }
 
 function planLines(plan: RecoveryPlan): string[] {
-  const { cluster, nodes, stores, doubts } = plan;
+  const { cluster, nodes, stores } = plan;
+  const doubts = plan.doubts.map(({ text }) => text);
   return [
     `longest provable chain: ${chainText(plan)}`,
     ...nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
@@ -72,7 +73,8 @@ function recoverResult(
   next: NextStep[],
   warnings: string[],
 ): Result {
-  const { chain, top, cluster, epoch, nodes, stores, doubts, digest } = plan;
+  const { chain, top, cluster, epoch, nodes, stores, digest } = plan;
+  const doubts = plan.doubts.map(({ text }) => text);
   return {
     data: {
       result: done,

@@ -400,8 +400,8 @@ export class RedisNode implements NodePort {
     );
   }
 
-  scanLanes(limitMs: number): ReturnType<typeof scanLanes> {
-    return scanLanes(this.bulk, limitMs);
+  scanLanes(limitMs: number, mostKeys?: number): ReturnType<typeof scanLanes> {
+    return scanLanes(this.bulk, limitMs, mostKeys);
   }
 
   async readOrphans(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>> {

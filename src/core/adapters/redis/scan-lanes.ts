@@ -9,9 +9,15 @@ import { list, text } from './replies.js';
 /** A lane's record, or the presence that its sequencers write on a server that has lost everything. */
 const KEY_OF_LANE = /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/;
 
-/** `limitMs` is for each page of keys. */
-export async function scanLanes(connection: Connection, limitMs: number): Promise<NodeReply<LanesScanned>> {
-  const names = await scanNames(connection, limitMs);
+const PAGE_KEYS = 2000;
+
+/** `limitMs` is for each page of keys. After about `mostKeys` it gives the lanes that it has found. */
+export async function scanLanes(
+  connection: Connection,
+  limitMs: number,
+  mostKeys = Infinity,
+): Promise<NodeReply<LanesScanned>> {
+  const names = await scanNames(connection, limitMs, mostKeys);
   if (names.outcome !== 'accepted') return names;
   // In capitals, because ioredis turns the answer to `hgetall` into an object.
   const answer = await connection.run(limitMs, (wire) => send(wire, 'HGETALL', [keysOf('').lanes]));
@@ -22,11 +28,12 @@ export async function scanLanes(connection: Connection, limitMs: number): Promis
   });
 }
 
-async function scanNames(connection: Connection, limitMs: number): Promise<NodeReply<string[]>> {
+async function scanNames(connection: Connection, limitMs: number, mostKeys: number): Promise<NodeReply<string[]>> {
   const lanes = new Set<string>();
-  for (let cursor = '0'; ;) {
+  let cursor = '0';
+  for (let keys = PAGE_KEYS; ; keys += PAGE_KEYS) {
     const answer = await connection.run(limitMs, (wire) =>
-      send(wire, 'scan', [cursor, 'MATCH', 'seq:*', 'COUNT', 2000]),
+      send(wire, 'scan', [cursor, 'MATCH', 'seq:*', 'COUNT', PAGE_KEYS]),
     );
     const page = readAnswer(answer, (raw) => {
       const [next, keys] = list(raw);
@@ -35,6 +42,6 @@ async function scanNames(connection: Connection, limitMs: number): Promise<NodeR
     });
     if (page.outcome !== 'accepted') return page;
     for (const lane of page.value) lanes.add(lane);
-    if (cursor === '0') return { ...page, value: [...lanes] };
+    if (cursor === '0' || keys >= mostKeys) return { ...page, value: [...lanes] };
   }
 }

@@ -7,7 +7,11 @@ import { requireNewName } from '../operate/bootstrap.js';
 import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
-import { inTurns, namesText } from './lane-nodes.js';
+import { generationOf } from '../../format/generation.js';
+import { changeRoster } from '../roster.js';
+import { findLane, type FoundLane } from './find-lane.js';
+import { namesText } from '../../base/names-text.js';
+import { inTurns } from './lane-nodes.js';
 import {
   changeLanes,
   isForgotten,
@@ -67,6 +71,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
     for (const { name, how } of made) done.set(name, how === 'found' && isListed(name) ? 'listed' : how);
     if (at === 0) warnings.push(...cautions(made));
     if (options.dryRun) continue;
+    await forgetPredecessors(piece, options);
     const writer = random.hex(8);
     const atMs = Math.floor(clock.wall());
     const entries = made
@@ -86,9 +91,30 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const changed = lanes.filter(({ how }) => how !== 'listed');
   if (!options.dryRun && changed.length > 0) {
     const record = await recordAdded(changed, options);
-    warnings.push(...record);
+    warnings.push(...record, ...(await missedChange(changed[0]!.name, options)));
   }
   return { lanes, warnings };
+}
+
+/** No recovery of a lane that was made anew waits for blocks of the chain that it replaces. */
+async function forgetPredecessors(names: readonly string[], options: AddLanesOptions): Promise<void> {
+  const former = names.filter((name) => options.roster?.least.has(name));
+  if (former.length === 0) return;
+  const found = await inTurns(former, AT_ONCE, (name) => findLane(options, name));
+  const least = new Map(found.map(({ lane, cluster }) => [lane, { generation: generationOf(cluster), height: 0 }]));
+  await changeRoster(options, () => ({ least }));
+}
+
+/** A resize may have ended after this command read the default lane. Returns warnings. */
+async function missedChange(lane: string, options: AddLanesOptions): Promise<string[]> {
+  const [home, own] = await Promise.all([findLane(options, ''), findLane(options, lane)]);
+  const ids = ({ members }: FoundLane): string =>
+    members
+      .map(({ id }) => id)
+      .sort()
+      .join(', ');
+  if (home.configuration === null || ids(home) === ids(own)) return [];
+  return [`${lane} has the nodes ${ids(own)}, and the default lane has ${ids(home)} now: repeat seq cluster resize`];
 }
 
 /** The registry as it is read, or as an operator says that it goes on. */

@@ -3,7 +3,8 @@
 // progress is stored: a second run finds on the nodes what is done.
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { inTurns, namesText } from './lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
+import { inTurns } from './lane-nodes.js';
 import { findLane, type FoundLane, type LaneAccess } from './find-lane.js';
 import { LANES_AT_ONCE } from './lanes-held.js';
 
@@ -67,6 +68,8 @@ export interface EveryLaneChange<Result = unknown> extends EveryLaneOptions<Resu
   dryRun: boolean;
   /** Judges the plan as a whole, also in a dry run. It may throw, or leave lanes out. Returns warnings. */
   review?(plan: LaneOutcome<Result>[]): string[] | Promise<string[]>;
+  /** Every lane, as it is now. One that was added meanwhile has begun without the change, and gets it afterwards. */
+  relist?: (() => Promise<readonly string[]>) | undefined;
   /** Throws when the operator does not agree. */
   confirm(plan: readonly LaneOutcome<Result>[]): Promise<void>;
 }
@@ -80,7 +83,26 @@ export async function changeEveryLane<Result>(options: EveryLaneChange<Result>):
   if (isAnyPlanned) await options.confirm(lanes);
   const done = await applyLanes(lanes, options);
   requireFinished(done.lanes, options.again);
-  return { lanes: done.lanes, warnings: [...warnings, ...done.warnings] };
+  const late = isAnyPlanned ? await changeLateLanes(done.lanes, options) : { lanes: [], warnings: [] };
+  const all = [...late.lanes, ...done.lanes];
+  requireFinished(all, options.again);
+  return { lanes: all, warnings: [...new Set([...warnings, ...done.warnings, ...late.warnings])] };
+}
+
+/** The home lane is changed by now, so lanes that are added from here on begin with the change. */
+async function changeLateLanes<Result>(
+  done: readonly LaneOutcome<Result>[],
+  options: EveryLaneChange<Result>,
+): Promise<EveryLaneDone<Result>> {
+  const known = new Set(done.map(({ lane }) => lane));
+  const names = ((await options.relist?.()) ?? []).filter((lane) => !known.has(lane));
+  if (names.length === 0) return { lanes: [], warnings: [] };
+  options.step(`${namesText(names)}: added meanwhile`);
+  const late = await inTurns(names, LANES_AT_ONCE, (lane) => planLane(options, lane, []));
+  const plan = [...late, done.at(-1)!];
+  const warnings = (await options.review?.(plan)) ?? [];
+  const applied = await applyLanes(plan, options);
+  return { lanes: applied.lanes.slice(0, -1), warnings: [...warnings, ...applied.warnings] };
 }
 
 /** Reads only. A lane that cannot be changed is `refused`, with its error. */

@@ -44,8 +44,3 @@ export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (on
   return results;
 }
 
-/** The first few names, and how many there are. */
-export function namesText(names: readonly string[]): string {
-  const shown = names.slice(0, 5).join(', ');
-  return names.length <= 5 ? shown : `${shown} and ${names.length - 5} more`;
-}

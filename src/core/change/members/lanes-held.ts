@@ -4,22 +4,25 @@
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { isOfRemovedLane } from '../../format/generation.js';
+import { isOfRemovedLane, isRetired } from '../../format/generation.js';
 import { describeReply } from '../../protocol/describe.js';
-import { serverOf } from '../../protocol/types.js';
+import { serverOf, type NodeView } from '../../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
-import { inTurns, namesText } from './lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
+import { inTurns } from './lane-nodes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess, type NodeAt } from './find-lane.js';
 
 export const LANES_AT_ONCE = 32;
+/** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */
+export const MOST_KEYS_JUDGED = 100_000;
 
 /**
  * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.
  * Removed lanes are left out. Throws LANES_UNKNOWN unless q nodes answer.
  */
-export async function lanesHeld(at: RegistryNodes): Promise<string[]> {
-  const { names, lists } = await scanNodes(at);
+export async function lanesHeld(at: RegistryNodes, mostKeys?: number): Promise<string[]> {
+  const { names, lists } = await scanNodes(at, mostKeys);
   const listed = [...mergeLanes(lists).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name));
   return [...new Set([...names, ...listed])].sort();
 }
@@ -28,9 +31,9 @@ export async function lanesHeld(at: RegistryNodes): Promise<string[]> {
  * The lanes that have keys, and each node's registry as it stands: after a power cut none of them counts. Throws
  * LANES_UNKNOWN unless q nodes answer.
  */
-export async function scanNodes(at: RegistryNodes): Promise<{ names: string[]; lists: Lanes[] }> {
+export async function scanNodes(at: RegistryNodes, mostKeys?: number): Promise<{ names: string[]; lists: Lanes[] }> {
   const { nodes, limitMs } = at;
-  const replies = await Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs)));
+  const replies = await Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs, mostKeys)));
   const told = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
   if (told.length < quorumOf(nodes.length)) {
     const silent = replies.flatMap((reply, i) =>
@@ -51,6 +54,21 @@ export async function scanNodes(at: RegistryNodes): Promise<{ names: string[]; l
   // A single node's reply must not hide a lane that has keys.
   const agreed = judgeLanes(lists, nodes.length).lanes;
   return { names: told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed'), lists };
+}
+
+/** The lanes that are in no list: `cluster init --lane` has made them. A user that may not scan sees none. */
+export async function unlistedLanes(
+  at: LaneAccess & RegistryNodes,
+  isListed: (lane: string) => boolean,
+): Promise<string[]> {
+  const names = await lanesHeld(at, MOST_KEYS_JUDGED).catch((error: unknown) => {
+    if (!(error instanceof SeqError)) throw error;
+    return [];
+  });
+  const others = names.filter((lane) => !isListed(lane));
+  const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
+  const isThere = (view: NodeView): boolean => (view.cluster !== '' && !isRetired(view)) || view.sequencers.length > 0;
+  return found.flatMap((one) => (!isRemoved(one) && memberViews(one).some(isThere) ? one.lane : []));
 }
 
 /** A quorum of its nodes has given it up. */

@@ -9,8 +9,12 @@ import { bootstrap, laneLost } from '../operate/bootstrap.js';
 import type { Random } from '../../base/ports.js';
 import { memberOf, type AgreedSettings } from '../../protocol/configuration.js';
 import { nextBase } from '../../protocol/fence.js';
+import { beganText } from '../../protocol/provenance.js';
+import type { Roster } from '../../protocol/roster.js';
+import { genesisHash } from '../../format/block.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
-import { namesText, whatLaneShows } from './lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
+import { whatLaneShows } from './lane-nodes.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './find-lane.js';
 import type { Registry } from '../../fleet/registry.js';
 
@@ -28,6 +32,8 @@ export interface MakeOptions extends LaneAccess {
   random: Random;
   /** The cluster's agreed settings: every lane begins with them. */
   settings: AgreedSettings;
+  /** In a cluster with automatic recovery. */
+  roster?: Roster | undefined;
   dryRun: boolean;
   /** The operator says that the list was lost: what the nodes hold of it together counts from now on. */
   listWasLost: boolean;
@@ -55,13 +61,15 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
     );
   if (shows === 'nothing' && !options.anew && hadChain(name, registry, options)) throw laneLost(name);
   const { isAnew, absent } = shows === 'nothing' ? howToBegin(found, registry, options) : howToFinish(found);
-  const cluster = isAnew ? madeAnew(options.cluster, random.hex(4)) : found.cluster || options.cluster;
+  const generation = Math.max(generationOf(options.cluster), generationAfter(options.roster, name));
+  const anew = `${familyOf(options.cluster)}.${generation}`;
+  const cluster = isAnew ? madeAnew(anew, random.hex(4)) : found.cluster || options.cluster;
   // An earlier lane of this name may have given out fences, and the epochs of this one begin again at 1.
   const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
-  const settings =
-    familyOf(cluster) === clusterIdOf(cluster)
-      ? options.settings
-      : { ...options.settings, fence: nextBase([options.settings.fence], timesMs) };
+  const genesis = { height: 0, hash: genesisHash(familyOf(cluster), name) };
+  const settings = { ...options.settings };
+  if (familyOf(cluster) !== clusterIdOf(cluster)) settings.fence = nextBase([settings.fence], timesMs);
+  if (generationOf(cluster) > 1) settings.began = beganText(generationOf(cluster), genesis);
   const members = found.members.filter(({ id }) => !absent.includes(id));
   const nodes = await openFound(options, { ...found, members }, cluster);
   try {
@@ -74,6 +82,11 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }
+}
+
+/** The stores may have given up generations of an earlier lane of this name, and one more belongs to that round. */
+function generationAfter(roster: Roster | undefined, lane: string): number {
+  return Math.max((roster?.givenUp.get(lane) ?? -2) + 2, (roster?.least.get(lane)?.generation ?? -1) + 1);
 }
 
 /** The lane was listed: the registry says so, or the operator does after a recovery that lost the registry. */

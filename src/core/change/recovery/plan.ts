@@ -1,103 +1,54 @@
-// Chooses the chain with which a cluster continues after it has lost its quorum (docs/PROTOCOL.md section 8): the
-// longest chain that any node or store proves. The plan says which node keeps, fills or refills its stream, and lists
-// the doubts. Pure: evidence in, plan out. Invariant: every dropped block that a node or store showed is named. Without
-// doubts, the plan explains everything that was shown.
-import { levelOf } from '../../format/level.js';
-import { familyOf, generationAt, generationOf } from '../../format/generation.js';
+// Decides whether and how a lane that has lost its quorum is recovered (docs/PROTOCOL.md section 8). The plan says
+// which node keeps, fills or refills its stream, and lists the doubts. Pure: evidence in, plan out. Without doubts, the
+// plan explains everything that was shown.
 import { createHash } from 'node:crypto';
-import { quorumOf } from '../../protocol/quorum.js';
-import {
-  displaced,
-  firstConfiguration,
-  memoryNamed,
-  newest as newestOf,
-  parseConfiguration,
-  withSettings,
-  type AgreedSettings,
-  type Configuration,
-  type Member,
-} from '../../protocol/configuration.js';
-import { nextBase, type FenceBase } from '../../protocol/fence.js';
-import { settingsFrom } from '../../protocol/open-settings.js';
+import { advice } from '../../base/steps.js';
+import { familyOf, losslessSince } from '../../format/generation.js';
+import { factOf } from '../../format/presence.js';
+import { displaced, memoryNamed, type Configuration } from '../../protocol/configuration.js';
+import type { Seat } from '../../protocol/roster.js';
 import {
   MAX_EPOCH_LEAP,
   MAX_NUMBER,
+  reached,
   recoveryExpectation,
   type Epoch,
   type Hash,
   type HeadFacts,
   type Height,
-  type NodeView,
-  reached,
-  serverOf,
 } from '../../protocol/types.js';
 import {
-  firstFreeGeneration,
-  generationsSkipped,
-  losslessRecord,
-  rosterDoubts,
-  type RosterEvidence,
-} from './roster-evidence.js';
-import { RECOVERY_NONCE, whyStandIn } from './stand-ins.js';
-
-/** A verified block without its payload. */
-export interface Link {
-  height: Height;
-  hash: Hash;
-  parent: Hash;
-  epoch: Epoch;
-}
-
-/** Blocks floor+1 … top, linked, every hash recomputed. */
-export interface Chain {
-  floor: Height;
-  floorHash: Hash;
-  links: readonly Link[];
-}
-
-export interface NodeEvidence {
-  id: string;
-  url: string;
-  /** Null when it did not answer. `why` says at which step. */
-  view: NodeView | null;
-  /** Null when it has nothing usable. `why` says what is wrong. */
-  chain: Chain | null;
-  why: string;
-  /** The agreed address is another name of the same server process. */
-  isAlsoAtAgreed?: boolean;
-}
-
-/** A running sequencer's own chain: every block in it was committed (I10). */
-export interface StoreEvidence {
-  id: string;
-  url: string;
-  cluster: string;
-  chain: Chain | null;
-  why: string;
-  /** A quorum has just confirmed that its sequencer leads. */
-  leads?: boolean;
-  /** The configuration with the settings that its sequencer last worked by. Stores of release 0.1.0 have none. */
-  config?: string | undefined;
-  /** It shows only its head, and a store that is ahead of it has that block. */
-  isLinked?: boolean;
-}
-
-export interface Evidence {
-  nodes: readonly NodeEvidence[];
-  stores: readonly StoreEvidence[];
-  /** Nodes of which the operator says that no other server runs for them any more. */
-  oldGone?: readonly string[];
-  /** Nodes on which a process of the cluster announces itself, outside this lane. */
-  announcedOn?: readonly string[] | undefined;
-  /** What the roster says of this lane, in a cluster that has one. */
-  roster?: RosterEvidence | undefined;
-  /** The operator says that fences up to this one may have been given out. */
-  fenceAbove?: bigint | undefined;
-  /** When the newest of the given stores that come from a backup was restored. */
-  restoredAtMs?: number;
-  /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
-  emptyChain?: { cluster: string; genesis: Hash; settings: AgreedSettings | undefined } | undefined;
-}
+  candidatesOf,
+  chooseChain,
+  isAbandoned,
+  outdoing,
+  retained,
+  roomOn,
+  type Candidate,
+  type Chosen,
+} from './choose-chain.js';
+import { doubt, giveStore, type Doubt } from './doubts.js';
+import {
+  blockText,
+  hashAt,
+  topOf,
+  type AnsweringNode,
+  type Chain,
+  type Evidence,
+  type NodeEvidence,
+} from './evidence.js';
+import { isBeingFilled, judgeNode, judgeStore, type JudgedNode, type Yardstick } from './judge-chains.js';
+import {
+  lastGeneration,
+  lastSettings,
+  losslessRecords,
+  nextConfiguration,
+  nextEpoch,
+  nextGeneration,
+} from './next-generation.js';
+import { rosterDoubts } from './roster-evidence.js';
+import { sceneOf, type Scene } from './scene.js';
+import { whyStandIn } from './stand-ins.js';
 
 export interface NodePlan {
   id: string;
@@ -109,6 +60,8 @@ export interface NodePlan {
   expect: string;
   facts: HeadFacts;
   fillFrom: Height;
+  /** Its old stream is not kept aside: the chain has all that counts of it, and its memory is limited. */
+  drops?: boolean;
 }
 
 export interface RecoveryPlan {
@@ -118,12 +71,11 @@ export interface RecoveryPlan {
   epoch: Epoch;
   top: { height: Height; hash: Hash };
   chain: Chain;
-  /** Where payloads come from: the node, and from `storeFrom` on the store. */
-  source: { node: string; store: string; storeFrom: Height };
+  source: Chosen['source'];
   nodes: NodePlan[];
   stores: { id: string; url: string; finding: string }[];
   /** Why this may lose blocks, unlike a restart. Empty: one confirmation is enough. */
-  doubts: string[];
+  doubts: Doubt[];
   /** The first configuration of the new generation, in which no memory is named yet. */
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
@@ -152,29 +104,13 @@ export type RecoveryDecision =
       nodes?: string[];
       /** The address of a node whose epoch key must be deleted first. */
       strayAt?: string;
+      /** Running stores that hold more than any that can be read from here. */
+      outdoneBy?: Seat[];
     }
   | { outcome: 'plan'; plan: RecoveryPlan };
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
-type Chosen = Pick<RecoveryPlan, 'chain' | 'source' | 'emptyChain'>;
-type Shown = NodeEvidence & { view: NodeView };
-
-/** What the evidence says about one cluster. */
-interface Scene extends Pick<Evidence, 'announcedOn' | 'emptyChain' | 'fenceAbove' | 'roster' | 'restoredAtMs'> {
-  /** Its name as it is known so far: of any generation, '' when nobody knows it. */
-  cluster: string;
-  quorum: number;
-  nodes: readonly NodeEvidence[];
-  /** The nodes that answered. */
-  seen: readonly Shown[];
-  /** Those of them that are empty or belong to this cluster. */
-  ours: readonly Shown[];
-  /** Without the chains of other clusters. */
-  stores: readonly StoreEvidence[];
-  /** The newest generation that a node names. */
-  newest: number;
-  oldGone: readonly string[];
-}
+type Start = Chosen & Pick<RecoveryPlan, 'emptyChain'>;
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
 export function decideRecovery(evidence: Evidence, named: string): RecoveryDecision {
@@ -185,44 +121,28 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   if (rest !== null) return rest;
   const missing = stillLed(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
   if (missing !== null) return missing;
-  const chosen = chooseChain(scene.ours, scene.stores) ?? fromGenesis(scene);
+  const candidates = candidatesOf(scene.ours, scene.stores);
+  const best = chooseChain(candidates);
+  const outdone = outdoneByRunning(candidates, best);
+  if (outdone !== null) return outdone;
+  const chosen = best ?? fromGenesis(scene);
   if (chosen === null) {
-    const why = ['no node and no reachable store holds a chain that can be verified', ...unasked(scene, 0)];
+    const texts = unasked(scene, 0).map(({ text }) => text);
+    const why = ['no node and no reachable store holds a chain that can be verified', ...texts];
     return impossible('NOTHING_TO_RECOVER_FROM', why.join('; '));
   }
   // Old servers that are only cut off do no harm when nobody is left who may lead their generation.
-  return (scene.roster?.isVouched ? null : tooManyStandIns(scene)) ?? { outcome: 'plan', plan: planOf(scene, chosen) };
+  const standIns = scene.roster?.isVouched ? null : tooManyStandIns(scene);
+  return standIns ?? { outcome: 'plan', plan: planOf(scene, chosen, candidates) };
 }
 
-function sceneOf({ nodes: told, stores: shown, oldGone = [], ...rest }: Evidence, named: string): Scene {
-  // A lane that was made anew is of a later generation than the chain that it replaced.
-  const [latest] = shown
-    .filter((store) => store.chain !== null)
-    .sort((a, b) => generationOf(b.cluster) - generationOf(a.cluster));
-  const cluster = named || latest?.cluster || rest.emptyChain?.cluster || '';
-  const stores = shown.map((store) =>
-    store.chain === null || familyOf(store.cluster) === familyOf(cluster)
-      ? store
-      : { ...store, chain: null, why: `it belongs to cluster ${store.cluster}` },
-  );
-  // What a node of an older generation holds beyond the stores was never acknowledged, and was left out.
-  const isPassed = ({ view }: NodeEvidence): boolean =>
-    rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
-  const asked = told.map((node) =>
-    node.chain && isPassed(node) ? { ...node, chain: null, why: 'it is of an older generation' } : node,
-  );
-  const seen = asked.filter((node) => node.view !== null) as Shown[];
-  const ours = seen.filter(
-    ({ id, view }) =>
-      !view.newer && (view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id)),
-  );
-  const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
-  // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
-  const unknown = (lastConfiguration(ours)?.members ?? [])
-    .filter(({ id }) => !asked.some((node) => node.id === id))
-    .map(({ id, url }) => ({ id, url, view: null, chain: null, why: 'not known as a member when this command began' }));
-  const nodes = [...asked, ...unknown];
-  return { ...rest, cluster, quorum: quorumOf(nodes.length), nodes, seen, ours, stores, newest, oldGone };
+/** A store that runs can be had, so no confirmation goes on without its blocks. Other lanes are recovered meanwhile. */
+function outdoneByRunning(candidates: readonly Candidate[], best: Chosen | null): Impossible | null {
+  const running = outdoing(candidates, best).filter(({ seat }) => seat?.isRunning !== false);
+  if (running.length === 0) return null;
+  const heads = running.map(({ id, chain }) => `the store of ${id} ends in ${blockText(topOf(chain!))}`);
+  const why = `${heads.join(', ')}: that is above every chain that can be read from here`;
+  return { ...impossible('NOTHING_TO_RECOVER_FROM', why), outdoneBy: running.flatMap(({ seat }) => seat ?? []) };
 }
 
 function impossible(code: Impossible['code'], why: string): Impossible {
@@ -264,8 +184,7 @@ function strayEpoch({ ours }: Scene): Impossible | null {
 }
 
 /** The marks must reach a quorum of the servers that counted. */
-function tooManyStandIns({ ours, quorum, oldGone, announcedOn = [] }: Scene): Impossible | null {
-  const configuration = lastConfiguration(ours);
+function tooManyStandIns({ ours, quorum, oldGone, configuration, announcedOn = [] }: Scene): Impossible | null {
   const unsure = ours
     .map((node) => ({
       id: node.id,
@@ -279,10 +198,9 @@ function tooManyStandIns({ ours, quorum, oldGone, announcedOn = [] }: Scene): Im
 }
 
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-function notNeeded({ cluster, newest, ours, quorum, roster }: Scene): RecoveryDecision | null {
+function notNeeded({ cluster, newest, ours, quorum, roster, configuration }: Scene): RecoveryDecision | null {
   if (newest <= (roster?.givenUp ?? -1)) return null;
   const current = `${familyOf(cluster)}.${newest}`;
-  const configuration = lastConfiguration(ours);
   const admitted = ours.filter(
     ({ id, view }) =>
       view.admission === 'admitted' &&
@@ -319,99 +237,128 @@ function nothingToDecide(scene: Scene): Impossible | null {
   return impossible('NOT_INITIALISED', 'every node that answered is empty, and no store holds a chain');
 }
 
-function fromGenesis({ emptyChain }: Scene): Chosen | null {
+function fromGenesis({ emptyChain }: Scene): Start | null {
   if (emptyChain === undefined) return null;
   const source = { node: '', store: '', storeFrom: 1 };
   return { chain: { floor: 0, floorHash: emptyChain.genesis, links: [] }, source, emptyChain };
 }
 
 /** Sequencers that announce blocks above `height`, and whose stores could not be read. */
-function unasked({ ours, stores }: Scene, height: Height): string[] {
+function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
   const ahead = ours.flatMap(({ view }) => view.sequencers).filter((one) => one.height > height);
-  return [...new Map(ahead.map((one) => [one.id, one])).values()].flatMap(({ id, url, height: own }) => {
+  return [...new Map(ahead.map((one) => [one.id, one])).values()].flatMap((record) => {
+    const { id, url, height: own } = record;
     const store = stores.find((one) => one.id === id || one.url === url);
-    return store?.chain
-      ? []
-      : `${id} runs with ${own} blocks and cannot be asked (${store?.why ?? 'it has no --http'})`;
+    if (store?.chain) return [];
+    const [host, dir] = [factOf(record, 'host'), factOf(record, 'store')];
+    const remedy =
+      host && dir
+        ? giveStore({ name: id, host, dir })
+        : advice(`run this command on the host of ${id}, with its --store`);
+    return doubt(
+      'outdone',
+      `${id} runs with ${own} blocks and cannot be asked (${store?.why ?? 'it has no --http'})`,
+      remedy,
+    );
   });
 }
 
-function planOf(scene: Scene, { chain, source, emptyChain }: Chosen): RecoveryPlan {
-  const top = topOf(chain);
-  const nodes = planNodes(scene, chain);
-  const stores = findStores(scene, chain);
-  const epoch = nextEpoch(scene);
-  const configuration = nextConfiguration(scene, epoch);
+function planOf(
+  scene: Scene,
+  { chain: whole, source, emptyChain }: Start,
+  candidates: readonly Candidate[],
+): RecoveryPlan {
+  const { height, hash } = topOf(whole);
+  const top = { height, hash };
+  const yardstick = yardstickOf(scene, whole, candidates);
+  const chain = retained(whole, scene.ours, scene.retention);
+  const nodes = planNodes(scene, chain, { yardstick, candidates });
+  const stores = findStores(scene, yardstick, candidates);
+  const next = { cluster: nextGeneration(scene), epoch: nextEpoch(scene), top };
+  const configuration = nextConfiguration(scene, next);
+  const newest = lastSettings(scene);
   const isVouched = scene.roster?.isVouched === true;
-  // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
-  const doubted = [...nodes, ...stores].filter(({ doubt, isGap }) => doubt !== '' && !(isVouched && isGap));
-  const gaps = [
-    ...unasked(scene, top.height).map((who) => `${who}: give its store by --store`),
-    ...(emptyChain ? ['no node and no store shows a block of this lane: it begins again at height 0'] : []),
+  const doubts = [
+    ...[...nodes, ...stores].flatMap((one) => one.doubt ?? []),
+    ...(isVouched ? [] : unasked(scene, height)).map((one) => ({
+      ...one,
+      text: `${one.text}: give its store by --store`,
+    })),
+    ...(emptyChain
+      ? [doubt('gap', 'no node and no store shows a block of this lane: it begins again at height 0')]
+      : []),
+    ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
   ];
   const plan = {
-    cluster: nextGeneration(scene),
-    epoch,
-    top: { height: top.height, hash: top.hash },
-    chain,
+    ...next,
+    chain: nodes.some(({ plan: one }) => one.action === 'refill') ? chain : whole,
     source,
     nodes: nodes.map((one) => one.plan),
     stores: stores.map((one) => one.found),
-    doubts: [
-      ...doubted.map(({ doubt }) => doubt),
-      ...(isVouched ? [] : gaps),
-      ...rosterDoubts(scene, { top: top.height, configuration, newest: lastSettings(scene) }),
-    ],
+    // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
+    doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
     configuration,
-    knowsSettings: lastSettings(scene) !== null,
+    knowsSettings: newest !== null,
     emptyChain,
     assumed: scene.emptyChain,
   };
   return { ...plan, digest: digestOf(plan) };
 }
 
-/** `isGap`: the doubt is only about what may be missing. */
-interface Doubted {
-  doubt: string;
-  isGap: boolean;
+function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[]): Yardstick {
+  const below = candidates.find(
+    (one) => one.store && one.chain.floor < chain.floor && hashAt(one.chain, chain.floor) === chain.floorHash,
+  );
+  const onChain = candidates.filter((one) => hashAt(chain, topOf(one.chain).height) === topOf(one.chain).hash);
+  const records = [...losslessRecords(scene), lastSettings(scene)?.settings.lossless];
+  return {
+    chain,
+    below: below?.chain ?? chain,
+    provenances: onChain.map(({ provenance }) => provenance),
+    losslessSince: (generation) => Math.min(...records.map((record) => losslessSince(generation, record))),
+    lastGeneration: lastGeneration(scene),
+    nodesHead: Math.max(0, ...candidates.flatMap((one) => (one.store ? [] : topOf(one.chain).height))),
+  };
 }
 
-/** What becomes of each node, and what may be lost with that. */
-function planNodes(scene: Scene, chain: Chain): (Doubted & { plan: NodePlan })[] {
-  const { nodes, ours, stores, quorum } = scene;
-  const below =
-    stores.find(
-      (store) =>
-        store.chain !== null && store.chain.floor < chain.floor && hashAt(store.chain, chain.floor) === chain.floorHash,
-    )?.chain ?? chain;
-  const forgetful = ours.filter((node) => beingFilled(node.view));
+/** What becomes of each node, and what may be lost with that. `chain`: the retained range. */
+function planNodes(
+  scene: Scene,
+  chain: Chain,
+  { yardstick, candidates }: { yardstick: Yardstick; candidates: readonly Candidate[] },
+): { plan: NodePlan; doubt?: Doubt | undefined }[] {
+  const { nodes, ours, quorum, roster } = scene;
   // A committed block is on q nodes. While fewer than q nodes lost their memory, another node still shows it.
-  const enoughRemember = forgetful.length <= nodes.length - quorum;
-  return nodes.map((node) => {
-    if (node.view === null || !ours.some(({ id }) => id === node.id)) return leftOut(node);
-    const judged = judge(node, chain, below);
-    const isGap = !judged.doubt.startsWith('CONTRADICTS');
-    const harmless = beingFilled(node.view) && enoughRemember && isGap;
+  const enoughRemember = ours.filter(({ view }) => isBeingFilled(view)).length <= nodes.length - quorum;
+  return nodes.map((asked) => {
+    const node = ours.find(({ id }) => id === asked.id);
+    if (node === undefined) return leftOut(asked);
+    const own = candidates.find(({ id, store }) => id === node.id && store === undefined);
+    const judged = judgeNode(node, own, yardstick);
+    const isHarmless = isBeingFilled(node.view) && enoughRemember && judged.doubt?.kind === 'gap';
+    // Filling it from its own head would overfill it.
+    const isTooLow = judged.action === 'fill' && topOf(own!.chain).height < chain.floor;
+    const plan = planNode(node, isTooLow ? { ...judged, action: 'refill' } : judged, chain);
+    const drops = (isTooLow || roster?.isVouched === true) && roomOn(node.view.info) < Infinity;
     return {
-      isGap,
-      plan: planNode(node as Shown, judged, chain),
-      doubt: judged.doubt === '' || harmless ? '' : `${node.id} ${judged.doubt}`,
+      plan: drops ? { ...plan, drops } : plan,
+      doubt: isHarmless ? undefined : judged.doubt && { ...judged.doubt, text: `${node.id} ${judged.doubt.text}` },
     };
   });
 }
 
-function leftOut({ id, url, view, why }: NodeEvidence): Doubted & { plan: NodePlan } {
-  const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts: blank(), fillFrom: 0 };
+function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt: Doubt } {
+  const facts = { head: 0, headEpoch: 0, headHash: '', floor: 0, floorHash: '' };
+  const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts, fillFrom: 0 };
   if (view === null)
-    return { plan, isGap: true, doubt: `${id} did not answer (${why}): it may hold a block that was acknowledged` };
+    return { plan, doubt: doubt('gap', `${id} did not answer (${why}): it may hold a block that was acknowledged`) };
   return {
     plan: { ...plan, finding: 'holds data of another node or cluster' },
-    isGap: false,
-    doubt: `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`,
+    doubt: doubt('contradiction', `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`),
   };
 }
 
-function planNode(node: Shown, { action, finding }: Pick<NodePlan, 'action' | 'finding'>, chain: Chain): NodePlan {
+function planNode(node: AnsweringNode, { action, finding }: JudgedNode, chain: Chain): NodePlan {
   const kept = action === 'refill' ? { ...chain, links: [] } : (node.chain as Chain);
   const head = topOf(kept);
   return {
@@ -431,263 +378,20 @@ function planNode(node: Shown, { action, finding }: Pick<NodePlan, 'action' | 'f
   };
 }
 
-function findStores({ ours, stores }: Scene, chain: Chain): (Doubted & { found: RecoveryPlan['stores'][number] })[] {
-  const highest = Math.max(0, ...ours.map((node) => (node.chain === null ? 0 : topOf(node.chain).height)));
+function findStores(
+  { stores }: Scene,
+  yardstick: Yardstick,
+  candidates: readonly Candidate[],
+): { found: RecoveryPlan['stores'][number]; doubt?: Doubt | undefined }[] {
   return stores.map((store) => {
-    const { finding, doubt, isGap = false } = judgeStore(store, chain, highest);
+    const { id, url } = store;
+    if (store.isReplaced) return { found: { id, url, finding: `${store.why}, in whose place the lane was made anew` } };
+    const own = candidates.find((one) => one.store === store);
+    const judged = judgeStore(store, own && { ...own, isAbandoned: isAbandoned(own, candidates) }, yardstick);
     return {
-      isGap,
-      found: { id: store.id, url: store.url, finding },
-      doubt: doubt === '' ? '' : `the store of ${store.id} ${doubt}`,
+      found: { id, url, finding: judged.finding },
+      doubt: judged.doubt && { ...judged.doubt, text: `the store of ${id} ${judged.doubt.text}` },
     };
-  });
-}
-
-/** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
-function lastGeneration({ cluster, newest, stores }: Scene): number {
-  const kin = [cluster, ...stores.map((store) => store.cluster)].filter((name) => familyOf(name) === familyOf(cluster));
-  return Math.max(newest, ...kin.map(generationOf));
-}
-
-function nextGeneration(scene: Scene): string {
-  const { cluster, roster, ours, newest, restoredAtMs = 0 } = scene;
-  // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
-  const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
-  if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
-  const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
-  const skipped = isRestored ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
-  return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
-}
-
-/** Above every epoch that anything shows. */
-function nextEpoch(scene: Scene): Epoch {
-  const { ours, stores } = scene;
-  const epochs = [
-    ...ours.map((node) => reached(node.view.epoch)),
-    ...[...ours, ...stores].flatMap((one) => one.chain?.links.map((link) => link.epoch) ?? []),
-  ];
-  return epochs.reduce((a, b) => Math.max(a, b), lastSettings(scene)?.version.epoch ?? 0) + 1;
-}
-
-function nextConfiguration(scene: Scene, epoch: Epoch): Configuration {
-  const { nodes, ours } = scene;
-  const last = lastConfiguration(ours);
-  const members = last?.members ?? nodes.map(({ id, url }) => ({ id, memory: '', url }));
-  const level = levelOf(ours.map(({ view }) => view));
-  const settings = withSettings(lastSettings(scene)?.settings ?? scene.emptyChain?.settings ?? settingsFrom({}), {
-    level,
-  });
-  const { lossless: before, ...kept } = settings;
-  const stored = scene.stores.map(
-    ({ chain, config }) => parseConfiguration((chain && config) ?? '')?.settings.lossless,
-  );
-  const record = losslessRecord(scene.roster, lastGeneration(scene), [before, ...stored]);
-  return firstConfiguration(membersOf(members, nodes), { ...kept, ...record, fence: nextFenceBase(scene) }, epoch);
-}
-
-/** The new epoch is above every known one. So a base that is not below any known base is above every known fence. */
-function nextFenceBase({ ours, stores, fenceAbove }: Scene): FenceBase {
-  const known = [...ours.map(({ view }) => view.config), ...stores.map(({ config }) => config ?? '')];
-  const bases = known.map((text) => parseConfiguration(text)?.settings.fence);
-  const timesMs = ours.map(({ view }) => view.timeMs);
-  return nextBase(bases, timesMs, fenceAbove);
-}
-
-/** The newest configuration anywhere. Nodes that fell back to a snapshot have older settings than a store. */
-function lastSettings({ ours, stores }: Scene): Configuration | null {
-  return newestOf(
-    lastConfiguration(ours),
-    ...stores.map(({ chain, config }) => (chain === null ? '' : (config ?? ''))),
-  );
-}
-
-function lastConfiguration(ours: readonly Shown[]): Configuration | null {
-  return newestOf(...ours.map((node) => node.view.config));
-}
-
-/**
- * The chain with the highest top that nodes and stores show. At equal height a store's chain wins (it is committed),
- * otherwise the highest epoch, as in a promotion.
- */
-function chooseChain(nodes: readonly NodeEvidence[], stores: readonly StoreEvidence[]): Chosen | null {
-  const all = [
-    ...nodes.flatMap((node) => (node.chain === null ? [] : [{ id: node.id, chain: node.chain, store: false }])),
-    ...stores.flatMap((store) => (store.chain === null ? [] : [{ id: store.id, chain: store.chain, store: true }])),
-  ];
-  // Among equal candidates, the one with the longest range wins.
-  const best = all.sort((a, b) => {
-    const [x, y] = [topOf(a.chain), topOf(b.chain)];
-    return (
-      y.height - x.height ||
-      Number(b.store) - Number(a.store) ||
-      y.epoch - x.epoch ||
-      a.chain.floor - b.chain.floor ||
-      (a.id < b.id ? -1 : 1)
-    );
-  })[0];
-  if (best === undefined) return null;
-  if (!best.store)
-    return { chain: best.chain, source: { node: best.id, store: '', storeFrom: Number.MAX_SAFE_INTEGER } };
-  // A store shows only its newest blocks here. The blocks below come from a node whose chain it continues.
-  const { floor, floorHash, links } = best.chain;
-  const below = all
-    .filter((one) => !one.store && one.chain.floor < floor && hashAt(one.chain, floor) === floorHash)
-    .sort((a, b) => a.chain.floor - b.chain.floor)[0];
-  const chain =
-    below === undefined
-      ? best.chain
-      : {
-          floor: below.chain.floor,
-          floorHash: below.chain.floorHash,
-          links: [...below.chain.links.filter((link) => link.height <= floor), ...links],
-        };
-  return { chain, source: { node: below?.id ?? '', store: best.id, storeFrom: floor + 1 } };
-}
-
-/** `below`: what a store shows of the same chain below the nodes' retained range. */
-function judge(
-  node: NodeEvidence & { view?: NodeView | null },
-  chain: Chain,
-  below: Chain,
-): { action: 'keep' | 'fill' | 'refill'; finding: string; doubt: string } {
-  const { view } = node as { view: NodeView };
-  if (node.chain === null)
-    return {
-      action: 'refill',
-      finding: `holds nothing to go on with: ${node.why}`,
-      doubt: `holds nothing to go on with (${node.why}): what only it and a lost copy held is gone`,
-    };
-  const [own, top] = [topOf(node.chain), topOf(chain)];
-  const state =
-    view.cluster === ''
-      ? 'lost its record: what it promised is not known'
-      : view.admission === 'damaged'
-        ? `is damaged: ${view.admissionWhy}`
-        : beingFilled(view)
-          ? 'had lost its memory before and was being filled again'
-          : own.epoch > view.epoch && view.epoch > 0
-            ? `bears epoch ${own.epoch} on its head, above its own token ${view.epoch}`
-            : '';
-  const says = `ends in ${name(own)}`;
-  if (own.hash === top.hash) return { action: 'keep', finding: `${says}, the head of the chain`, doubt: state };
-  const there = hashAt(chain, own.height);
-  if (there === own.hash) {
-    const behind = top.height - own.height;
-    return {
-      action: 'fill',
-      finding: `${says}, ${behind} ${behind === 1 ? 'block' : 'blocks'} behind`,
-      doubt: behind > 1 ? `is ${behind} blocks behind: more than the block that may be under way` : state,
-    };
-  }
-  const parent = node.chain.links.at(-1)?.parent;
-  if (
-    there !== undefined &&
-    parent !== undefined &&
-    (hashAt(chain, own.height - 1) ?? hashAt(below, own.height - 1)) === parent
-  ) {
-    // Only the head may differ: a pending block that lost against the block of a later term, or against the block that
-    // the next one proves.
-    const rival = own.height === top.height && own.epoch >= top.epoch;
-    return {
-      action: 'refill',
-      finding: `${says}; the chain has ${there.slice(0, 8)} there: its head is set aside`,
-      doubt: rival
-        ? `holds another block at height ${own.height} (${own.hash.slice(0, 8)}, epoch ${own.epoch}) than ` +
-          `the chain (${there.slice(0, 8)})`
-        : state,
-    };
-  }
-  if (there === undefined)
-    return {
-      action: 'refill',
-      finding: `${says}, below what the chain shows`,
-      doubt: `${says}, below what the chain shows: whether it is the same chain cannot be told`,
-    };
-  return {
-    action: 'refill',
-    finding: `${says}, which is not on the chain`,
-    doubt: `CONTRADICTS the chain: it ${says}, the chain has ${there.slice(0, 8)} there${parting(node.chain, chain)}`,
-  };
-}
-
-/** A leader had begun to re-admit it. */
-function beingFilled(view: NodeView): boolean {
-  return view.admission === 'admitting' && !view.pending.startsWith(RECOVERY_NONCE);
-}
-
-function judgeStore(
-  store: StoreEvidence,
-  chain: Chain,
-  highest: Height,
-): { finding: string; doubt: string; isGap?: boolean } {
-  if (store.chain === null)
-    return { finding: store.why, doubt: `could not be asked (${store.why}): it may hold blocks that the nodes lost` };
-  const own = topOf(store.chain);
-  const there = hashAt(chain, own.height);
-  if (there === own.hash) {
-    if (own.height > highest)
-      return {
-        finding: `ends in ${name(own)}, ${own.height - highest} ahead of every node: the missing blocks come from it`,
-        doubt: `is ahead of every node by ${own.height - highest}: the nodes lost blocks that were acknowledged`,
-        isGap: true,
-      };
-    return { finding: `ends in ${name(own)}, on the chain`, doubt: '' };
-  }
-  if (there === undefined)
-    return {
-      finding: `ends in ${name(own)}, below what the chain shows`,
-      doubt:
-        own.height === 0 || store.isLinked
-          ? ''
-          : `ends in ${name(own)}, below what the nodes show: whether it is the same chain cannot be told`,
-    };
-  return {
-    finding: `ends in ${name(own)}, which is NOT on the chain`,
-    doubt:
-      `CONTRADICTS the chain: it ends in ${name(own)}, the chain has ${there.slice(0, 8)} ` +
-      `there${parting(store.chain, chain)}`,
-  };
-}
-
-/** The first height at which two chains differ, of those that both show. */
-function parting(own: Chain, chain: Chain): string {
-  const first = [{ height: own.floor, hash: own.floorHash }, ...own.links].find(
-    ({ height, hash }) => height > 0 && (hashAt(chain, height) ?? hash) !== hash,
-  );
-  if (first === undefined) return '';
-  const lowest = first.height === Math.max(1, own.floor, chain.floor) && first.height > 1;
-  return (
-    '; the first height at which they differ is ' +
-    `${first.height}${lowest ? ' or lower (nothing below is shown)' : ''}: ${first.hash.slice(0, 8)} ` +
-    `there, ${hashAt(chain, first.height)?.slice(0, 8)} in the chain`
-  );
-}
-
-export function topOf(chain: Chain): Pick<Link, 'height' | 'hash' | 'epoch'> {
-  return chain.links.at(-1) ?? { height: chain.floor, hash: chain.floorHash, epoch: 0 };
-}
-
-function linkAt(chain: Chain, height: Height): Link | undefined {
-  return chain.links[height - chain.floor - 1];
-}
-
-function hashAt(chain: Chain, height: Height): Hash | undefined {
-  return height === chain.floor ? chain.floorHash : linkAt(chain, height)?.hash;
-}
-
-function name(top: { height: Height; hash: Hash }): string {
-  return `${top.height} (${top.hash.slice(0, 8)})`;
-}
-
-function blank(): HeadFacts {
-  return { head: 0, headEpoch: 0, headHash: '', floor: 0, floorHash: '' };
-}
-
-/** No memory is named yet. A node that is named at another address than before is there now. */
-function membersOf(members: readonly Member[], nodes: readonly { id: string; url: string }[]): Member[] {
-  return members.map((member) => {
-    const url = nodes.find(({ id }) => id === member.id)?.url ?? member.url;
-    return url === member.url ? { ...member, memory: '' } : { id: member.id, memory: '', url };
   });
 }
 

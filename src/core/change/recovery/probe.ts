@@ -9,8 +9,11 @@ import type { NodePort } from '../../base/ports.js';
 import { commonCluster } from '../../inspect/view/cluster-name.js';
 import { deleteEpoch } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
+import { giveStore, startStore } from './doubts.js';
+import type { Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
-import { decideRecovery, type Evidence, type RecoveryDecision } from './plan.js';
+import { decideRecovery, type RecoveryDecision } from './plan.js';
+import { membersOf, rememberedConfiguration } from './remembered-members.js';
 import type { WitnessOptions } from './witnesses.js';
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
@@ -22,7 +25,7 @@ export interface ProbeOptions extends Omit<WitnessOptions, 'peers'>, Pick<Eviden
   /** The command line that repeats the recovery, without a confirmation. */
   command: string;
   /** What to do instead when no recovery is possible. */
-  insteadOf(why: Impossible['code']): NextStep[];
+  insteadOf(why: Impossible['code'], lane: string): NextStep[];
 }
 
 /** One lane, and where to look for it. */
@@ -54,7 +57,7 @@ export async function withProbe<T>(
   options: ProbeOptions,
   use: (probe: LaneProbe) => T | Promise<T>,
 ): Promise<T> {
-  const { access, oldGone, fenceAbove, stores, http, signal } = options;
+  const { access, oldGone, fenceAbove, stores, known, readHere, http, signal } = options;
   const { limitMs, clock } = access;
   const { lane, peers, emptyChain, announcedOn, roster, reported } = sought;
   const opened: NodePort[] = [];
@@ -71,13 +74,22 @@ export async function withProbe<T>(
     return reply.outcome === 'unknown' ? listed : member;
   };
   try {
-    const members = await Promise.all(sought.members.map(whereIs));
+    let members = await Promise.all(sought.members.map(whereIs));
     const open = (cluster: string): Promise<NodePort[]> => Promise.all(members.map((one) => openOne(cluster, one)));
-    const readers = await open('');
-    // The generation that the nodes are in, even when the context names another.
-    const shown = commonCluster(await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs)));
-    const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
+    const inspect = (ports: NodePort[]) => tellAll(ports, (node) => node.call({ script: 'inspect' }, limitMs));
+    let readers = await open('');
+    let replies = await inspect(readers);
     const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
+    const running = (known ?? []).flatMap(({ folder }) => folder?.chainOf(lane) ?? []);
+    const remembered = rememberedConfiguration(replies, [...atHand, ...running, ...(reported ?? [])], roster);
+    if (remembered !== undefined) {
+      members = await Promise.all(membersOf(remembered, replies, members).map(whereIs));
+      readers = await open('');
+      replies = await inspect(readers);
+    }
+    // The generation that the nodes are in, even when the context names another.
+    const shown = commonCluster(replies);
+    const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
     const nodes = await open(now);
     const evidence = await gather({
       nodes,
@@ -89,12 +101,14 @@ export async function withProbe<T>(
       http,
       signal,
       stores: atHand,
+      known,
+      readHere,
       reported,
       retention: options.vouched?.retention,
     });
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
-    const known = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs };
-    const decision = decideRecovery({ ...evidence, ...known }, now);
+    const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered };
+    const decision = decideRecovery({ ...evidence, ...told }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {
@@ -103,8 +117,8 @@ export async function withProbe<T>(
 }
 
 function impossible(
-  { code: found, why, nodes = [], strayAt }: Impossible,
-  { lane, listed, existed }: LaneToProbe,
+  { code: found, why, nodes = [], strayAt, outdoneBy = [] }: Impossible,
+  { lane, listed, existed, roster }: LaneToProbe,
   { command, insteadOf, oldGone }: ProbeOptions,
   evidence: Gathered,
 ): SeqError {
@@ -120,7 +134,12 @@ function impossible(
     advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
     shellLine(`${command} --old-server-is-gone ${unsure.join(',')} --dry-run`),
   ];
-  const usual = unsure.length > 0 ? confirmation : code === 'STILL_LED' ? [seq('explain', code)] : insteadOf(code);
+  const stores = (roster?.others ?? []).flatMap(({ seat, isRunning }) => (isRunning ? [] : startStore(seat)));
+  const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
+    STILL_LED: [seq('explain', code)],
+    NOTHING_TO_RECOVER_FROM: outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...insteadOf(code, lane)],
+  };
+  const usual = unsure.length > 0 ? confirmation : (steps[code] ?? insteadOf(code, lane));
   return new SeqError({
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,

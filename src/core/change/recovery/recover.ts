@@ -4,7 +4,7 @@
 // goes on to a generation of its own.
 import { shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import type { Clock, CommittedBlock, NodePort, Random } from '../../base/ports.js';
+import type { Clock, NodePort, Random } from '../../base/ports.js';
 import { configurationText } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
@@ -29,8 +29,8 @@ export interface RecoverOptions {
   clock: Clock;
   random: Random;
   command: string;
-  /** An operator's hold that the nodes may have forgotten. */
-  hold?: { by: string; reason: string; ttlMs: number } | undefined;
+  /** An operator's hold that the nodes may have forgotten. `lifted`: they may have one from an old dump. */
+  hold?: { by: string; reason: string; ttlMs: number } | 'lifted' | undefined;
   step(doing: string): void;
   /** Called with the nodes known to be changed. */
   changed(nodes: string[]): void;
@@ -66,7 +66,7 @@ export async function carryOut(
         expect: one.expect,
         keep: one.action !== 'refill',
         facts: one.facts,
-        keepMs: KEEP_MS,
+        keepMs: one.drops ? 1 : KEEP_MS,
         config,
       },
       options,
@@ -92,7 +92,8 @@ export async function carryOut(
   });
   // The lock of the admission keeps candidates out until the hold stands.
   const { hold } = options;
-  if (hold)
+  if (hold === 'lifted') await Promise.all(work.map(({ node }) => again(node, { script: 'clear_hold' }, options)));
+  else if (hold)
     await everywhere(work, options, 'put on hold', ({ node }) => again(node, { script: 'set_hold', ...hold }, options));
   await Promise.all(work.map(({ node }) => again(node, { script: 'release_lock', owner }, options)));
 
@@ -176,9 +177,13 @@ async function blocksFrom(
   const { chain, source, top } = plan;
   const found: (Block & { epoch: number })[] = [];
   if (from >= source.storeFrom) {
-    const blocks = gathered.blocks.get(source.store) as Map<number, CommittedBlock>;
-    for (let height = from; height <= top.height && found.length < BATCH; height++)
-      found.push(blocks.get(height) as CommittedBlock);
+    const blocks = gathered.blocks.get(source.store)!;
+    for (let height = from, bytes = 0; height <= top.height && found.length < BATCH && bytes < BATCH_BYTES; height++) {
+      const block = blocks.get(height);
+      if (block === undefined) break;
+      found.push(block);
+      bytes += block.data.byteLength;
+    }
   } else {
     const reader = options.readers.find((node) => node.id === source.node) as NodePort;
     const read = await reader.read(

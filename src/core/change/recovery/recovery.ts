@@ -28,7 +28,7 @@ import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
 import { rosterAfterRecovery } from '../roster.js';
-import type { Evidence } from './plan.js';
+import type { Evidence } from './evidence.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
@@ -164,7 +164,9 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
   const access = await seeking(request);
   const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
     const { lane, members, cluster } = found;
-    const existed = witnesses.names.includes(lane) || witnesses.registry(cluster).size > 0;
+    const isWitnessed = witnesses.names.includes(lane) || witnesses.registry(cluster).size > 0;
+    const existed =
+      isWitnessed || (lane === '' && (request.roster?.stores.size ?? 0) + witnesses.announcedOn.length > 0);
     const running = [...witnesses.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
     const { vouched } = request;
@@ -245,7 +247,8 @@ function emptyChainOf(
   const [id, ...more] = new Set(clusters.map(clusterIdOf));
   if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
   const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
-  return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings: commonSettings(others) };
+  const settings = parseConfiguration(roster?.home.config ?? '')?.settings ?? commonSettings(others);
+  return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings };
 }
 
 /**
@@ -273,7 +276,7 @@ function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSett
   const counts = new Map<string, number>();
   for (const { result } of lanes) {
     if (result?.outcome !== 'plan') continue;
-    const { fence: _ownBase, ...settings } = result.plan.configuration.settings;
+    const { fence: _ownBase, began: _ownBeginning, ...settings } = result.plan.configuration.settings;
     const text = settingsText({ ...settings, producer: '' });
     counts.set(text, (counts.get(text) ?? 0) + 1);
   }
@@ -287,7 +290,8 @@ function clusterAfter(decision: LaneDecision): string {
 
 function planOf({ decision }: LaneProbe): LanePlan<LaneDecision> {
   if (decision.outcome === 'plan') {
-    const { cluster, nodes, digest, doubts, chain } = decision.plan;
+    const { cluster, nodes, digest, chain } = decision.plan;
+    const doubts = decision.plan.doubts.map(({ text }) => text);
     const text = `as ${cluster}: ${nodes.map(({ id, action }) => `${id} ${action}`).join(', ')}`;
     return {
       text,
@@ -313,8 +317,9 @@ async function recoverLane(
   if (digest !== confirmed.digest || (doubts.length > 0 && !confirmed.doubts?.length)) throw planStale(command);
   const kept = request.roster?.holds.get(confirmed.lane);
   const heldMs = Math.ceil((kept?.untilMs ?? 0) - access.clock.wall());
+  const hold = kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined;
   const options = {
-    hold: kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined,
+    hold: kept?.untilMs === 0 ? ('lifted' as const) : hold,
     ...{ nodes: await probe.open(clusterAfter(decision)), readers: await probe.open('') },
     ...{ limitMs: access.limitMs, clock: access.clock, random, command },
     step: (doing: string) => (confirmed.lane === request.home ? request.step(doing) : undefined),

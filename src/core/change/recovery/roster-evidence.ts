@@ -1,32 +1,30 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
 import { createHash } from 'node:crypto';
+import { advice } from '../../base/steps.js';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
-import type { Roster } from '../../protocol/roster.js';
+import type { Provenance } from '../../protocol/provenance.js';
+import { lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
-
-export interface RosterEvidence {
-  /** Every store of the roster has given up `givenUp`, and is among the evidence with its head since. */
-  isVouched: boolean;
-  givenUp: number | undefined;
-  least: { generation: number; height: Height } | undefined;
-  /** The configuration of the default lane, as the stores have kept it. */
-  home: string;
-  /** The plan is for another lane than the default lane. */
-  isOtherLane?: boolean;
-  /** Stores that were not given. One whose sequencer runs, under the id `runsAs`, may be asked over HTTP. */
-  others: readonly { id: string; text: string; runsAs: string | null }[];
-}
+import { doubt, giveStore, startStore, type Doubt } from './doubts.js';
+import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
 
 /** `members`: the stores whose own record or post says that they are members. */
 export type KnownRoster = Roster & Partial<Pick<RosterEvidence, 'others'>> & { members?: readonly string[] };
 
 export function evidenceOf(
-  { givenUp, least, home }: Roster,
+  { givenUp, least, home, fence }: Roster,
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
-  return { ...rest, givenUp: givenUp.get(lane), least: least.get(lane), home: home.config, isOtherLane: lane !== '' };
+  return {
+    ...rest,
+    givenUp: givenUp.get(lane),
+    least: least.get(lane),
+    home: home.config,
+    fence,
+    isOtherLane: lane !== '',
+  };
 }
 
 /** The generation after the one that was given up belongs to the round that gave it up. A person takes the next. */
@@ -65,25 +63,38 @@ export function losslessRecord(
 
 /** `plan.newest`: the newest configuration of this lane that a node or a store has. */
 export function rosterDoubts(
-  { roster, stores }: { roster?: RosterEvidence | undefined; stores: readonly { id: string; chain: unknown }[] },
-  plan: { top: Height; configuration: Configuration; newest: Configuration | null },
-): string[] {
+  evidence: Pick<Evidence, 'roster' | 'without'> & { stores: readonly Pick<StoreEvidence, 'id' | 'chain' | 'seat'>[] },
+  plan: { top: Height; provenances: readonly Provenance[]; configuration: Configuration; newest: Configuration | null },
+): Doubt[] {
+  const { roster, stores, without = [] } = evidence;
   if (roster === undefined) return [];
   const { isVouched, least, others } = roster;
-  const unasked = others.filter(({ runsAs }) => !stores.some(({ id, chain }) => id === runsAs && chain !== null));
+  const isAsked = ({ name }: Seat): boolean =>
+    without.includes(name) ||
+    stores.some(({ id, chain, seat }) => (seat?.name ?? id) === name && chain !== null && seat?.isRunning !== false);
+  const unasked = others.filter(({ seat, isRunning }) => !isRunning || !isAsked(seat));
   // A resize or a replacement changes the default lane last, so a power cut may leave other lanes ahead of it.
   const isAhead = roster.isOtherLane === true && plan.newest !== null && hasMembers(plan.configuration, plan.newest);
   const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
-  const lacksBlocks = least !== undefined && least.height > plan.top;
   return [
-    ...unasked.map(
-      ({ text }) =>
+    ...unasked.map(({ text, seat, isRunning }) =>
+      doubt(
+        'unknown',
         `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
+        isRunning ? giveStore(seat) : startStore(seat),
+      ),
     ),
-    lacksBlocks && `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
-    isVouched && !plan.configuration.settings.autoRecover && 'automatic recovery is not agreed in this lane',
-    isVouched && !isAgreed && 'the nodes know other members than the stores',
-  ].filter((doubt) => doubt !== false);
+    lacksBlocks(least, plan.top, plan.provenances) &&
+      doubt(
+        'unknown',
+        `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
+        advice('if a store that was drained or forgotten is still there, start its sequencer, or give it by --store'),
+      ),
+    isVouched &&
+      !plan.configuration.settings.autoRecover &&
+      doubt('settings', 'automatic recovery is not agreed in this lane'),
+    isVouched && !isAgreed && doubt('settings', 'the nodes know other members than the stores'),
+  ].filter((one) => one !== false);
 }
 
 /** Nodes that fell back to a snapshot may have forgotten a resize or a replacement. */

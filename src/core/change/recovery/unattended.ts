@@ -12,11 +12,12 @@ import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
 import { MAX_NUMBER, recoveryExpectation } from '../../protocol/types.js';
 import { openFound, type FoundLane, type LaneAccess } from '../members/find-lane.js';
 import { genesisHash } from '../../format/block.js';
-import type { StoreEvidence } from './plan.js';
+import type { Retention, StoreEvidence } from './evidence.js';
+import { headEvidence } from './known-stores.js';
 import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
-import type { Retention, StoreAtHand } from './gather.js';
-import type { FolderAtHand } from './witnesses.js';
+import { blockAt, type StoreAtHand } from './read-store.js';
+import type { FolderAtHand } from './read-store.js';
 
 const COMMAND = 'seq cluster recover';
 const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, maxReplyBytes: 65_536 };
@@ -59,9 +60,10 @@ export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<str
 }
 
 /** A damaged chain may end anywhere. As the highest it is left to its own store, whose plan names the damage. */
-function headOf(chain: StoreAtHand): Pick<Head, 'height' | 'hash'> {
+function headOf(chain: StoreAtHand): Pick<Head, 'height' | 'hash' | 'provenance'> {
   try {
-    return chain.head();
+    const { height, hash } = chain.head();
+    return { height, hash, provenance: chain.provenance?.() };
   } catch (error) {
     if (!(error instanceof SeqError) || error.code !== 'STORE_UNREADABLE') throw error;
     return { height: MAX_NUMBER, hash: '' };
@@ -126,19 +128,10 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     [...answers].flatMap(([id, { heads }]) => {
       const head = heads.get(lane);
       if (head === undefined || id === own.id) return [];
-      const { height, hash, config } = head;
       const seat = own.roster.stores.get(id);
-      const chain = { floor: height, floorHash: hash, links: [] };
-      const isLinked = hashAt(folder, lane, height) === hash;
-      return {
-        id: seat ? seatText({ id, ...seat }) : id,
-        url: '',
-        cluster: head.cluster,
-        config,
-        chain,
-        why: '',
-        isLinked,
-      };
+      const chain = folder.chainOf(lane);
+      const isLinked = chain !== undefined && blockAt(chain, head.height)?.hash === head.hash;
+      return { ...headEvidence(seat ? seatText({ id, ...seat }) : id, head), isLinked };
     });
   return {
     ...{ access, peers, http, random, signal, command: COMMAND, insteadOf: () => [] },
@@ -149,17 +142,6 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     roster: own.roster,
     vouched: { lanes, birth: call.id, reported, retention },
   };
-}
-
-function hashAt(folder: FolderAtHand, lane: string, height: number): string | undefined {
-  try {
-    for (const block of folder.chainOf(lane)?.range(height) ?? [])
-      return block.height === height ? block.hash : undefined;
-  } catch (error) {
-    // A block that is trimmed or damaged links nothing.
-    if (!(error instanceof SeqError)) throw error;
-  }
-  return undefined;
 }
 
 /** Hands members of an older generation to the lane's leader. One that has changed meanwhile is left for later. */

@@ -13,23 +13,15 @@ import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
-import type { RegistryCopy } from '../../base/ports.js';
-import type { Retention, StoreAtHand } from './gather.js';
-import type { StoreEvidence } from './plan.js';
-
-/** A store's directory that is read without its sequencer. */
-export interface FolderAtHand {
-  /** The lanes that it has a chain of; '' is the default lane. */
-  lanes: readonly string[];
-  chainOf(lane: string): StoreAtHand | undefined;
-  registry: RegistryCopy | undefined;
-  /** Its record of the roster (format/roster.ts). */
-  roster?: string | undefined;
-  restoredAtMs?: number | undefined;
-}
+import type { Retention, StoreEvidence } from './evidence.js';
+import type { KnownStore, ReadHere } from './known-stores.js';
+import type { FolderAtHand } from './read-store.js';
 
 export interface WitnessOptions {
   stores: readonly FolderAtHand[];
+  /** Stores that were not given. */
+  known?: readonly KnownStore[] | undefined;
+  readHere?: ReadHere | undefined;
   /** Sequencers to ask, besides those in presence records. */
   peers: readonly string[];
   http: SequencerAccess;
@@ -76,7 +68,9 @@ export async function findWitnesses(
   options: WitnessOptions,
 ): Promise<Witnesses> {
   const [scanned, fleet] = await Promise.all([scanOrWarn(at), findProcesses(at, options)]);
-  const copies = options.stores.flatMap(({ registry }) => registry ?? []);
+  const { known = [] } = options;
+  const folders = [...options.stores, ...known.flatMap(({ folder }) => folder ?? [])];
+  const copies = folders.flatMap(({ registry }) => registry ?? []);
   const merged = new Map<string, Lanes>();
   const registry = (named: string): Lanes => {
     const id = clusterIdOf(named);
@@ -88,7 +82,8 @@ export async function findWitnesses(
   const names = new Set([
     ...scanned.names,
     ...[...registry(cluster).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name)),
-    ...options.stores.flatMap(({ lanes }) => lanes),
+    ...folders.flatMap(({ lanes }) => lanes),
+    ...known.flatMap(({ posted }) => posted?.lanes ?? []),
     ...[...fleet.processes.values()].flatMap((lanes) => [...lanes]),
   ]);
   return {

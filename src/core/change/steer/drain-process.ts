@@ -5,7 +5,7 @@ import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
-import { namesText } from '../members/lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
 import {
   drainOrder,
   liveProcesses,

@@ -5,7 +5,7 @@ import { seq, shellLine } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
-import { namesText } from '../members/lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { placementOrder } from '../../fleet/placement.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';

@@ -7,7 +7,7 @@ import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import { sleep } from '../../nodes/pause.js';
 import type { NodeView } from '../../protocol/types.js';
-import { namesText } from '../members/lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
 import { drainOrder, liveProcesses, orderCall, orderIn, type FleetMember } from '../../fleet/processes.js';
 import { readRegistry } from '../../fleet/registry.js';
 import { askProcessLane, readLeads, requireProcessViews, type LaneLead, type SteerOptions } from './fleet-state.js';

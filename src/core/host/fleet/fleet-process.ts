@@ -37,6 +37,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   priority: number;
   pid: number;
   host: string;
+  /** The directory of its store. */
+  store?: string | undefined;
   /**
    * The number of leader changes in a second that makes the host busy (pace.ts). A simulation has too few lanes for the
    * default.
@@ -255,11 +257,12 @@ export class FleetProcess {
   }
 
   private record(): Omit<Presence, 'pttlMs'> {
-    const { id, instance, pattern, capacity, priority, pid, host, clock } = this.options;
+    const { id, instance, pattern, capacity, priority, pid, host, store, clock } = this.options;
     const { lanes: led, ...callers } = this.remaining();
     const facts: ProcessFacts = {
       ...{ instance, pattern, capacity, priority, host, led, ...callers },
       ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
+      store,
       format: FORMAT_LEVEL,
       draining: this.draining.aborted,
       starting: !this.start.isOver,

@@ -1,19 +1,30 @@
 // The default lane as the roster needs it, in a process of any lanes: its members carry the posts, and its registry
 // names the lanes. When the nodes have forgotten who they are, the members are those that the stores have kept.
 import type { NodePort } from '../../base/ports.js';
-import { findLane, openFound, type FoundLane, type LaneAccess } from '../../change/members/find-lane.js';
+import { HOST_TIMES } from '../../base/times.js';
+import {
+  findLane,
+  memberViews,
+  openFound,
+  type FoundLane,
+  type LaneAccess,
+  type NodeAt,
+} from '../../change/members/find-lane.js';
 import { entriesOf, entryText, mergeLanes } from '../../fleet/entries.js';
 import { isForgotten, surveyRegistry } from '../../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
-import { configurationText, parseConfiguration } from '../../protocol/configuration.js';
-import type { Roster } from '../../protocol/roster.js';
+import { configurationText, parseConfiguration, quorumFor } from '../../protocol/configuration.js';
+import { mostOfLocks } from '../../protocol/fence.js';
+import { latestConfiguration } from '../../protocol/provenance.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import { isOn, type Roster } from '../../protocol/roster.js';
 import type { HostPorts, RosterStore } from '../ports.js';
-import { stateOf } from './survey.js';
+import { stateOf, type LaneState } from './survey.js';
 
 export class HomeLane {
   access: LaneAccess;
   found: FoundLane = { lane: '', cluster: '', configuration: null, members: [] };
-  private isWhole = false;
+  private state: LaneState = 'unknown';
 
   /** `cluster`: its id. */
   constructor(
@@ -27,6 +38,10 @@ export class HomeLane {
     this.access = { nodes: at, limitMs, openLaneNode, clock: ports.clock, seeksNodes };
   }
 
+  private get isWhole(): boolean {
+    return this.state === 'whole';
+  }
+
   /** Somebody has made another cluster of the nodes. */
   get isOtherCluster(): boolean {
     return this.found.cluster !== '' && clusterIdOf(this.found.cluster) !== this.cluster;
@@ -36,15 +51,27 @@ export class HomeLane {
   async follow(roster: Roster): Promise<Partial<Roster>> {
     const found = (this.found = await findLane(this.access, ''));
     const { configuration } = found;
-    this.isWhole = stateOf(found, this.cluster, roster) === 'whole';
+    this.state = stateOf(found, this.cluster, roster);
     if (this.isOtherCluster) return {};
-    const kept = configuration === null ? parseConfiguration(roster.home.config)?.members : undefined;
+    // Nodes that do not count may have come back from a dump that is older than a change of the members.
+    const remembered = this.isWhole ? null : parseConfiguration(roster.home.config);
+    const kept = latestConfiguration(configuration, remembered) === configuration ? undefined : remembered?.members;
     // An address that no leader has assigned is only a hint: this process may know the node by another name.
     const nodes = kept?.map((member) => (!member.since && found.members.find(({ id }) => id === member.id)) || member);
     this.access = { ...this.access, nodes: (nodes ?? found.members).map(({ id, url }) => ({ id, url })) };
     if (!this.isWhole || configuration === null) return {};
     const generation = generationOf(found.cluster);
-    return { home: { generation, ...configuration.version, config: configurationText(configuration) } };
+    const home = { generation, ...configuration.version, config: configurationText(configuration) };
+    const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
+    const fence = mostOfLocks(configuration.settings.fence, timesMs, quorumFor(configuration));
+    const isDue = isOn(roster) && fence - BigInt(roster.fence) >= BigInt(HOST_TIMES.recovery.fenceMs) * 1000n;
+    return isDue ? { home, fence: String(fence) } : { home };
+  }
+
+  /** Whether these members of a lane are the servers that carry the posts. */
+  carries(members: readonly NodeAt[]): boolean {
+    const { nodes } = this.access;
+    return nodes.length === members.length && nodes.every(({ url }) => members.some((member) => member.url === url));
   }
 
   /** The members, in whatever generation they are. */
@@ -53,9 +80,12 @@ export class HomeLane {
     return using(await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: '' }, node))), use);
   }
 
-  /** Brings the store's copy of the lane registry up to date. `forgotten`: a quorum counts, and none remembers it. */
-  async keepRegistry(): Promise<'kept' | 'unread' | 'forgotten'> {
-    if (!this.isWhole) return 'unread';
+  /**
+   * Brings the store's copy of the lane registry up to date. `forgotten`: a quorum counts, and none remembers it.
+   * `lost`: no quorum counts, so nobody can have changed it. `unread`: the copy may lack a change.
+   */
+  async keepRegistry(): Promise<'kept' | 'unread' | 'forgotten' | 'lost'> {
+    if (!this.isWhole) return this.state === 'lost' ? 'lost' : 'unread';
     const registry = await using(await openFound(this.access, this.found), (nodes) =>
       surveyRegistry({ ...this.access, nodes }),
     );
@@ -65,7 +95,7 @@ export class HomeLane {
     const all = mergeLanes([registry.lanes, own]);
     const entries = [...all.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
     if (all !== own && all.size > 0) await this.ports.keepRegistry?.({ cluster: this.found.cluster, entries });
-    return 'kept';
+    return registry.answers.size >= quorumOf(registry.members) ? 'kept' : 'unread';
   }
 }
 

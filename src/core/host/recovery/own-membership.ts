@@ -34,25 +34,29 @@ export class OwnMembership {
     return this.synced;
   }
 
-  /** Before its first post. */
-  async begin(): Promise<void> {
-    if (!this.isStored) await this.keep(this.synced);
+  /** It is on no roster: it is new, a copy, or gone. */
+  get isOutside(): boolean {
+    return !this.isStored || this.synced.roster.gone.has(this.synced.id);
+  }
+
+  /** Takes an identity. From its first post on, every recovery waits for it. */
+  async enter(): Promise<void> {
+    await this.keep(this.isStored ? this.newcomer(this.synced) : this.synced);
   }
 
   /** Takes in what the others have posted, and `more`. True when there is something new to post. */
   async learn(seen: Posts, more: Partial<Roster>, round: number): Promise<boolean> {
     const before = this.synced;
     const roster = merged(merged(before.roster, seen.roster), more);
-    let next: Membership = {
+    const next: Membership = {
       ...before,
       roster,
       joined: isMember(before, roster),
       round: Math.max(before.round, round),
     };
-    if (roster.gone.has(next.id)) next = this.newcomer(next);
-    else if (!next.joined && seen.trouble === '') next.joined = hasJoined(next, seen.posts, seen.founding);
-    if (roster === before.roster && (['id', 'joined', 'round'] as const).every((key) => next[key] === before[key]))
-      return false;
+    if (!next.joined && !roster.gone.has(next.id) && seen.trouble === '')
+      next.joined = hasJoined(next, seen.posts, seen.founding);
+    if (roster === before.roster && next.joined === before.joined && next.round === before.round) return false;
     await this.keep(next);
     return true;
   }

@@ -3,15 +3,18 @@
 // automatic recovery.
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
+import { findLane, memberViews, type NodeAt } from '../../change/members/find-lane.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
+import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
 import { LIVE_MS, RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
-import { isGivenUp, isOn, leaving, mayLead } from '../../protocol/roster.js';
+import { isGivenUp, isOn, leaving, mayLead, type Post } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
 import { HomeLane } from './home-lane.js';
+import { LackingLanes } from './lacking-lanes.js';
 import { OwnMembership } from './own-membership.js';
 import { Rounds } from './rounds.js';
 
@@ -20,6 +23,7 @@ export class RosterKeeper {
   private readonly home: HomeLane;
   private readonly posts: RosterPosts;
   private readonly rounds: Rounds;
+  private readonly lacking: LackingLanes;
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
   private seen: Posts | null = null;
@@ -29,8 +33,15 @@ export class RosterKeeper {
   private awayAt = 0;
   /** Why it has not read the roster since it was last away. An operator may have forgotten this store meanwhile. */
   private unread = 'it has not asked the nodes yet';
+  /** Why it cannot read the roster now, if that has lasted long enough for others to take it for absent. */
+  private cutOff = '';
   /** The highest generation that the store has a chain of. */
   private generation = 0;
+  /** The start of its process can no longer be refused. */
+  private isAccepted = false;
+  /** Another process had this id a moment ago. If it lives, this one ends within that time. */
+  private idDoubtMs = 0;
+  private waker = new AbortController();
   private settle = (): void => undefined;
   /** Resolves after the first turns, in which a member learns that it still is one. */
   private readonly begun = new Promise<void>((resolve) => (this.settle = resolve));
@@ -44,6 +55,7 @@ export class RosterKeeper {
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
     this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
     this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
+    this.lacking = new LackingLanes(store, ports.clock);
     const renewing = <T>(asking: Promise<T>): Promise<T> => this.renewing(asking);
     this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home, renewing });
   }
@@ -55,7 +67,22 @@ export class RosterKeeper {
   /** Resolves when lanes may be started. */
   async start(): Promise<void> {
     if (isOn(this.own.now.roster) || this.host.ports.cluster.agreed.autoRecover) this.activate();
-    if (this.isActive) await this.begun;
+    if (!this.isActive) return;
+    await this.begun;
+    const { settings, ports } = this.host;
+    // A process of a fleet settles its id before it is accepted.
+    if (!this.own.isOutside || settings.lanes !== '') return;
+    const found = await findLane(this.home.access, ports.cluster.identity.lane);
+    const records = memberViews(found).flatMap(({ sequencers }) => sequencers);
+    if (records.some(({ id, role }) => id === settings.id && role !== 'stopping')) this.idDoubtMs = 2 * RECORD_TTL_MS;
+  }
+
+  /** The process has its port, its id and its chains. A start that is refused must leave the roster as it was. */
+  accept(): void {
+    void pause(this.host.ports.clock, this.idDoubtMs, this.over.signal).then(() => {
+      this.isAccepted = !this.over.signal.aborted;
+      this.waker.abort();
+    });
   }
 
   isGivenUp(lane: string, generation: number): boolean {
@@ -71,11 +98,14 @@ export class RosterKeeper {
    * Why this store must neither lead nor follow a lane with these settings; '' when it may. A follower gives out
    * receipts and blocks, too, perhaps before the leader's disk has them.
    */
-  whyBarred(lane: string, generation: number, { autoRecover }: AgreedSettings): string {
+  whyBarred(lane: string, generation: number, { autoRecover }: AgreedSettings, members: readonly NodeAt[]): string {
     if (!autoRecover) return '';
     this.activate();
     this.noteAbsence();
-    if (this.unread !== '') return `it has not read the roster of stores: ${this.unread}`;
+    if (this.own.isOutside) return 'its store is not on the roster yet';
+    // A lane on other servers may have a quorum while those of the roster have none. Its failover must go on.
+    const unread = this.unread || (this.home.carries(members) ? this.cutOff : '');
+    if (unread !== '') return `it has not read the roster of stores: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
   }
@@ -97,7 +127,6 @@ export class RosterKeeper {
     const { signal } = this.over;
     const folder = this.store.folder();
     for (const lane of folder.lanes) this.opened(generationOf(folder.chainOf(lane)?.cluster ?? ''));
-    await this.own.begin();
     while (!signal.aborted) {
       const isNews = await this.turn().catch((error: unknown) => {
         // A node that cannot be opened now is tried again. A disk that fails ends the process.
@@ -107,28 +136,37 @@ export class RosterKeeper {
       });
       if (!isNews) this.settle();
       const isUrgent = this.rounds.isUrgent || this.seen?.trouble !== '';
-      await pause(clock, isNews ? 0 : isUrgent ? HOST_TIMES.recovery.urgentMs : HOST_TIMES.recovery.turnMs, signal);
+      const { urgentMs, turnMs } = HOST_TIMES.recovery;
+      await pause(clock, isNews ? 0 : isUrgent ? urgentMs : turnMs, signal, this.waker.signal);
+      if (this.waker.signal.aborted) this.waker = new AbortController();
     }
   }
 
   /** True when there is something new to post. */
   private async turn(): Promise<boolean> {
     const { own, home, rounds } = this;
-    const [before, posted] = [own.now, rounds.post];
+    if (own.isOutside && !this.isAccepted) return false;
+    if (own.isOutside) await own.enter();
+    const before = own.now;
+    const posted = rounds.post;
+    const post = { ...before, ...posted, lacks: this.lacking.lanes(before.roster), runs: this.runs() };
     const drop = this.seen?.posts.flatMap(({ id }) => (before.roster.gone.has(id) ? id : []));
     const sentAt = this.posting();
-    const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, { ...before, ...posted }, { drop }));
+    const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, post, { drop }));
     const seen = await this.renewing(exchange);
     if (seen.trouble === '') this.readAt = sentAt;
-    else if (this.unread !== '' || this.host.ports.clock.now() - this.readAt > LIVE_MS) this.unread = seen.trouble;
+    else if (this.unread !== '') this.unread = seen.trouble;
+    this.cutOff = this.host.ports.clock.now() - this.readAt > LIVE_MS ? seen.trouble : '';
     const kept = await this.renewing(home.follow(before.roster));
-    // A command waits for this. The settings that the lanes have put are synced with the roster.
-    if (seen.roster.asked > before.roster.asked) await this.renewing(home.keepRegistry());
-    const isNews = await own.learn(seen, kept, this.generation);
+    // A command waits for this number. The settings that the lanes have put are synced with the roster.
+    const isAsked = seen.roster.asked > before.roster.asked;
+    const isUnread = isAsked && (await this.renewing(home.keepRegistry())) === 'unread';
+    const roster = isUnread ? { ...seen.roster, asked: before.roster.asked } : seen.roster;
+    const isNews = await own.learn({ ...seen, roster }, kept, this.generation);
     this.seen = seen;
     if (seen.trouble === '' && sentAt >= this.awayAt) this.unread = '';
     // It must join again before it leads. While the roster is off, `cluster set` waits for that.
-    const isOut = own.now.id !== before.id || (before.joined && !own.now.joined && isOn(own.now.roster));
+    const isOut = own.isOutside || (before.joined && !own.now.joined && isOn(own.now.roster));
     const running = isOut ? this.host.lanes.running().map(({ name }) => name) : [];
     this.host.lanes.restart(running, 'its store was taken off the roster');
     if (own.now.roster.givenUp !== before.roster.givenUp) await this.host.stopGivenUp();
@@ -139,6 +177,10 @@ export class RosterKeeper {
     await rounds.turn(seen, this.over.signal);
     const { call, answer, lost } = rounds.post;
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
+  }
+
+  private runs(): Post['runs'] {
+    return { url: this.host.server()?.url ?? '', ...this.host.settings.retention };
   }
 
   /** Returns the time. */
@@ -179,7 +221,7 @@ export class RosterKeeper {
     const { clock, log } = this.host.ports;
     const { id } = this.own.now;
     const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
-    if (this.seen === null || others(this.seen).length === 0) return;
+    if (this.seen === null || this.own.isOutside || others(this.seen).length === 0) return;
     const folder = this.store.folder();
     const least = [...headsOf(folder, folder.lanes)].map(([lane, { cluster, height }]) => {
       // A slow disk may still sync blocks, whose receipts then leave.

@@ -6,14 +6,25 @@ import { backoffMs } from '../../protocol/backoff.js';
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { findLane, memberViews, type FoundLane } from '../../change/members/find-lane.js';
-import { inTurns, namesText } from '../../change/members/lane-nodes.js';
+import { namesText } from '../../base/names-text.js';
+import { inTurns } from '../../change/members/lane-nodes.js';
 import { LANES_AT_ONCE } from '../../change/members/lanes-held.js';
 import { headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import { quorumOf } from '../../protocol/quorum.js';
-import { answering, answersTo, isOn, recovererOf, type Answer, type Call, type Post } from '../../protocol/roster.js';
+import {
+  answering,
+  answersTo,
+  isOn,
+  recovererOf,
+  type Answer,
+  type Call,
+  type Head,
+  type Post,
+  type Roster,
+} from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
 import type { HomeLane } from './home-lane.js';
@@ -59,6 +70,8 @@ export class Rounds {
   private call: Call | undefined;
   private share: Share | undefined;
   private doubts = new Map<string, string>();
+  private heads: Post['heads'];
+  private failure: string | undefined;
   private working: Promise<void> | null = null;
   private surveyed = { key: '', nextAt: 0, isCalm: false };
   private calls = { count: 0, nextAt: 0 };
@@ -69,8 +82,9 @@ export class Rounds {
     private readonly parts: RoundsParts,
   ) {}
 
-  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts'> {
-    return { lost: this.lost, call: this.call, answer: this.answered, doubts: this.doubts };
+  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts' | 'heads' | 'failure'> {
+    const { lost, call, doubts, heads, failure } = this;
+    return { lost, call, answer: this.answered, doubts, heads, failure };
   }
 
   private get answered(): Answer | undefined {
@@ -149,9 +163,8 @@ export class Rounds {
     const { settings, ports } = this.host;
     share.isCalled = call?.id === share.call.id;
     if (share.isCalled) share.answers ??= answersTo(share.call, live);
-    // A store that has joined since may have what the plan lacked. Without doubts the lanes are called again.
-    const isNew = (id: string): boolean => !share.call.stores.includes(id);
-    if (share.answer.done && [...own.now.roster.stores.keys()].some(isNew)) this.doubts = new Map();
+    // A doubt ends with its cause. Without doubts the lanes are called again.
+    if (share.answer.done && hasChanged(share, own.now.roster, live, [...this.doubts.keys()])) this.doubts = new Map();
     const { answers } = share;
     if (answers === null || (share.answer.done && (this.doubts.size === 0 || ports.clock.now() < share.retryAt)))
       return;
@@ -169,6 +182,7 @@ export class Rounds {
       if (recovered.length > 0) ports.log.line('info', text, fields);
       if (failure !== '') ports.log.line('warn', `the recovery begins again: ${failure}`, fields, 'recovery');
       [this.doubts, this.working] = [doubts, null];
+      if (lanes.length > 0) this.failure = failure || undefined;
       share.answer = { ...share.answer, done: true };
       share.retryAt = ports.clock.now() + HOST_TIMES.recovery.doubtMs;
     };
@@ -207,6 +221,8 @@ export class Rounds {
     if (lost.length < this.lost.length) turns.soon();
     if (lost.length === 0) this.calls = { count: 0, nextAt: 0 };
     this.lost = lost.map(({ lane }) => lane).sort();
+    this.heads = lost.length === 0 ? undefined : withoutSettings(headsOf(this.parts.store.folder(), this.lost));
+    if (lost.length === 0) this.failure = undefined;
     this.shown = lost.reduce((most, one) => Math.max(most, generationShown(one)), 1);
     this.doubts = new Map([...this.doubts].filter(([lane]) => this.lost.includes(lane)));
     const isOutdated = ({ lane, cluster: shown }: FoundLane): boolean =>
@@ -258,6 +274,26 @@ export class Rounds {
       });
     this.told = why;
   }
+}
+
+/** A store has joined or left since the answers were given, or holds something else of these lanes now. */
+function hasChanged(
+  { call, answers }: Share,
+  { stores }: Roster,
+  live: readonly Post[],
+  lanes: readonly string[],
+): boolean {
+  if (stores.size !== call.stores.length || call.stores.some((id) => !stores.has(id))) return true;
+  return live.some(({ id, heads, lost }) =>
+    lanes.some(
+      (lane) => heads && lost.includes(lane) && heads.get(lane)?.hash !== answers?.get(id)?.heads.get(lane)?.hash,
+    ),
+  );
+}
+
+/** They would triple the post of a thousand lanes. */
+function withoutSettings(heads: ReadonlyMap<string, Head>): Map<string, Head> {
+  return new Map([...heads].map(([lane, head]) => [lane, { ...head, config: '' }]));
 }
 
 function lacksQuorum({ nodes }: { nodes: readonly { state: string }[] }): boolean {

@@ -72,6 +72,13 @@ export function agreedBy(
   return { ...(agreed ?? firstSettings(given)), ...working };
 }
 
+/** The settings by which it waits for a recovery. They are compared when a quorum counts again. */
+export function agreedForNow(given: AgreedGiven, views: readonly Pick<NodeView, 'config'>[]): AgreedSettings {
+  const shown = newest(...views.map(({ config }) => config))?.settings ?? null;
+  const chosen = chosenSettings(given);
+  return { ...(shown ?? firstSettings(given)), ...workingSettings(shown, chosen), ...chosen };
+}
+
 /** What `--adopt-nodes` agrees on by default. '' when every setting was named. */
 export function adoptedDefaults(given: AgreedGiven): string {
   const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');

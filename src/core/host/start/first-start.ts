@@ -5,12 +5,12 @@
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { SeqError } from '../../base/errors.js';
-import type { StoreFolder } from '../../base/store-folder.js';
+import type { ClusterIdentity } from '../../base/ports.js';
 import { pause } from '../../nodes/pause.js';
 import { bootstrap } from '../../change/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
-import { FLEET_STORE, type FoundCluster, type StartPorts, type StartSettings } from './ports.js';
-import { familyOf } from '../../format/generation.js';
+import { storeWithChain } from './held-chain.js';
+import type { FoundCluster, StartPorts, StartSettings } from './ports.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -33,13 +33,7 @@ export async function firstBootstrap(
   const { clock, random, log } = ports;
   const name = cluster.identity.cluster || `${random.hex(8)}.1`;
   await cluster.close();
-  const hanging = await refuseOldChain(
-    settings,
-    ports,
-    cluster.identity.cluster === '',
-    familyOf(name),
-    cluster.identity.lane,
-  );
+  const hanging = await refuseOldChain(cluster.identity, settings, ports);
   if (hanging.length > 0) {
     const text = `no answer from the peer ${hanging.join(', ')}, which may be paused and hold a chain`;
     return log.line('warn', `bootstrap: ${text}; waiting until it answers or is stopped`, {}, 'peer-hangs');
@@ -74,11 +68,9 @@ export async function firstBootstrap(
 
 /** Throws when the store or a peer still holds blocks of an older chain. Returns the peers that hang. */
 async function refuseOldChain(
+  identity: ClusterIdentity,
   settings: StartSettings,
   ports: StartPorts,
-  anyCluster: boolean,
-  clusterId: string,
-  lane: string,
 ): Promise<string[]> {
   const refuse = (where: string, recover: NextStep = seq('cluster recover', { 'dry-run': true })) =>
     new SeqError({
@@ -93,25 +85,8 @@ async function refuseOldChain(
         advice('or name an empty store by --store, and not that peer, when the old chain is not wanted any more'),
       ],
     });
-  const own = [lane, FLEET_STORE].map((name) => settings.storeDir(clusterId, name));
-  const dirs = new Set([...own, ...(anyCluster ? settings.formerStores() : [])]);
-  for (const dir of dirs) {
-    let folder: StoreFolder | undefined;
-    try {
-      folder = ports.readStore(dir);
-      const reader = folder.chainOf(lane);
-      const height = reader?.head().height ?? 0;
-      if (reader && height > 0)
-        throw refuse(
-          `the store ${dir} holds ${height} blocks of cluster ${reader.cluster}`,
-          seq('cluster recover', { store: dir, 'dry-run': true }),
-        );
-    } catch (error) {
-      if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
-    } finally {
-      await folder?.close();
-    }
-  }
+  const held = await storeWithChain(identity, settings, ports);
+  if (held !== undefined) throw refuse(held.text, seq('cluster recover', { store: held.dir, 'dry-run': true }));
   // A peer that takes no connection is not waited for: at a first start, none listens before the cluster is made.
   const hanging: string[] = [];
   const ask = (url: string) => ports.askPeer(url, PEER_LIMIT_MS, () => hanging.push(url));

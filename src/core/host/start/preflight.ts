@@ -11,7 +11,7 @@ import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import { nodeListDigest } from '../../lane/own-presence.js';
 import type { HostLog } from '../ports.js';
-import { adoptedDefaults, agreedBy } from './agreed-settings.js';
+import { adoptedDefaults, agreedBy, agreedForNow } from './agreed-settings.js';
 import {
   deniedNodes,
   nodesWithoutRights,
@@ -22,6 +22,7 @@ import {
   type Seen,
 } from './node-faults.js';
 import { firstBootstrap } from './first-start.js';
+import { storeWithChain, type HeldChain } from './held-chain.js';
 import type { FoundCluster, Remembered, StartPorts, StartSettings } from './ports.js';
 import { rememberedCluster } from './remembered.js';
 
@@ -53,7 +54,7 @@ export async function waitForCluster<Cluster extends FoundCluster>(
         log.line('warn', `the nodes are empty: it goes on as its store remembers cluster ${found.cluster}`, {});
         return {
           cluster: await ports.openCluster(found),
-          agreed: agreedBy(settings.agreed, [found], settings.adoptProducer),
+          agreed: agreedForNow(settings.agreed, [found]),
         };
       }
       if (found) {
@@ -62,10 +63,10 @@ export async function waitForCluster<Cluster extends FoundCluster>(
             ? [reply.value]
             : [],
         );
-        return {
-          cluster,
-          agreed: agreedBy(settings.agreed, views, settings.adoptProducer),
-        };
+        const agreed = hasLostQuorum(cluster, replies)
+          ? agreedForNow(settings.agreed, views)
+          : agreedBy(settings.agreed, views, settings.adoptProducer);
+        return { cluster, agreed };
       }
     } catch (error) {
       await cluster.close();
@@ -88,7 +89,7 @@ async function usable(
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
   );
-  refuseStrangers(cluster, log);
+  refuseStrangers(cluster, log, hasLostQuorum(cluster, replies));
   const faults = [...(await deniedNodes(cluster, replies)), ...unsupportedNodes(replies), ...unfitNodes(cluster, seen)];
   tolerate(cluster, replies, faults, log);
   seen = seen.filter(({ port }) => !faults.some(({ node }) => node === port));
@@ -104,7 +105,8 @@ async function usable(
     if (cluster.identity.lane === '' && (await awaitsRecovery(cluster, ports))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
-    if (!settings.bootstrap) throw notInitialised(cluster.identity.lane);
+    if (!settings.bootstrap)
+      throw notInitialised(cluster.identity.lane, await storeWithChain(cluster.identity, settings, ports));
     await firstBootstrap(cluster, settings, ports, signal);
     return false; // opened again, under the identity it now has
   }
@@ -114,6 +116,15 @@ async function usable(
   const defaults = cluster.configuration === null && settings.adoptNodes ? adoptedDefaults(settings.agreed) : '';
   if (defaults !== '') log.line('warn', defaults, {});
   return true;
+}
+
+/**
+ * Fewer than a quorum count. Their configuration may come from an old dump, so it refuses no start: the recovery needs
+ * this store, and may find a newer one in it.
+ */
+function hasLostQuorum({ quorum }: FoundCluster, replies: readonly Answer[]): boolean {
+  const views = replies.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+  return views.length >= quorum && views.filter(({ admission }) => admission === 'admitted').length < quorum;
 }
 
 /** A new, emptied or restored store remembers no cluster. The posts of the other stores show that there is one. */
@@ -134,7 +145,7 @@ async function awaitsRecovery(
  * Throws when the list names a server that answers and that is no member: the operator counts on more nodes than there
  * are.
  */
-function refuseStrangers(cluster: FoundCluster, log: HostLog): void {
+function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): void {
   const { configuration } = cluster;
   if (configuration === null) return;
   const members = configuration.members.map(({ id }) => id).join(', ');
@@ -142,7 +153,7 @@ function refuseStrangers(cluster: FoundCluster, log: HostLog): void {
     const reply = cluster.views.get(port.id);
     return reply?.outcome === 'accepted' && !isRetired(reply.value);
   });
-  if (named.length > 0) {
+  if (named.length > 0 && !isLost) {
     const ids = named.map(({ port }) => `${port.id} (${port.url})`);
     throw new SeqError({
       code: 'NOT_MEMBER',
@@ -232,15 +243,27 @@ function silenceOf(reply: NodeReply<NodeView>): string {
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 
-function notInitialised(lane: string): SeqError {
+/** `held`: a store of this sequencer has blocks, so the nodes have lost their memory, and must not be initialised. */
+function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
+  const refusal = { code: 'NOT_INITIALISED', changed: 'nothing' } as const;
+  const why = 'a sequencer never admits nodes by itself: an empty node may be one that lost its memory';
+  if (held !== undefined)
+    return new SeqError({
+      ...refusal,
+      message: `the nodes hold nothing of this lane, but ${held.text}`,
+      why,
+      next: [
+        seq('cluster recover', { store: held.dir, 'dry-run': true }),
+        advice('give the store of every other sequencer by --store, too: one of them may hold more'),
+      ],
+    });
   return new SeqError({
-    code: 'NOT_INITIALISED',
+    ...refusal,
     message:
       lane === ''
         ? 'the nodes are empty: no cluster has been made of them yet'
         : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
-    why: 'a sequencer never admits nodes by itself: an empty node may be one that lost its memory',
-    changed: 'nothing',
+    why,
     next: [
       ...(lane === '' ? [seq('cluster init')] : [seq('lane ls'), seq('lane add', lane)]),
       advice('or seq run --bootstrap, when all of this is new'),

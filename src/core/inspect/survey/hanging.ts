@@ -22,6 +22,10 @@ export class HangingServers {
     this.silences.set(url, { reply: lateAgain(reply), twice: true, asking: false });
   }
 
+  hangs(url: string): boolean {
+    return this.silences.has(url);
+  }
+
   /** Changes the port: while its server hangs, `call` repeats the last outcome at once. For calls that only read. */
   readonly guard = (port: NodePort): NodePort => {
     const plain = port.call.bind(port);

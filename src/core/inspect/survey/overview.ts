@@ -5,6 +5,7 @@ import { whyNewerEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
+import { configurationAmong } from '../view/membership.js';
 import { restartSafety } from '../view/restart-safety.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../change/members/lane-nodes.js';
@@ -50,6 +51,8 @@ export interface Overview {
   margin: number | null;
   /** Why no node may be restarted now. '' when the list of lanes and every open lane allow it. */
   restartUnsafe: string;
+  /** The open lanes that have not agreed on automatic recovery. */
+  manual: string[];
   silent: LaneList['silent'];
 }
 
@@ -67,15 +70,18 @@ const HEADS_AT_ONCE = 128;
 export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<Overview> {
   const tally = new Tally();
   const heads: Head[] = [];
+  const manual: string[] = [];
   const { lanes, doubt, silent } = await set.survey((lane) => {
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
+    const agreed = configurationAmong(lane.probes)?.settings;
+    if (row.state === 'open' && lane.view.cluster !== '' && !agreed?.autoRecover) manual.push(row.name);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
   });
   await measureRates(set, heads, rateMs);
   const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside('OK'))?.finding ?? null);
-  const overview = { whole, lanes, ...tally.result(), silent };
+  const overview = { whole, lanes, ...tally.result(), manual: manual.sort(), silent };
   if (silent[0] !== undefined) overview.restartUnsafe = `not now: ${silent[0].node} does not show the list of lanes`;
   return overview;
 }

@@ -12,6 +12,7 @@ import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../view/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../change/members/lane-nodes.js';
+import { hasNoMembers, unlistedLanes } from '../../change/members/lanes-held.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../../change/members/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -29,6 +30,8 @@ export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   wanted(lane: string): boolean;
   /** Of `--lanes`. */
   pattern: string;
+  /** Also the lanes of `cluster init --lane`, which no list names. */
+  withUnlisted?: boolean;
   signal: AbortSignal;
 }
 
@@ -44,6 +47,8 @@ export interface ListedLane extends ReadLane {
 /** Two batches: the servers answer one while the other is judged. */
 const AT_ONCE = 128;
 const HAND_OVER_MS = 200;
+/** A command that waits scans the servers for unlisted lanes this often. */
+const SCAN_MS = 2000;
 
 export class LaneReader {
   readonly hanging: HangingServers;
@@ -51,6 +56,7 @@ export class LaneReader {
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private cluster: string;
+  private unlisted = { names: [] as string[], nextAt: -Infinity };
 
   constructor(readonly options: LaneReaderOptions) {
     this.hanging = new HangingServers(options.clock);
@@ -93,9 +99,13 @@ export class LaneReader {
       nodes: openLane('', cluster).map(this.hanging.guard),
       openMember: (member) => this.access.openLaneNode({ cluster, lane: '' }, member),
     });
-    const entries = [...registry.possible.values()]
-      .map((entry) => registry.lanes.get(entry.name) ?? entry)
-      .filter(({ name, state }) => state !== 'removed' && wanted(name));
+    const named = [...registry.possible.values()].map((entry) => registry.lanes.get(entry.name) ?? entry);
+    const unlisted = await this.readUnlisted((lane) => registry.possible.has(lane));
+    const entries = [...named, ...unlisted].filter(({ name, state }) => state !== 'removed' && wanted(name));
+    if (unlisted.length > 0) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+    // Servers that only have lanes of `cluster init --lane` have no default lane, and so no list.
+    if (cluster === '' && named.length === 0 && unlisted.length > 0 && (await this.hasNoDefaultLane()))
+      return { entries, silent: [], doubt: null };
     const forgot = [...registry.answers].flatMap(([node, { remembers }]) =>
       remembers ? [] : [{ node, why: 'it lost its memory, and was not given the list yet' }],
     );
@@ -107,6 +117,21 @@ export class LaneReader {
       if (!(error instanceof SeqError)) throw error;
       return { ...listed, doubt: error };
     }
+  }
+
+  private async readUnlisted(isListed: (lane: string) => boolean): Promise<LaneEntry[]> {
+    const { withUnlisted, openLane, clock } = this.options;
+    if (withUnlisted && clock.now() >= this.unlisted.nextAt) {
+      const nodes = openLane('', '').filter(({ url }) => !this.hanging.hangs(url));
+      const names = await unlistedLanes({ ...this.access, nodes }, isListed);
+      this.unlisted = { names, nextAt: clock.now() + SCAN_MS };
+    }
+    this.unlisted.names = this.unlisted.names.filter((lane) => !isListed(lane));
+    return this.unlisted.names.map((name) => ({ name, version: 0, state: 'open', writer: '', by: '', atMs: 0 }));
+  }
+
+  private async hasNoDefaultLane(): Promise<boolean> {
+    return hasNoMembers(await findLane(this.access, '')) && (await this.processes()).length === 0;
   }
 
   /** The processes of the fleet, as far as the nodes that answer show them. */
@@ -123,7 +148,7 @@ export class LaneReader {
   /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
   stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
     return inLane(lane, steps).map((step) => {
-      if (!isSeq(step, 'run')) return step;
+      if (!isSeq(step, 'run') || this.unlisted.names.includes(lane)) return step;
       // A process that has run before had a pattern of its own.
       const lanes = isBlank(step.flags['store']) ? blank('PATTERN') : this.options.pattern;
       return { ...step, flags: { ...step.flags, lanes } };
@@ -147,8 +172,8 @@ export class LaneReader {
     // A lane says itself to which generation of the cluster it belongs.
     const lane = await this.inspect(entry, this.options.openLane(entry.name, '').map(hanging.guard));
     const own = clusterNamed(lane.view.cluster);
-    if (cluster !== '' && own !== '' && clusterIdOf(own) !== clusterIdOf(cluster))
-      return this.inspect(entry, lane.nodes, cluster);
+    const isOwnCluster = cluster === '' || own === '' || this.unlisted.names.includes(entry.name);
+    if (!isOwnCluster && clusterIdOf(own) !== clusterIdOf(cluster)) return this.inspect(entry, lane.nodes, cluster);
     if (hasTheseMembers(lane)) return lane;
     // Members that cannot be opened are rows without an answer in the first reading.
     const members = await openFound(access, await findLane(access, entry.name), '').catch(() => null);
@@ -157,7 +182,15 @@ export class LaneReader {
 
   private async inspect(entry: LaneEntry, nodes: readonly NodePort[], expectedCluster = ''): Promise<ListedLane> {
     const { options, infoOf } = this;
-    const { view, probes } = await inspectWithProbes({ expectedCluster, brief: true, infoOf, ...options, nodes });
+    const isListed = !this.unlisted.names.includes(entry.name);
+    const { view, probes } = await inspectWithProbes({
+      expectedCluster,
+      brief: true,
+      infoOf,
+      isListed,
+      ...options,
+      nodes,
+    });
     for (const judged of [view, ...view.findings]) judged.next = this.stepsOf(entry.name, judged.next);
     return { name: entry.name, entry, nodes, view, probes };
   }

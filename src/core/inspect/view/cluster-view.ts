@@ -18,6 +18,7 @@ import type {
 } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Pending } from './proof.js';
+import type { PowerCut } from './power-cut.js';
 
 export type ReasonCode =
   | 'OK'
@@ -193,6 +194,8 @@ export interface ClusterView extends Judgement<ReasonCode> {
   sequencers: SequencerRow[];
   /** Sequencers of the last day that no node shows any more. */
   absent: AbsentSequencer[];
+  /** As far as this lane and the roster of stores say. */
+  powerCut: PowerCut;
   /** The format level, and the release of each sequencer. Absent while no node is admitted. */
   format?: { level: number; sequencers: SequencerRelease[] };
 }
@@ -218,6 +221,8 @@ export interface SummarizeOptions {
   };
   /** The lane that the nodes were opened for. '' or absent: the default lane. */
   lane?: string;
+  /** The list of lanes names this lane, so nodes that hold nothing of it have lost it. */
+  isListed?: boolean;
   /** The command that starts a node's server, when it is known. */
   startCommand?: (nodeId: string) => NextStep | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */

@@ -66,7 +66,7 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
 async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));
-  const isPossible = configuration?.settings.autoRecover ?? views.every(({ cluster }) => cluster === '');
+  const isPossible = configuration?.settings.autoRecover || views.every(({ admission }) => admission !== 'admitted');
   const nodes = options.nodes.filter(({ id }) =>
     probes.some((one) => one.id === id && one.reply.outcome === 'accepted'),
   );

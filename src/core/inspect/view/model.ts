@@ -28,6 +28,7 @@ import { proveCommitted, type Committed, type Conflict, type Pending } from './p
 import { judge } from './verdict.js';
 import { canVote, whyNoWrites } from './write-refusal.js';
 import { isHanging } from '../../protocol/no-answer.js';
+import { powerCutOf } from './power-cut.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);
@@ -114,6 +115,11 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     ],
     sequencers,
     absent,
+    powerCut: powerCutOf({
+      isAgreed: configuration?.settings.autoRecover,
+      isAnswered: answers.length >= quorum,
+      seen: options.roster,
+    }),
   };
   const besides = {
     lane: options.lane ?? '',

@@ -17,7 +17,7 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Findin
     newerFormat(facts) ??
     removedLane(facts) ??
     otherCluster(facts) ??
-    notInitialised(facts) ??
+    notInitialised(facts, options) ??
     noQuorum(facts, options);
   if (unfit !== null) return [...broken, unfit];
   return [...broken, ...setBackFindings(facts, options), ...leaderFindings(facts, options)];
@@ -127,7 +127,7 @@ const HAD_A_CHAIN: NextStep = advice(
   "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
 );
 
-function notInitialised(facts: Facts): Finding | null {
+function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
   const { answered, configured, quorum, lane } = facts;
   const nodes = members(facts);
   const empty = nodes.filter((n) => n.state === 'EMPTY');
@@ -136,6 +136,12 @@ function notInitialised(facts: Facts): Finding | null {
   // A silent node may hold a chain that the others have lost.
   if (answered < configured && bootstrap.length === 0 && lane === '') return null;
   if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
+  if (bootstrap.length === 0 && isListed) {
+    const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still listed`;
+    return crit('NOT_INITIALISED', reason, idsOf(empty), [
+      { ...seq('cluster recover', { 'dry-run': true }), lane: '' },
+    ]);
+  }
   return crit(
     'NOT_INITIALISED',
     bootstrap.length > 0

@@ -5,10 +5,8 @@ import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isOn, type Seat } from '../../../protocol/roster.js';
 import type { Finding, SummarizeOptions } from '../cluster-view.js';
-import { crit, isSilent, known, list, members, warning, type Facts } from './facts.js';
+import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
-/** A sequencer that is away for less than this is being restarted. */
-const AWAY_MS = 3_600_000;
 const WITHOUT_SILENT = advice(
   `or wait: after ${HOST_TIMES.recovery.silentNodeMs / 1000} s the sequencers recover the nodes that answer, ` +
     'if all their stores run',
@@ -27,11 +25,12 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
-  if (!isLost && !(finding.code === 'NOT_INITIALISED' && facts.lane === '')) return finding;
+  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === '' || isToldLost))) return finding;
   const lost = `${forgetful.length} of ${facts.configured} nodes have lost their memory`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
-  const byHand = seq('cluster recover', { 'dry-run': true });
+  // One recovery covers all lanes, and only that one takes a lost store off the roster.
+  const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: '' };
   if (absent.length > 0)
     return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
       ...absent.flatMap((seat) => bringBack(seat, seen, options)),
@@ -41,27 +40,35 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
     return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
-  return crit('NO_QUORUM', `${lost}; the sequencers are recovering them`, finding.nodes, [
+  const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
+  const trying = failure === undefined ? 'are recovering them' : `try again to recover them, after this: ${failure}`;
+  return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
+    ...(failure === undefined ? [] : [seq('doctor')]),
   ]);
 }
 
-/** Stores that would hold up the next recovery, and are unlikely to come back. */
-export function rosterFindings(facts: Facts, { roster: seen }: SummarizeOptions): Finding[] {
+/** Automatic recovery is on, and would not recover a power cut for longer than a restart takes. */
+export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+  const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || members(facts).filter((n) => n.admitted).length < facts.quorum)
     return [];
-  const isAway = ({ id }: { id: string }) => (seen.posts.find((post) => post.id === id)?.ageMs ?? 0) > AWAY_MS;
-  const isUnheard = ({ id }: { id: string }) => !seen.posts.some((post) => post.id === id);
+  if (facts.locksOnly && seen.roster.stores.size === 0) {
+    const reason =
+      'automatic recovery is on, but no sequencer runs: after a power cut the locks would wait for a person';
+    return [warning('STORE_ABSENT', reason, [], runStep(facts, { id: options.newId ?? 'seq-a' }))];
+  }
+  const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
   return absentStores(seen)
-    .filter((seat) => isAway(seat) || isUnheard(seat) || isReplaced(seat, seen))
-    .map((seat) =>
-      warning(
-        'STORE_ABSENT',
-        `${seatText(seat)} ${isReplaced(seat, seen) ? 'was replaced' : 'does not run'}: a recovery would wait for it`,
-        [],
-        seq('store forget', seat.id, { 'dry-run': true }),
-      ),
-    );
+    .filter((seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen))
+    .map((seat) => {
+      const forget = { ...seq('store forget', seat.id, { 'dry-run': true }), lane: '' };
+      const waits = 'a recovery would wait for it';
+      if (isReplaced(seat, seen))
+        return warning('STORE_ABSENT', `${seatText(seat)} was replaced: ${waits}`, [], forget);
+      const reason = `${seatText(seat)} does not run: ${waits}`;
+      return warning('STORE_ABSENT', reason, [], ...bringBack(seat, seen, options), forget);
+    });
 }
 
 function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {

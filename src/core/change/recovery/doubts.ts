@@ -1,0 +1,31 @@
+// Why a recovery may lose an acknowledged block, or cannot explain what it was shown. Decisions read the kind, and
+// people the text.
+import { advice, type NextStep } from '../../base/steps.js';
+import type { Seat } from '../../protocol/roster.js';
+
+export interface Doubt {
+  /**
+   * - `gap`: nodes may have lost blocks. It ends when every store of the roster has answered.
+   * - `unknown`: a store or node was not read, or cannot be linked to the chain.
+   * - `contradiction`: a node, or a store of an earlier generation, has another chain.
+   * - `outdone`: a known store holds what the plan lacks. Such a plan is never printed as a command.
+   * - `settings`: the settings or members do not allow a recovery without a person.
+   */
+  kind: 'gap' | 'unknown' | 'contradiction' | 'outdone' | 'settings';
+  text: string;
+  /** What ends it. */
+  remedy?: NextStep | undefined;
+}
+
+export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Doubt {
+  return { kind, text, remedy };
+}
+
+/** The command reads a store only on the host where it runs. */
+export function giveStore({ name, host, dir }: Seat): NextStep {
+  return advice(`run this command on ${host}, with --store ${dir}: that is the store of ${name}`);
+}
+
+export function startStore({ name, host, dir }: Seat): NextStep {
+  return advice(`start ${name} on ${host} with its store ${dir}, or run this command there with --store ${dir}`);
+}

@@ -1,0 +1,119 @@
+// What nodes and stores show to a recovery (docs/PROTOCOL.md section 8), and how their chains are compared. Pure.
+import type { AgreedSettings, Configuration } from '../../protocol/configuration.js';
+import type { Provenance } from '../../protocol/provenance.js';
+import type { Seat } from '../../protocol/roster.js';
+import type { Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
+import type { Limits } from '../../base/config.js';
+
+export type Retention = Pick<Limits, 'retainBlocks' | 'retainBytes'>;
+
+/** A verified block without its payload. */
+export interface Link {
+  height: Height;
+  hash: Hash;
+  parent: Hash;
+  epoch: Epoch;
+  bytes?: number | undefined;
+}
+
+/** Blocks floor+1 … top, linked, every hash recomputed. */
+export interface Chain {
+  floor: Height;
+  floorHash: Hash;
+  links: readonly Link[];
+}
+
+export interface NodeEvidence {
+  id: string;
+  url: string;
+  /** Null when it did not answer. `why` says at which step. */
+  view: NodeView | null;
+  /** Null when it has nothing usable. `why` says what is wrong. */
+  chain: Chain | null;
+  why: string;
+  /** The agreed address is another name of the same server process. */
+  isAlsoAtAgreed?: boolean;
+}
+
+/** A running sequencer's own chain: every block in it was committed (I10). */
+export interface StoreEvidence {
+  id: string;
+  url: string;
+  cluster: string;
+  chain: Chain | null;
+  why: string;
+  /** A quorum has just confirmed that its sequencer leads. */
+  leads?: boolean;
+  /** The configuration with the settings that its sequencer last worked by. Stores of release 0.1.0 have none. */
+  config?: string | undefined;
+  /** Absent: it has not said, and its name is all that is known of its generation. */
+  provenance?: Provenance | undefined;
+  /** It has only posted its head, so no block can be taken from it. */
+  isHeadOnly?: boolean;
+  /** A store that is ahead of it has the block at its head. */
+  isLinked?: boolean;
+  /** Where it is, if that is known, and whether its sequencer runs. */
+  seat?: (Seat & { isRunning: boolean }) | undefined;
+  /** The time of its newest block. */
+  timeMs?: number | undefined;
+}
+
+export interface RosterEvidence {
+  /** Every store of the roster has given up `givenUp`, and is among the evidence with its head since. */
+  isVouched: boolean;
+  givenUp: number | undefined;
+  least: { generation: number; height: Height } | undefined;
+  /** The configuration of the default lane, as the stores have kept it. */
+  home: string;
+  /** A fence that a lock could have got lately. */
+  fence?: string;
+  /** The plan is for another lane than the default lane. */
+  isOtherLane?: boolean;
+  /** Stores that were not given. One whose sequencer runs may be asked. */
+  others: readonly { id: string; text: string; seat: Seat; isRunning: boolean }[];
+}
+
+export interface Evidence {
+  nodes: readonly NodeEvidence[];
+  stores: readonly StoreEvidence[];
+  /** Nodes of which the operator says that no other server runs for them any more. */
+  oldGone?: readonly string[];
+  /** Nodes on which a process of the cluster announces itself, outside this lane. */
+  announcedOn?: readonly string[] | undefined;
+  /** What the roster says of this lane, in a cluster that has one. */
+  roster?: RosterEvidence | undefined;
+  /** The members as stores know them, where nodes that do not count have fallen back to an older configuration. */
+  remembered?: Configuration | undefined;
+  /** Running sequencers, by id, that were asked and have no chain of this lane. */
+  without?: readonly string[] | undefined;
+  /** What the nodes may be given. Absent: no sequencer has said. */
+  retention?: Retention | undefined;
+  /** The operator says that fences up to this one may have been given out. */
+  fenceAbove?: bigint | undefined;
+  /** When the newest of the given stores that come from a backup was restored. */
+  restoredAtMs?: number;
+  /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
+  emptyChain?: { cluster: string; genesis: Hash; settings: AgreedSettings | undefined } | undefined;
+}
+
+export type AnsweringNode = NodeEvidence & { view: NodeView };
+
+export function topOf(chain: Chain): Pick<Link, 'height' | 'hash' | 'epoch'> {
+  return chain.links.at(-1) ?? { height: chain.floor, hash: chain.floorHash, epoch: 0 };
+}
+
+function linkAt(chain: Chain, height: Height): Link | undefined {
+  return chain.links[height - chain.floor - 1];
+}
+
+export function hashAt(chain: Chain, height: Height): Hash | undefined {
+  return height === chain.floor ? chain.floorHash : linkAt(chain, height)?.hash;
+}
+
+export function blockText(top: { height: Height; hash: Hash }): string {
+  return `${top.height} (${top.hash.slice(0, 8)})`;
+}
+
+export function linkOf({ height, hash, parent, epoch, data }: Link & { data?: Uint8Array | null | undefined }): Link {
+  return { height, hash, parent, epoch, bytes: data?.byteLength };
+}

@@ -1,0 +1,98 @@
+// The name, epoch and first configuration of the generation that a recovery begins (docs/PROTOCOL.md section 8). Pure.
+// Invariant: its number, its epochs and its fences are above all that any node or store shows.
+import { familyOf, generationAt, generationOf } from '../../format/generation.js';
+import { levelOf } from '../../format/level.js';
+import {
+  firstConfiguration,
+  parseConfiguration,
+  withSettings,
+  type Configuration,
+  type Member,
+} from '../../protocol/configuration.js';
+import { advancedBase, baseOf, highest, LEAST_ADVANCE, nextBase, type FenceBase } from '../../protocol/fence.js';
+import { settingsFrom } from '../../protocol/open-settings.js';
+import { beganText, latestConfiguration } from '../../protocol/provenance.js';
+import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
+import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
+import type { Scene } from './scene.js';
+
+/** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
+export function lastGeneration({ cluster, newest, stores }: Scene): number {
+  const kin = [cluster, ...stores.map((store) => store.cluster)].filter((name) => familyOf(name) === familyOf(cluster));
+  return Math.max(newest, ...kin.map(generationOf));
+}
+
+export function nextGeneration(scene: Scene): string {
+  const { cluster, roster, ours, newest, restoredAtMs = 0 } = scene;
+  // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
+  const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
+  if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
+  const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
+  const skipped = isRestored ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
+  return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
+}
+
+/** Above every epoch that anything shows. */
+export function nextEpoch(scene: Scene): Epoch {
+  const { ours, stores } = scene;
+  const epochs = [
+    ...ours.map((node) => reached(node.view.epoch)),
+    ...[...ours, ...stores].flatMap((one) => one.chain?.links.map((link) => link.epoch) ?? []),
+  ];
+  return epochs.reduce((a, b) => Math.max(a, b), lastSettings(scene)?.version.epoch ?? 0) + 1;
+}
+
+export function nextConfiguration(
+  scene: Scene,
+  next: { cluster: string; epoch: Epoch; top: { height: Height; hash: Hash } },
+): Configuration {
+  const { nodes, ours, configuration, roster, emptyChain } = scene;
+  const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, memory: '', url }));
+  const level = levelOf(ours.map(({ view }) => view));
+  const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
+  const { lossless: before, ...kept } = withSettings(known, { level });
+  const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
+  const began = beganText(generationOf(next.cluster), next.top);
+  const settings = { ...kept, ...record, began, fence: nextFenceBase(scene) };
+  return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
+}
+
+export function losslessRecords(scene: Scene): (string | undefined)[] {
+  return configurationsIn(scene).map((text) => parseConfiguration(text)?.settings.lossless);
+}
+
+/** The newest configuration anywhere. Nodes that fell back to a dump have older settings than a store. */
+export function lastSettings(scene: Scene): Configuration | null {
+  const { configuration, roster } = scene;
+  const home = roster?.isOtherLane === false ? roster.home : '';
+  return latestConfiguration(configuration, ...configurationsIn(scene), home);
+}
+
+function configurationsIn({ ours, stores }: Scene): string[] {
+  return [...ours.map(({ view }) => view.config), ...stores.map(({ chain, config }) => (chain && config) ?? '')];
+}
+
+/**
+ * The new epoch is above every known one, so a base that is not below any known base is above every known fence. The
+ * nodes' clocks may have been set back. Then the stores know a later time, and terms that no node remembers need room.
+ */
+function nextFenceBase({ ours, stores, roster, fenceAbove = 0n }: Scene): FenceBase {
+  const known = [
+    ...ours.map(({ view }) => view.config),
+    ...stores.map(({ config }) => config ?? ''),
+    roster?.home ?? '',
+  ];
+  const bases = known.map((text) => parseConfiguration(text)?.settings.fence);
+  const blockMs = Math.max(0, ...stores.map(({ timeMs = 0 }) => timeMs));
+  const floors = bases.flatMap((base) => [baseOf(base) + LEAST_ADVANCE, advancedBase(base, blockMs)]);
+  const timesMs = ours.map(({ view }) => view.timeMs);
+  return nextBase(bases, timesMs, highest([fenceAbove, BigInt(roster?.fence ?? 0), ...floors]));
+}
+
+/** No memory is named yet. A node that is named at another address than before is there now. */
+function membersOf(members: readonly Member[], nodes: readonly { id: string; url: string }[]): Member[] {
+  return members.map((member) => {
+    const url = nodes.find(({ id }) => id === member.id)?.url ?? member.url;
+    return url === member.url ? { ...member, memory: '' } : { id: member.id, memory: '', url };
+  });
+}

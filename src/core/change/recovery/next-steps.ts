@@ -1,0 +1,38 @@
+// What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
+// command that accepts it, and that is a command only when no known store holds more than the plan.
+import { advice, distinct, inLane, isSeq, seq, shellLine, type NextStep } from '../../base/steps.js';
+import type { ProbeOptions } from './probe.js';
+import type { Recovery } from './recovery.js';
+
+/** Of a thousand lanes, most have the same remedy. */
+const MOST_REMEDIES = 5;
+
+/** After a dry run. `command`: the operator's line without its confirmation. */
+export function stepsToApply(plan: Recovery, command: string, acceptsLoss: boolean): NextStep[] {
+  const { lanes, recovers, relists, digest } = plan;
+  const refused = lanes.find(({ state }) => state === 'refused');
+  const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
+  if (!relists && !lanes.some(({ state }) => state === 'planned')) return later;
+  const doubts = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.doubts : []));
+  const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? [])).slice(0, MOST_REMEDIES);
+  const loss = doubts.length > 0 && !acceptsLoss ? ' --accept-possible-loss' : '';
+  const line = `${command}${loss}${recovers.length > 0 ? ` --confirm ${digest.slice(0, 8)}` : ''}`;
+  const isOutdone = doubts.some(({ kind }) => kind === 'outdone');
+  const apply = isOutdone ? advice(`only to give up what that store holds: ${line}`) : shellLine(line);
+  // A refused lane is given up only after the others have been recovered: that needs the list of lanes on the nodes.
+  return distinct([...remedies, ...later.filter((step) => !isSeq(step, 'lane add')), apply]);
+}
+
+/** When a lane cannot be recovered. */
+export function insteadOfRecovery(
+  why: Parameters<ProbeOptions['insteadOf']>[0],
+  lane: string,
+  command: string,
+): NextStep[] {
+  if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
+  const give = advice(`${command} --store DIR`);
+  if (why === 'NOT_INITIALISED') return [give, seq('cluster init')];
+  if (lane === '') return [give, seq('status')];
+  const anew = { ...seq('lane add', lane, { anew: true, 'dry-run': true }), lane: '' };
+  return [give, advice('only if no store and no backup has this lane, it begins a new chain'), anew];
+}

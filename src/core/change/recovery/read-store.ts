@@ -1,0 +1,230 @@
+// Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each.
+import { SeqError } from '../../base/errors.js';
+import { describeForeignAnswer, parseObject, sequencerErrorOf } from '../../base/http-answer.js';
+import { httpCall } from '../../base/http-call.js';
+import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { blockHash } from '../../format/block.js';
+import { parseProvenance } from '../../format/roster.js';
+import { fetchFromPeer } from '../../nodes/peer-feed.js';
+import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import type { Provenance } from '../../protocol/provenance.js';
+import type { Hash } from '../../protocol/types.js';
+import { linkOf, topOf, type Link, type Retention, type StoreEvidence } from './evidence.js';
+
+/** A store is asked for blocks down to this far below the lowest node's head. */
+const STORE_DEPTH = 100;
+const HTTP_MS = 2000;
+/** Most blocks of a store on disk, so that a store far ahead of another one still fits into memory. */
+const MOST_AT_HAND = 10_000;
+
+export interface StoreReading {
+  /** The lane that is recovered; the default lane when absent. A sequencer of another lane is no witness. */
+  lane?: string;
+  /** Token and certificates for the sequencers. */
+  http?: SequencerAccess;
+  signal: AbortSignal;
+  /** Other stores, as they have answered a round. Then sequencers are asked only whether they lead. */
+  reported?: readonly StoreEvidence[] | undefined;
+  /** What the nodes may be given. Absent: the sequencers say. */
+  retention?: Retention | undefined;
+}
+
+/** The blocks of each store, by its id. */
+export type StoreBlocks = Map<string, { get(height: number): CommittedBlock | undefined }>;
+
+/** A store that can be read without its sequencer. */
+export interface StoreAtHand {
+  id: string;
+  /** Where it is. */
+  url: string;
+  cluster: string;
+  /** The configuration with the settings that its sequencer last worked by. */
+  config?: string | undefined;
+  /** Its lowest block. Absent: 1. */
+  first?(): number;
+  /** See `ChainStore.keysWholeAt`. */
+  keysWholeAt?(): number;
+  provenance?(): Provenance;
+  head(): { height: number; hash: Hash };
+  range(from: number): Iterable<CommittedBlock>;
+}
+
+/** A store's directory that is read without its sequencer. */
+export interface FolderAtHand {
+  /** The lanes that it has a chain of; '' is the default lane. */
+  lanes: readonly string[];
+  chainOf(lane: string): StoreAtHand | undefined;
+  registry: RegistryCopy | undefined;
+  /** Its record of the roster (format/roster.ts). */
+  roster?: string | undefined;
+  restoredAtMs?: number | undefined;
+}
+
+/** Null: the sequencer at this address serves another lane. */
+export async function storeEvidence(
+  url: string,
+  lowest: number | null,
+  blocks: StoreBlocks,
+  options: StoreReading,
+): Promise<StoreEvidence | null> {
+  const { http: access = {}, signal, lane = '' } = options;
+  const answer = await askStatus(url, access, HTTP_MS, signal);
+  // A process of many lanes answers for each of them under a path of its own.
+  if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
+    return lane === '' ? null : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
+  if (answer.answered && answer.status.lane !== lane) return null;
+  if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
+  const { id, cluster, height, hash, firstHeight = 1 } = answer.status;
+  const config = typeof answer.status.config === 'string' ? answer.status.config : '';
+  if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
+    return { id, url, cluster, chain: null, why: 'it leads', leads: true };
+  if (options.reported) return null;
+  const shown = { id, url, cluster, config, provenance: parseProvenance(answer.status.provenance) };
+  if (height === 0) return { ...shown, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
+  const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
+  try {
+    const first = await oneBlock(url, from, access, signal);
+    const own = new Map<number, CommittedBlock>([[first.height, first]]);
+    const links: Link[] = [linkOf(first)];
+    if (from < height) {
+      for await (const block of fetchFromPeer({ url, after: first, to: height, signal, ...access })) {
+        own.set(block.height, block);
+        links.push(linkOf(block));
+      }
+    }
+    blocks.set(id, own);
+    const chain = { floor: first.height - 1, floorHash: first.parent, links };
+    return { ...shown, chain, why: '', timeMs: own.get(height)?.timestamp };
+  } catch (error) {
+    return {
+      id,
+      url,
+      cluster,
+      chain: null,
+      why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}`,
+    };
+  }
+}
+
+/** A leader answers only after a quorum of its own nodes has confirmed its term. Its disk may hang. */
+async function confirmsHead(url: string, access: SequencerAccess, signal: AbortSignal): Promise<boolean> {
+  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: 65_536 };
+  const answer = await httpCall({ url, path: '/v1/head?synced=false', ...access, ...limits, signal });
+  return answer.outcome === 'answered' && answer.status === 200;
+}
+
+async function oneBlock(
+  url: string,
+  height: number,
+  access: SequencerAccess,
+  signal: AbortSignal,
+): Promise<CommittedBlock> {
+  const answer = await httpCall({
+    url,
+    path: `/v1/blocks/${height}`,
+    ...access,
+    limitMs: HTTP_MS,
+    connectMs: HTTP_MS,
+    sliding: true,
+    maxReplyBytes: 32 * 1024 * 1024,
+    signal,
+  });
+  if (answer.outcome !== 'answered') throw new Error(answer.why);
+  const said = parseObject(answer.body);
+  const error = sequencerErrorOf(said);
+  if (error) throw new Error(`it answered ${answer.status} for block ${height}: ${error.message}`);
+  if (answer.status !== 200) throw new Error(describeForeignAnswer(answer));
+  const value = said as (Omit<CommittedBlock, 'data'> & { data: string }) | undefined;
+  const block = value === undefined ? undefined : { ...value, data: Buffer.from(String(value.data), 'base64') };
+  if (block === undefined || block.height !== height || !isHash(block.parent) || blockHash(block) !== block.hash)
+    throw new Error(`block ${height} is not what its hash says`);
+  return {
+    height,
+    hash: block.hash,
+    parent: block.parent,
+    timestamp: block.timestamp,
+    epoch: block.epoch,
+    data: block.data,
+  };
+}
+
+function isHash(text: unknown): text is Hash {
+  return typeof text === 'string' && /^[0-9a-f]{64}$/.test(text);
+}
+
+export function headOf(store: StoreAtHand): number {
+  try {
+    return store.head().height;
+  } catch {
+    return 0; // The later read reports what is wrong with it.
+  }
+}
+
+/**
+ * The block after the lowest reported head that the nodes may retain; Infinity when there is none. A store that lags
+ * could read these blocks from the nodes before they lost their memory, and without `--http` it has no other source.
+ */
+function neededByLaggards(store: StoreAtHand, head: number, { reported = [], retention }: StoreReading): number {
+  if (retention === undefined) return Infinity;
+  const lowest = Math.max((store.first?.() ?? 1) - 1, head - retention.retainBlocks);
+  const heads = reported.flatMap(({ chain }) => (chain === null ? [] : topOf(chain).height));
+  const wanted = heads.filter((height) => height >= lowest && height < head);
+  let [floor, bytes] = [head, 0];
+  for (const lowestWanted = Math.min(...wanted); floor > lowestWanted; floor--) {
+    if ((bytes += bytesAt(store, floor)) > retention.retainBytes) break;
+  }
+  return Math.min(...wanted.filter((height) => height >= floor)) + 1;
+}
+
+/** Infinity for a block that cannot be read: it cannot help a laggard, and the blocks above it still count. */
+function bytesAt(store: StoreAtHand, height: number): number {
+  return blockAt(store, height)?.data.byteLength ?? Infinity;
+}
+
+/** Undefined for a block that is trimmed or damaged. */
+export function blockAt(store: StoreAtHand, height: number): CommittedBlock | undefined {
+  try {
+    const [block] = store.range(height);
+    return block?.height === height ? block : undefined;
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    return undefined;
+  }
+}
+
+export function evidenceAtHand(
+  store: StoreAtHand,
+  lowest: number,
+  blocks: StoreBlocks,
+  options: StoreReading,
+): StoreEvidence {
+  const { id, url, cluster, config } = store;
+  const none = { id, url, cluster, config, chain: null };
+  try {
+    const { height, hash } = store.head();
+    const provenance = store.provenance?.();
+    if (height === 0) return { ...none, provenance, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
+    const wanted = Math.min(Math.min(lowest, height) - STORE_DEPTH, neededByLaggards(store, height, options));
+    const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, wanted);
+    let timeMs = 0;
+    const links: Link[] = [];
+    for (const block of store.range(from)) {
+      const last = links.at(-1);
+      if (
+        blockHash(block) !== block.hash ||
+        block.height !== from + links.length ||
+        (last !== undefined && block.parent !== last.hash)
+      )
+        return { ...none, why: `block ${block.height} of it is damaged` };
+      timeMs = block.timestamp;
+      links.push(linkOf(block));
+    }
+    const first = links[0];
+    if (first === undefined || links.length < height - from + 1) return { ...none, why: 'blocks are missing in it' };
+    // The payloads are read again when the nodes are filled: together they may be larger than the memory.
+    blocks.set(id, { get: (at) => blockAt(store, at) });
+    return { ...none, chain: { floor: first.height - 1, floorHash: first.parent, links }, why: '', provenance, timeMs };
+  } catch (error) {
+    return { ...none, why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}` };
+  }
+}

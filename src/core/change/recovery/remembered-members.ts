@@ -1,0 +1,44 @@
+// Nodes that come back from a dump may have forgotten a resize or a replacement. The newest version wins, in a store
+// or on any node, so a recovery then takes the members from a store. Pure.
+import { familyOf } from '../../format/generation.js';
+import { memberOf, newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
+import { hasSameMembers, latestConfiguration } from '../../protocol/provenance.js';
+import type { NodeReply, NodeView } from '../../protocol/types.js';
+import type { NodeAt } from '../members/find-lane.js';
+import type { RosterEvidence } from './evidence.js';
+
+/**
+ * Undefined where the nodes know the members as well as the stores, or have a quorum. Where they know no members at
+ * all, those of the default lane count: release 0.2.0 kept no change of members in a store.
+ */
+export function rememberedConfiguration(
+  replies: readonly NodeReply<NodeView>[],
+  stores: readonly { cluster: string; config?: string | undefined }[],
+  roster: RosterEvidence | undefined,
+): Configuration | undefined {
+  const views = viewsIn(replies);
+  const shown = newest(...views.map(({ config }) => config));
+  if (shown === null || views.filter(({ admission }) => admission === 'admitted').length >= quorumFor(shown))
+    return undefined;
+  const kin = stores.filter(({ cluster }) => views.some((view) => familyOf(view.cluster) === familyOf(cluster)));
+  const home = roster?.isOtherLane === false ? roster.home : '';
+  const latest = latestConfiguration(shown, home, ...kin.map(({ config = '' }) => config))!;
+  return hasSameMembers(latest, shown) ? undefined : latest;
+}
+
+/** A member that has not moved is asked where it was found: this process may know it by another name. */
+export function membersOf(
+  remembered: Configuration,
+  replies: readonly NodeReply<NodeView>[],
+  found: readonly NodeAt[],
+): NodeAt[] {
+  const shown = newest(...viewsIn(replies).map(({ config }) => config));
+  return remembered.members.map(({ id, url, since }) => {
+    const before = memberOf(shown, id);
+    return (before !== undefined && before.since === since && found.find((one) => one.id === id)) || { id, url };
+  });
+}
+
+function viewsIn(replies: readonly NodeReply<NodeView>[]): NodeView[] {
+  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : []));
+}

@@ -1,0 +1,69 @@
+// What the evidence of a recovery says about one cluster: which nodes and stores are its own. Pure.
+import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
+import { newest as newestOf, type Configuration } from '../../protocol/configuration.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import type { AnsweringNode, Evidence, NodeEvidence, StoreEvidence } from './evidence.js';
+
+export interface Scene extends Omit<Evidence, 'remembered'> {
+  /** Its name as it is known so far: of any generation, '' when nobody knows it. */
+  cluster: string;
+  quorum: number;
+  /** The nodes that answered. */
+  seen: readonly AnsweringNode[];
+  /** Those of them that are empty or belong to this cluster. */
+  ours: readonly AnsweringNode[];
+  /** Without the chains of other clusters. */
+  stores: readonly (StoreEvidence & { isReplaced?: boolean })[];
+  /** The newest generation that a node names. */
+  newest: number;
+  /** Who the members are. Null: no node knows. */
+  configuration: Configuration | null;
+  oldGone: readonly string[];
+}
+
+export function sceneOf(
+  { nodes: told, stores: shown, oldGone = [], remembered, ...rest }: Evidence,
+  named: string,
+): Scene {
+  // A lane that was made anew is of a later generation than the chain that it replaced.
+  const [latest] = shown
+    .filter((store) => store.chain !== null)
+    .sort((a, b) => generationOf(b.cluster) - generationOf(a.cluster));
+  const cluster = named || latest?.cluster || rest.emptyChain?.cluster || '';
+  const stores = shown.map((store) => {
+    if (store.chain === null || familyOf(store.cluster) === familyOf(cluster)) return store;
+    const isReplaced =
+      clusterIdOf(store.cluster) === clusterIdOf(cluster) && generationOf(store.cluster) < generationOf(cluster);
+    return { ...store, chain: null, why: `it belongs to cluster ${store.cluster}`, isReplaced };
+  });
+  // What a node of an older generation holds beyond the stores was never acknowledged, and was left out.
+  const isPassed = ({ view }: NodeEvidence): boolean =>
+    rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
+  const asked = told.map((node) =>
+    node.chain && isPassed(node) ? { ...node, chain: null, why: 'it is of an older generation' } : node,
+  );
+  const seen = asked.filter((node) => node.view !== null) as AnsweringNode[];
+  const ours = seen.filter(
+    ({ id, view }) =>
+      !view.newer && (view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id)),
+  );
+  const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
+  const configuration = remembered ?? newestOf(...ours.map((node) => node.view.config));
+  // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
+  const unknown = (configuration?.members ?? [])
+    .filter(({ id }) => !asked.some((node) => node.id === id))
+    .map(({ id, url }) => ({ id, url, view: null, chain: null, why: 'not known as a member when this command began' }));
+  const nodes = [...asked, ...unknown];
+  return {
+    ...rest,
+    cluster,
+    quorum: quorumOf(nodes.length),
+    nodes,
+    seen,
+    ours,
+    stores,
+    newest,
+    configuration,
+    oldGone,
+  };
+}

@@ -1,0 +1,58 @@
+// Would the cluster come back by itself if everything lost power now, and all that runs now came back? It is judged by
+// the posts of the stores (docs/PROTOCOL.md section 8). Pure. What was not read is unknown, never a yes.
+import { namesText } from '../../base/names-text.js';
+import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
+import { isMember, isOn } from '../../protocol/roster.js';
+
+export interface PowerCut {
+  recovers: boolean | null;
+  why: string;
+}
+
+export interface PowerCutFacts {
+  /** The lane's agreed setting, as the nodes show it. */
+  isAgreed: boolean | undefined;
+  /** A quorum of the nodes has answered. */
+  isAnswered: boolean;
+  /** Undefined: the posts were not read. */
+  seen: Posts | undefined;
+}
+
+const no = (why: string): PowerCut => ({ recovers: false, why });
+const unknown = (why: string): PowerCut => ({ recovers: null, why });
+
+export function powerCutOf({ isAgreed, isAnswered, seen }: PowerCutFacts): PowerCut {
+  if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
+  if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
+  if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
+  if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);
+  const { roster } = seen;
+  const running = seen.posts.filter(({ id, isLive }) => isLive && roster.stores.has(id));
+  const absent = absentStores(seen);
+  if (absent.length > 0) return no(`it would wait for ${namesText(absent.map(seatText))}`);
+  if (running.length === 0) return no('no sequencer runs, and only sequencers recover the nodes');
+  if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
+  if (!running.some((post) => isMember(post, roster))) return no('no store that runs is a member of the roster');
+  if (running.some((post) => post.roster.home.config === '')) return no('a store does not know the nodes yet');
+  const [doubt] = running.flatMap(({ doubts }) => [...doubts.values()]);
+  if (doubt !== undefined) return no(doubt);
+  const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
+  if (lacking.length > 0) {
+    const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
+    return no(`a store that has left the roster may hold blocks of ${lanes} that no running store has`);
+  }
+  const stores =
+    running.length === 1 ? 'the one store of the roster runs' : `all ${running.length} stores of the roster run`;
+  return { recovers: true, why: stores };
+}
+
+/** With the other lanes. `manual`: those without automatic recovery; undefined when the lanes were not read. */
+export function powerCutOfAll(own: PowerCut, manual: readonly string[] | undefined): PowerCut {
+  if (own.recovers !== true) return own;
+  if (manual === undefined) return unknown('the other lanes were not read');
+  return manual.length === 0 ? own : no(`automatic recovery does not cover ${namesText(manual)}`);
+}
+
+export function powerCutText({ recovers, why }: PowerCut): string {
+  return `${recovers === null ? 'unknown' : recovers ? 'recovers by itself' : 'needs a person'}: ${why}`;
+}

@@ -1,0 +1,32 @@
+// Refuses a store whose chain a recovery has abandoned, before its sequencer announces that chain or joins the roster.
+// The follower would notice it only when the nodes have passed its head, and until then nobody else could lead.
+import type { ChainStore, ClusterIdentity, NodePort } from '../base/ports.js';
+import { generationOf, losslessSince } from '../format/generation.js';
+import { fatalError } from './fatal-error.js';
+import type { AskOptions } from '../nodes/ask-all.js';
+import type { AgreedSettings } from '../protocol/configuration.js';
+import { provenanceOf } from '../protocol/provenance.js';
+import { quorumOf } from '../protocol/quorum.js';
+import { nodesThatDiffer, whereTheyPart } from '../read/divergence.js';
+
+interface Seat {
+  identity: ClusterIdentity;
+  agreed: AgreedSettings;
+  nodes: readonly NodePort[];
+}
+
+/** Throws CHAIN_MISMATCH. One node may hold a block that was never committed, so a quorum must differ. */
+export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, clock }: AskOptions): Promise<void> {
+  const { identity, agreed, nodes } = seat;
+  const { proof } = store;
+  const { height } = store.head();
+  const generation = generationOf(identity.cluster);
+  const own = proof && provenanceOf({ generation: proof.recorded, height, proof });
+  const isProven = own?.base !== undefined && own.generation === generation && own.base === proof?.opened.base;
+  const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
+  if (height === 0 || isProven || isUnbroken) return;
+  if ((await nodesThatDiffer(nodes, store, limitMs, clock)) < quorumOf(nodes.length)) return;
+  const where = await whereTheyPart(nodes, store, limitMs, clock);
+  const reason = `a recovery has continued ${identity.cluster} without the newest blocks of this store`;
+  throw fatalError('CHAIN_MISMATCH', where === '' ? reason : `${reason}; ${where}`, undefined);
+}
