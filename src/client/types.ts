@@ -45,6 +45,10 @@ export interface ItemReceipt {
   result?: unknown;
   /** In place of `result`: why it is not known. The item is in the chain all the same. */
   resultUnknown?: string;
+  /** Beside `resultUnknown`: the reason as a code, such as `RESULT_PENDING`. A sequencer before 0.3.0 gives none. */
+  resultCode?: string;
+  /** Beside `resultUnknown`: submitting the key again later may bring the result. */
+  askAgain?: true;
 }
 
 export interface SubmitOptions extends CallOptions {

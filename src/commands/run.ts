@@ -57,7 +57,8 @@ export default class Run extends SeqCommand {
       description: 'time or blocks between two snapshots of the child (1h or 100000 blocks, whichever is first)',
     }),
     'trust-state': Flags.boolean({
-      description: "after STATE_DIVERGED without a majority: this child's state is the right one (once)",
+      description:
+        "after STATE_DIVERGED: this child's state is the right one, and replaces the recorded history (once)",
     }),
     ttl: durationFlag({ description: 'length of the lease (3s)' }),
     'block-time': durationFlag({ description: 'make a block at least this often (1s)' }),

@@ -5,6 +5,7 @@ import { applyProducer } from '../../src/core/adapters/produce/apply.js';
 import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
 import type { MachineOptions } from '../../src/core/adapters/produce/child-machine.js';
 import type { Producer } from '../../src/core/base/ports.js';
+import type { ResultCode } from '../../src/core/base/state-machine.js';
 import { makeBlock } from '../../src/core/format/block.js';
 import { encodeExec, encodeItems } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
@@ -58,7 +59,7 @@ async function start(host = hostOf(), options: Partial<MachineOptions> = {}, bef
 
 const batch = (...items: string[]) => encodeItems(items.map((item) => ({ key: item, data: Buffer.from(item) })));
 const answerOf = (outcome: object): unknown => JSON.parse((outcome as { json: string }).json);
-const unknown = (why: RegExp) => ({ unknown: expect.stringMatching(why) as string });
+const unknown = (code: ResultCode, why: RegExp) => ({ code, unknown: expect.stringMatching(why) as string });
 
 test('apply: a long chain of mostly empty blocks → only items reach the child; the state is at the head', async () => {
   const lane = await start(hostOf(), {}, [batch('a'), ...Array.from({ length: 2500 }, () => batch())]);
@@ -91,15 +92,18 @@ test('apply: results that cannot be used → unknown with the reason, and the ch
   const cases: [items: string[], results: object[]][] = [
     [
       ['large', 'a'],
-      [unknown(/70002 bytes, and at most 65536/), { json: '{"count":2,"item":"a"}' }],
+      [unknown('RESULT_TOO_LARGE', /70002 bytes, and at most 65536/), { json: '{"count":2,"item":"a"}' }],
     ],
     [
       ['few', 'b'],
-      [unknown(/1 results for the 2 items of block 2/), unknown(/1 results for the 2 items/)],
+      [
+        unknown('RESULT_MALFORMED', /1 results for the 2 items of block 2/),
+        unknown('RESULT_MALFORMED', /1 results for the 2 items/),
+      ],
     ],
-    [['text'], [unknown(/no list/)]],
-    [['none'], [unknown(/gave no results/)]],
-    [['huge'], [unknown(/more bytes of results than one line may have/)]],
+    [['text'], [unknown('RESULT_MALFORMED', /no list/)]],
+    [['none'], [unknown('RESULT_NOT_GIVEN', /gave no results/)]],
+    [['huge'], [unknown('RESULT_TOO_LARGE', /more than 16 MiB of results \(the limit\)/)]],
     [['2^63-1'], [{ json: '{"count":8,"item":9223372036854775807}' }]],
   ];
   for (const [items, results] of cases) expect((await lane.commit(...items)).results).toEqual(results);
@@ -112,7 +116,7 @@ test('apply: results that cannot be used → unknown with the reason, and the ch
 test('apply: a result is NaN, as Python writes it → unknown, and the lane goes on', async () => {
   const lane = await start();
   await lane.ready();
-  expect((await lane.commit('NaN')).results).toEqual([unknown(/not JSON/)]);
+  expect((await lane.commit('NaN')).results).toEqual([unknown('RESULT_MALFORMED', /not JSON/)]);
   expect([(await lane.commit('a')).results, lane.failures]).toEqual([[{ json: '{"count":2,"item":"a"}' }], []]);
 });
 
@@ -120,7 +124,10 @@ test('apply: the state is in doubt → it gives no result, and has them again af
   const lane = await start();
   const { results } = await lane.commit('a');
   lane.machine.replica.doubt('no majority');
-  expect([await lane.resultAt(1), await lane.machine.includes(1, 0)]).toEqual([unknown(/no majority/), 'no majority']);
+  expect([await lane.resultAt(1), await lane.machine.includes(1, 0)]).toEqual([
+    unknown('RESULT_IN_DOUBT', /no majority/),
+    'no majority',
+  ]);
   lane.machine.replica.doubt('');
   expect(await lane.resultAt(1)).toEqual(results[0]);
 });
@@ -138,7 +145,7 @@ test('apply: the child is killed and gives another result the second time → th
 
 test('apply: the child begins with a later state → earlier results are unknown', async () => {
   const lane = await start(hostOf({ opened: 1 }), {}, [batch('a')]);
-  expect(await lane.resultAt(1)).toEqual(unknown(/began with a state that included block 1/));
+  expect(await lane.resultAt(1)).toEqual(unknown('RESULT_NOT_KEPT', /began with a state that included block 1/));
 });
 
 test.each([

@@ -26,6 +26,10 @@ class Ledger {
   producer(): Producer {
     const replica: ChildState = {
       ...{ toldHeight: null, takesSnapshots: false, reopen() {} },
+      version: undefined,
+      behind: undefined,
+      wakeAt: undefined,
+      report: () => ({}),
       watch: (watcher) => (this.watcher = watcher),
       snapshot: () => Promise.reject(new Error('it takes none')),
       distrust: (why) => (this.distrusted = why),

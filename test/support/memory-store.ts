@@ -6,6 +6,7 @@ import { invariant } from '../../src/core/base/errors.js';
 import type { ChainStore, Clock, CommittedBlock, Receipt } from '../../src/core/base/ports.js';
 import type { Height } from '../../src/core/protocol/types.js';
 import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
+import { memoryHistory } from './memory-history.js';
 
 export interface MemoryStoreOptions {
   /** Without generation. */
@@ -19,6 +20,7 @@ export interface MemoryStoreOptions {
 }
 
 export class MemoryStore implements ChainStore {
+  readonly history = memoryHistory();
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];

@@ -51,7 +51,7 @@ function targetOf(words: readonly string[]): { cluster: string | null; lane: str
   return { cluster: value(['-c', '--context']), lane: value(['--lane']) };
 }
 
-const WITHOUT_CLUSTER = /^(lab|context|explain|completion|chaos|config:validate)\b/;
+const WITHOUT_CLUSTER = /^(lab|context|explain|completion|chaos|replay|config:validate)\b/;
 
 /** Why this line does not run, or does not run on the cluster of the run that showed it. null when it does. */
 export async function nextProblem(line: string, shownBy: readonly string[]): Promise<string | null> {
@@ -92,7 +92,8 @@ export async function nextProblem(line: string, shownBy: readonly string[]): Pro
 /**
  * Not run: they report on the configuration or on processes of this machine, so a bad answer is no fault of the line.
  */
-const NOT_RUN = /^(config:validate|lab:(?!status|logs)|context:(?!ls)|run|submit|completion|chaos|bench|stream:export)/;
+const NOT_RUN =
+  /^(config:validate|lab:(?!status|logs)|context:(?!ls)|run|replay|submit|completion|chaos|bench|stream:export)/;
 /** Commands that run until they are stopped, with the arguments that end them. */
 const ENDLESS: Record<string, string[]> = { watch: ['--count', '1'], wait: ['--timeout', '100ms'] };
 /** Error codes of the parser, and of the search for a cluster, that mean: this line does not run. */

@@ -1,4 +1,4 @@
-// Sequencers on three real servers, each with the child state-child.mjs and a store that outlives its process.
+// Sequencers on three real servers, each with a child and a store that outlives its process.
 import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,8 +6,6 @@ import { fileURLToPath } from 'node:url';
 import { flagsOf, initialise, redis, start, until, type LiveSequencer, type Nodes } from './live-sequencers.js';
 import { runSeq } from './run-seq.js';
 import { newHome } from './spawn-seq.js';
-
-const CHILD = fileURLToPath(new URL('state-child.mjs', import.meta.url));
 
 /** The JSON answer of a command. */
 export const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o', 'json'])).stdout);
@@ -19,12 +17,13 @@ export class Replicas {
   private constructor(
     readonly nodes: Nodes,
     private readonly flags: string[],
+    private readonly child: string,
   ) {}
 
-  static async make(flags: string[], settings: string[] = []): Promise<Replicas> {
+  static async make(flags: string[], settings: string[] = [], child = 'state-child.mjs'): Promise<Replicas> {
     const [r1, r2, r3] = await Promise.all([redis(), redis(), redis()]);
     await initialise({ r1, r2, r3 }, settings);
-    return new Replicas({ r1, r2, r3 }, flags);
+    return new Replicas({ r1, r2, r3 }, flags, fileURLToPath(new URL(child, import.meta.url)));
   }
 
   store(id: string): string {
@@ -44,7 +43,7 @@ export class Replicas {
 
   /** Resolves when it answers HTTP. */
   async start(id: string, flags: string[] = [], ofChild: string[] = []): Promise<LiveSequencer> {
-    const child = [process.execPath, CHILD, '--fixed', join(this.home, 'fixed'), ...ofChild];
+    const child = [process.execPath, this.child, '--fixed', join(this.home, 'fixed'), ...ofChild];
     const started = await start(id, this.nodes, ['--rest', ...this.flags, ...flags, '--', ...child], this.store(id));
     await until(`${id} answers`, () => started.get('/livez'));
     return started;

@@ -188,6 +188,7 @@ export class VirtualCluster {
       agreedProducer: { own: string; adopts: boolean };
       chosen: ChosenSettings;
       adoptNodes: boolean;
+      trustsState: boolean;
     }> = {},
   ): VirtualSequencer {
     const { timing, limits } = this;
@@ -213,6 +214,7 @@ export class VirtualCluster {
         ...{ id, timing, priority, chosen, adoptNodes, retention: limits },
         eager: overrides.eager ?? this.options.eager ?? false,
         rests: this.options.rests ?? false,
+        trustsState: overrides.trustsState ?? false,
         producer: agreedProducer.own,
         adoptProducer: agreedProducer.adopts,
       }),

@@ -65,6 +65,7 @@ beforeEach(() => {
     restBeat: () => () => {},
     maxBlockBytes: 1000,
     maxItemsBytes: ITEMS_BYTES,
+    chainTime: () => 0,
     timestamp: () => 0,
     caughtUp: () => undefined,
     syncing: () => (synced === null ? undefined : disk),

@@ -15,6 +15,7 @@ import { LAB } from './lab.js';
 import { LOCKS } from './locks.js';
 import { OPERATOR } from './operator.js';
 import { REFUSALS } from './refusals.js';
+import { RESULTS } from './results.js';
 import { SHELL } from './shell.js';
 import { TERMS } from './terms.js';
 import { CONNECTION } from './connection.js';
@@ -29,6 +30,7 @@ const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['term', TERMS],
   ['command line', SHELL],
   ['data', DATA],
+  ['data', RESULTS],
   ['lab', LAB],
   ['operator', OPERATOR],
   ['command line', LOCKS],

@@ -182,7 +182,7 @@ export const DATA = {
     meaning: "This sequencer's state cannot answer now: it lacks blocks that the read must see, or its child is down.",
     causes: [
       'a child that is being started, or applies old blocks',
-      'a slow link to the nodes',
+      'a slow or broken link to the nodes, which also ends a feed of items',
       'a height above the head',
     ],
     todo: ['ask another sequencer, or try again', 'seq status'],
@@ -342,9 +342,12 @@ export const DATA = {
     todo: ['start the leader with --advertise http://HOST:PORT, an address that every sequencer reaches'],
   },
   TOKEN_SCOPE: {
-    meaning: 'The token is known, but its scopes do not cover this route.',
-    causes: ['its line in the file of --http-token-file names other scopes'],
-    todo: ['send another token', 'add the scope (submit, read or metrics) to its line'],
+    meaning: 'The token is known, but its scopes do not cover this route or this lane.',
+    causes: ['its line in the file of --http-token-file names other scopes, or a pattern that the lane does not fit'],
+    todo: [
+      'send another token',
+      'add the scope (submit, read, metrics, or one for lanes such as read:t-*) to its line',
+    ],
   },
   HOST_REFUSED: {
     meaning: 'Without a token, the server accepts only requests whose Host header names loopback.',

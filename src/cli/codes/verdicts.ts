@@ -27,7 +27,9 @@ export const VERDICTS = {
     meaning:
       'The children of two sequencers gave different digests of their state after one block. The chain is intact. A ' +
       'replica that a majority outvotes does not lead or answer, and its snapshots are not offered. Without a ' +
-      'majority the leader goes on, and the others do not take over.',
+      'majority the leader goes on, and the others do not take over. Or a child has replayed a block to another ' +
+      'digest or other results than were recorded. It gives no results for such blocks, and if it names its ' +
+      'version, it neither leads nor answers.',
     causes: [
       'the child reads a clock, draws random numbers, or depends on the order of a map',
       'two versions of the child that compute different states or digests',
@@ -38,6 +40,8 @@ export const VERDICTS = {
       'fix the child of the wrong replica, remove any state that the child keeps itself, and restart its sequencer',
       'without a majority: start one more sequencer with an empty store, whose child applies that block and votes',
       'or restart the sequencer with the right state once with --trust-state: the others are outvoted then',
+      'after a deploy that changed old blocks: start the earlier build again, and try the next one with seq replay',
+      'if that change is meant: restart each sequencer once with --trust-state, which replaces its records',
       'if a rebuilt state differs again, give that sequencer an empty store: it takes a snapshot of the others',
     ],
   },
@@ -61,6 +65,13 @@ export const VERDICTS = {
       'let the child give that item a result that names the error, or decline that snapshot, and replay again',
     ],
   },
+  PRODUCER_BEHIND: {
+    meaning:
+      'A child applies blocks more slowly than they come. Its sequencer is not handed the lead, and takes it only ' +
+      'when no other one can. On a leader, receipts wait for the child.',
+    causes: ['a slow or busy host', 'items that take long to apply', 'a child that blocks while it writes a snapshot'],
+    todo: ['wait until the child has caught up', 'if it lasts: give that host more processor time, or submit less'],
+  },
   SNAPSHOT_DAMAGED: {
     meaning:
       "A snapshot of a child's state does not match its digests, or is not of this chain. No child gets it: an older " +
@@ -73,9 +84,18 @@ export const VERDICTS = {
     todo: ['seq snapshot takes a new one', 'the damaged one is in the folder set-aside, beside the others'],
   },
   SNAPSHOT_FAILED: {
-    meaning: 'A snapshot could not be written or fetched. The earlier ones stay, and commits go on.',
-    causes: ['the child is down or behind', 'the disk is full', 'the child wrote a link', 'a peer does not answer'],
-    todo: ['remove the cause that the message names, and run seq snapshot'],
+    meaning: 'A snapshot could not be written, fetched or loaded. The earlier ones stay, and commits go on.',
+    causes: [
+      'the child is down or behind',
+      'the disk is full',
+      'the child wrote a link',
+      'a peer does not answer',
+      'a build of the child that cannot read what another build wrote',
+    ],
+    todo: [
+      'remove the cause that the message names, and run seq snapshot',
+      'if no snapshot loads and the chain is trimmed: start the build that wrote them',
+    ],
   },
   NO_SNAPSHOTS: {
     meaning: 'The sequencer was asked for a snapshot, and has no child that can write one.',

@@ -71,7 +71,7 @@ export async function runHost(
       ...(backup && { backedBlocks: (identity) => backup.blocksOf(identity) }),
       keepRegistry: store.keepRegistry,
       roster: store.roster,
-      makeProducer: await producersOf(settings, agreed, log),
+      makeProducer: await producersOf(settings, agreed, log, store.dir),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: machine.utilization,
       peerTls: () => files.outgoing,

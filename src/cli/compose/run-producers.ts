@@ -1,5 +1,6 @@
 // Who makes the blocks of the lanes of one `seq run`? Each lane batches its items, or one exec child serves them all.
 // With --apply, the lanes batch their items and the child applies them.
+import { resolve } from 'node:path';
 import type { HostPorts } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -10,15 +11,17 @@ import type { RunSettings } from './run-settings.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
-  { id, exec, lanes }: RunSettings,
+  { id, exec, lanes, rests }: RunSettings,
   own: AgreedSettings,
   log: SeqLog,
+  storeDir: string,
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
-  const [{ ChildHost }, { execProducer }, { applyProducer }] = await Promise.all([
+  const [{ ChildHost }, { execProducer }, { applyProducer }, { shownCommand }] = await Promise.all([
     import('../../core/adapters/produce/child-host.js'),
     import('../../core/adapters/produce/exec.js'),
     import('../../core/adapters/produce/apply.js'),
+    import('../../core/adapters/produce/shown-command.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({
@@ -27,7 +30,9 @@ export async function producersOf(
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     log: (line) => log.line('info', line, { from: 'producer' }),
+    warn: (text) => log.line('warn', text, { event: 'producer' }),
   });
+  const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
     if (manyLanes && identity.lane === '') return batchProducer({ maxBlockBytes });
@@ -41,6 +46,8 @@ export async function producersOf(
       maxBlockBytes,
       onRestarted,
       warn,
+      rests,
+      replay,
       clock: systemClock,
       chain: new ChildChain({ store, backup }),
     };

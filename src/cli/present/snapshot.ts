@@ -43,7 +43,7 @@ export function presentSnapshots(outcomes: SnapshotOutcome[]): Result {
   return {
     data: { outcomes },
     verdict: { verdict: first ? 'WARN' : 'OK', reason, reasonCode: first?.code ?? 'OK' },
-    tables: [{ columns: COLUMNS, rows }],
+    tables: [{ columns: rows.some(({ version }) => version) ? [...COLUMNS, { key: 'version' }] : COLUMNS, rows }],
     warnings: failures.map(({ text }) => text),
     ...(first && { exit: EXIT.no, next: [seq('explain', first.code)] }),
   };

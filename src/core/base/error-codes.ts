@@ -237,6 +237,7 @@ export const ERROR_CODES = {
   STORE_SILENT: 'safety',
   STORE_OF_FLEET: 'precondition',
   STORE_OVER_BOUND: null,
+  PRODUCER_BEHIND: null,
   STORE_TRIMMED: 'precondition',
   STORE_UNREADABLE: 'config',
   STORE_WRITE_FAILED: 'output',

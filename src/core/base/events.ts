@@ -51,7 +51,8 @@ export type SeqEvent =
    * (`of`).
    */
   | { type: 'window'; from: number; to: number; of: number; why: string }
-  | { type: 'producer'; state: 'ready' | 'failed' | 'restarted'; why: string }
+  /** `replay`: the command that shows a failure again. */
+  | { type: 'producer'; state: 'ready' | 'failed' | 'restarted'; why: string; replay?: string }
   /** Of the child's state. `offered`: to the child, in `open`. */
   | { type: 'snapshot'; state: 'taken' | 'fetching' | 'offered'; height: Height; why: string }
   | { type: 'request'; id: string; kind: string; outcome: string; by: string }

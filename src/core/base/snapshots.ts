@@ -1,5 +1,7 @@
 // The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
+import type { ChildReport } from '../format/child-report.js';
 import type { SnapshotManifest } from '../format/snapshot.js';
+import type { Applied } from '../format/state-history.js';
 import type { Dispute } from '../protocol/divergence.js';
 import type { Height } from '../protocol/types.js';
 
@@ -19,6 +21,8 @@ export interface SnapshotInfo {
   height: Height;
   files: number;
   bytes: number;
+  /** Of the child that wrote it. */
+  version?: string | undefined;
 }
 
 /** A snapshot that is being written. Nobody finds it before `publish` has resolved. */
@@ -26,7 +30,7 @@ export interface SnapshotDraft {
   /** The empty folder for the child. */
   readonly path: string;
   /** Computes the digests, and syncs every file. */
-  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by'>): Promise<SnapshotInfo>;
+  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version'>): Promise<SnapshotInfo>;
   /** Does nothing after `publish`. */
   discard(): Promise<void>;
 }
@@ -41,6 +45,8 @@ export interface SnapshotFolder extends SnapshotSource {
   prove(id: string): Promise<SnapshotManifest>;
   /** One draft at a time: it removes what an earlier one has left. */
   draft(): Promise<SnapshotDraft>;
+  /** Removes what drafts have left. None may be under way. */
+  clearDrafts(): Promise<void>;
   /** Copies and proves a snapshot, as a draft. Throws SNAPSHOT_DAMAGED, FORMAT_NEWER, or what the source throws. */
   install(source: SnapshotSource, id: string): Promise<void>;
   remove(id: string): Promise<void>;
@@ -80,13 +86,21 @@ export interface SnapshotOffer {
   height: Height;
   path: string;
   bytes: number;
+  version?: string | undefined;
 }
 
 /** How a lane learns of its child's state. */
 export interface ChildWatcher {
   /** Asked before each `open` to a child with the feature `snapshot`. `signal`: that child has ended. */
   offer(signal: AbortSignal): Promise<SnapshotOffer | undefined>;
-  opened(height: Height): void;
+  /** `fromSnapshot`: it has opened the lane at the height of the offered snapshot. */
+  opened(height: Height, fromSnapshot: boolean): void;
+  /** The child has got nowhere with what it was offered: a snapshot, or the chain from its first block. */
+  unusable(how: 'declined' | 'died'): void;
+  /** Asked at each acknowledgement, before `applied`. Returns why the block's results must not be given. */
+  judge(height: Height, applied: Applied): string | undefined;
+  /** `readiness`: it has caught up, or has fallen behind. */
+  changed(what: 'readiness' | 'wakeAt'): void;
   /** The state includes this block. It may be told twice: first with the digest that the child gave. */
   applied(height: Height, digest: string | undefined): void;
   /** The lowest block that the child needs, now or at its next start. */
@@ -102,6 +116,13 @@ export interface ChildState {
   readonly toldHeight: Height | null;
   /** The open child has named the feature `snapshot`. */
   readonly takesSnapshots: boolean;
+  /** As in its last hello. */
+  readonly version: string | undefined;
+  /** It is up, but a hand-over would wait for it: how far it is behind. */
+  readonly behind: string | undefined;
+  /** It has applied every block of the store, and wants one with at least this timestamp. */
+  readonly wakeAt: number | undefined;
+  report(): ChildReport;
   /** Lets it write its state as of `toldHeight` into an empty folder. Rejects when the child fails or is late. */
   snapshot(path: string): Promise<Height>;
   /** Ends the child's session, so that the next one begins with another snapshot. */

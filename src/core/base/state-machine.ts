@@ -3,8 +3,30 @@
 import type { Height } from '../protocol/types.js';
 import type { ChildState } from './snapshots.js';
 
+/** Why a receipt has no result (docs/APPLICATIONS.md), and whether asking again with its key can help. */
+export const RESULT_CODES = {
+  RESULT_PENDING: true,
+  RESULT_CUT_OFF: true,
+  RESULT_IN_DOUBT: true,
+  RESULT_REWRITTEN: false,
+  RESULT_NOT_KEPT: false,
+  RESULT_NO_CHILD: false,
+  RESULT_NOT_GIVEN: false,
+  RESULT_MALFORMED: false,
+  RESULT_TOO_LARGE: false,
+} as const;
+export type ResultCode = keyof typeof RESULT_CODES;
+
+export const isResultCode = (text: unknown): text is ResultCode =>
+  typeof text === 'string' && Object.hasOwn(RESULT_CODES, text);
+
+export interface UnknownResult {
+  unknown: string;
+  code: ResultCode;
+}
+
 /** The result of one committed item, or why this sequencer does not know it. */
-export type ItemResult = { json: string } | { unknown: string };
+export type ItemResult = { json: string } | UnknownResult;
 
 export type QueryOutcome =
   /** `height`: the last block that the answering state had applied. */

@@ -19,7 +19,7 @@ export interface Aim {
 }
 
 /** Commands and topics that ask no cluster, or bring their own. */
-const WITHOUT_CLUSTER = ['lab', 'context', 'explain', 'completion', 'chaos', 'config validate'];
+const WITHOUT_CLUSTER = ['lab', 'context', 'explain', 'completion', 'chaos', 'replay', 'config validate'];
 
 export function stepLines(steps: readonly NextStep[], aim: Aim = {}): StepLine[] {
   const isFallback = (step: NextStep): boolean => isSeq(step) && step.fallback === true;

@@ -17,7 +17,7 @@ export interface SnapshotOutcome {
   /** Null where the address did not answer. */
   sequencer: string | null;
   lane: string | null;
-  snapshot: { height: Height; digest: string; files: number; bytes: number } | null;
+  snapshot: { height: Height; digest: string; files: number; bytes: number; version?: string } | null;
   error: { code: string; why: string } | null;
 }
 
@@ -65,9 +65,13 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
   const limits = { limitMs: SNAPSHOT_MS, connectMs: ASK_MS, maxReplyBytes: MOST_REPLY_BYTES };
   const answer = await httpCall({ url, path: '/v1/snapshots', method: 'POST', ...access, ...limits, signal });
   const body = bodyOf(answer);
-  const { id, files, bytes } = body ?? {};
+  const { id, files, bytes, version } = body ?? {};
   if (isSnapshotId(id)) {
-    const snapshot = { height: heightOfSnapshot(id), digest: digestOfSnapshot(id) };
+    const snapshot = {
+      height: heightOfSnapshot(id),
+      digest: digestOfSnapshot(id),
+      ...(typeof version === 'string' && { version }),
+    };
     return { ...who, snapshot: { ...snapshot, files: Number(files), bytes: Number(bytes) }, error: null };
   }
   const unanswered = {

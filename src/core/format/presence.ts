@@ -3,6 +3,7 @@
 // operator's order. Every fact is optional, because other releases write fewer or more; a text that does not parse
 // reads as absent. `Presence.extra` holds the texts, and only this file gives them a meaning. Pure.
 import type { Presence } from '../protocol/types.js';
+import { readChildReport, type ChildReport } from './child-report.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
 
 /** How one fact is written into a record and read from it. */
@@ -35,6 +36,7 @@ const level: Fact<number> = {
   read: (value) => (/^[1-9]\d{0,5}$/.test(value) ? Number(value) : undefined),
 };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
+const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
   return { write: (value) => value, read: (value) => words.find((word) => word === value) };
@@ -103,6 +105,8 @@ const SEQUENCER = {
   stranded: text,
   /** The digests of its child's state, and its standing among the replicas. */
   states: stateRecord,
+  /** Present whenever it runs a child: its version, and what is wrong with it. */
+  child: childReport,
 };
 
 /** What a leader adds about its newest blocks. */

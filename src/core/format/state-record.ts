@@ -23,6 +23,10 @@ export interface StateRecord {
   /** Its digests of the newest block and of those that were asked for. Null: it has none of that block. */
   digests: [Height, string | null][];
   dispute: Dispute | null;
+  /** Up to this height its state is history. Absent in release 0.2.0. */
+  agreed?: Height | undefined;
+  /** It has made its records itself while the blocks were new, or another such replica agrees with them. */
+  proven?: boolean | undefined;
 }
 
 export function printOf(digest: string): string {
@@ -34,7 +38,7 @@ export function writeStateRecord(record: StateRecord): string {
 }
 
 export function readStateRecord(text: string): StateRecord | undefined {
-  const { format, life, openedAt, prints, asks, digests, dispute } = parseObject(text) ?? {};
+  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven } = parseObject(text) ?? {};
   const isSound =
     format === STATE_FORMAT &&
     isText(life) &&
@@ -43,7 +47,9 @@ export function readStateRecord(text: string): StateRecord | undefined {
     isListOf(asks, isHeight) &&
     isListOf(digests, (pair) => isPair(pair, (digest) => digest === null || isText(digest))) &&
     (dispute === null || isDispute(dispute));
-  return isSound ? ({ life, openedAt, prints, asks, digests, dispute } as StateRecord) : undefined;
+  if (!isSound) return undefined;
+  const record = { life, openedAt, prints, asks, digests, dispute } as StateRecord;
+  return isHeight(agreed) ? { ...record, agreed, proven: proven === true } : record;
 }
 
 export function isDispute(value: unknown): value is Dispute {

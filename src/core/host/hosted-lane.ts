@@ -45,7 +45,9 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
-  roster?: { whyBarred(lane: string, generation: number, settings: AgreedSettings, members: readonly NodePort[]): string } | undefined;
+  roster?:
+    | { whyBarred(lane: string, generation: number, settings: AgreedSettings, members: readonly NodePort[]): string }
+    | undefined;
 }
 
 export class HostedLane implements RunningLane {

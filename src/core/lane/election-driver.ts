@@ -1,6 +1,7 @@
 // Runs the election. It carries out the effects of the pure reducer (protocol/election.ts) and decides nothing itself.
 // However a leadership ends, the sequencer is a warm follower again at once, without a restart.
 import { backoffMs } from '../protocol/backoff.js';
+import { factOf } from '../format/presence.js';
 import { admittedViews, stateOf, type ProbeResult } from '../nodes/probe.js';
 import {
   elect,
@@ -12,6 +13,7 @@ import {
   type ElectionState,
   type Vote,
 } from '../protocol/election.js';
+import type { NodeView, Presence } from '../protocol/types.js';
 import type { Cancel } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import type { Contradictions } from './contradictions.js';
@@ -65,9 +67,9 @@ export class ElectionDriver {
       now: clock.now(),
       votes,
       quorum: membership.quorum,
-      ready: eligibility.ready,
+      ready: eligibility.mayTry,
       named: views.some(({ handover }) => handover?.to === id),
-      turnMs: schedule.turnMs(views),
+      turnMs: schedule.turnMs(views) + (eligibility.ready ? 0 : this.lastResortMs(views)),
       receiving: follower.isReceiving(seen),
       urgent: role.awaited,
       random: random.unit(),
@@ -77,6 +79,15 @@ export class ElectionDriver {
   stop(): void {
     this.leaveQueue();
     this.feed({ type: 'stop', now: this.options.clock.now() });
+  }
+
+  /** A sequencer whose child is behind leaves a free lane to the ready ones, for as long as they may need. */
+  private lastResortMs(views: readonly NodeView[]): number {
+    const { id, timing } = this.options;
+    const others = views.flatMap(({ sequencers }) => sequencers).filter((one) => one.id !== id);
+    const isReady = (one: Presence): boolean =>
+      (one.role === 'follower' || one.role === 'promoting') && factOf(one, 'ready') === true;
+    return others.some(isReady) ? timing.ttlMs : 0;
   }
 
   private feed(event: ElectionEvent): void {
@@ -94,7 +105,7 @@ export class ElectionDriver {
       case 'queue':
         this.leaveQueue = schedule.promotion((done) => {
           this.releaseSlot = done;
-          this.feed({ type: 'allowed', now: clock.now(), ready: eligibility.ready });
+          this.feed({ type: 'allowed', now: clock.now(), ready: eligibility.mayTry });
           if (this.held === null) done();
         }, effect.urgent);
         return;

@@ -1,6 +1,7 @@
 // What a sequencer does beside its terms while it leads (docs/PROTOCOL.md section 6): it opens the inbox, keeps the
 // lane's agreed settings, watches the nodes' memory, confirms the head, and steps down when its disk hangs.
 import type { SequencerApi } from '../base/ports.js';
+import { replayLine } from '../format/child-report.js';
 import { fenceOf } from '../protocol/fence.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import type { Commits } from './commits.js';
@@ -103,7 +104,9 @@ export class Leader {
   }
 
   producerFailed(why: string): void {
-    this.options.emit({ type: 'producer', state: 'failed', why });
+    const { producer, identity, emit } = this.options;
+    const replay = replayLine(identity.lane, producer.machine?.replica?.report());
+    emit({ type: 'producer', state: 'failed', why, ...(replay !== undefined && { replay }) });
     this.parts.leadership.driver?.stepdown('PRODUCER_FAILED', why);
   }
 

@@ -247,6 +247,7 @@ function makeBlockBuilder(options: SequencerOptions, parts: Parts): BlockBuilder
     maxBlockBytes: limits.maxBlockBytes,
     maxItemsBytes,
     timestamp: () => parts.chainTime.next(store.head().timestamp, clock.now()),
+    chainTime: () => parts.chainTime.peek(store.head().timestamp, clock.now()),
     caughtUp: () => (producer.needsChain ? pipeline.drained() : pipeline.room()),
     syncing: () => pipeline.syncing(),
     onProposed: ({ height, hash }, items) => {

@@ -97,7 +97,7 @@ export class ProbeReview {
     // A successor is chosen by the presence records, so this record must not wait for the next poll.
     if (!wasReady && eligibility.ready) presences.announceSoon();
     // Nodes that do not count may have come back from a dump, with older settings than the stores know.
-    if (admittedViews(seen).length >= quorum && leader.endsOnOtherSettings(eligibility.ready)) return [];
+    if (admittedViews(seen).length >= quorum && leader.endsOnOtherSettings(eligibility.mayTry)) return [];
     this.tellUnconfigured(seen, why);
     const lasting = this.options.schedule.routineHandOvers ? withoutHandover(seen) : seen;
     this.blocked = blockedBy(lasting, nodes, id, { configuration, ttlMs: timing.ttlMs, quorum });

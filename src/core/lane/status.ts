@@ -101,6 +101,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       epoch,
       seenAtMs: clock.wall(),
       states: parts.child.states?.record(),
+      child: parts.child.report(),
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       ...parts.clocks.facts(),
       ...parts.duplicates.facts(),
@@ -120,6 +121,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     role.current === 'leader' ? parts.blockBuilder.stalled : asFollower,
     eligibility.margin,
     parts.child.states?.news,
+    parts.child.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
     parts.retention.shortage?.blocks,

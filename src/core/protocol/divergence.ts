@@ -46,6 +46,9 @@ export interface StateEvidence {
   ledLast: boolean;
 }
 
+/** No majority and no operator has declared this state right. */
+export const isOpen = (dispute: Dispute | null): boolean => dispute !== null && dispute.standing !== 'trusted';
+
 export const mayLead = (dispute: Dispute | null): boolean =>
   dispute?.standing !== 'outvoted' && dispute?.standing !== 'undecided';
 

@@ -21,14 +21,16 @@ export interface Outgoing {
 export interface Sequenced extends Receipt {
   result?: unknown;
   resultUnknown?: string;
+  resultCode?: string;
+  askAgain?: true;
   /** Beside `result`: the sequencer's JSON, in which numbers have all their digits. */
   line?: string;
 }
 
 export type Settled = Sequenced | { refused: string };
 
-export function withoutResult({ result: _result, resultUnknown: _why, line: _line, ...receipt }: Sequenced): Receipt {
-  return receipt;
+export function withoutResult({ height, index, epoch, fence }: Sequenced): Receipt {
+  return fence === undefined ? { height, index, epoch } : { height, index, epoch, fence };
 }
 
 /** Items from `from` on have their receipts now. */

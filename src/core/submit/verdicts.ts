@@ -9,6 +9,7 @@ import {
   type SequencerError,
 } from '../base/http-answer.js';
 import type { HttpAnswer } from '../base/http-call.js';
+import { isResultCode, RESULT_CODES } from '../base/state-machine.js';
 import type { Call, Outgoing, Sequenced } from './call.js';
 import {
   accessFault,
@@ -89,13 +90,17 @@ const FENCE = /^\d{1,19}$/;
 
 function receiptOf(value: Record<string, unknown> | undefined, line: string): Verdict | undefined {
   if (value === undefined) return undefined;
-  const { height, index, epoch, fence, result, resultUnknown, askAgain } = value;
+  const { height, index, epoch, fence, result, resultUnknown, resultCode, askAgain } = value;
   if (!Number.isSafeInteger(height) || !Number.isSafeInteger(index) || !Number.isSafeInteger(epoch)) return undefined;
-  if (askAgain === true) return { problem: String(resultUnknown), innocent: true, unknown: true };
+  // Only a result that found no room is asked for at once. A child may be down for long, and the item has its receipt.
+  if (askAgain === true && (resultCode ?? 'RESULT_CUT_OFF') === 'RESULT_CUT_OFF')
+    return { problem: String(resultUnknown), innocent: true, unknown: true };
   const receipt: Sequenced = { height: height as number, index: index as number, epoch: epoch as number };
   if (typeof fence === 'string' && FENCE.test(fence)) receipt.fence = fence;
   if (result !== undefined) Object.assign(receipt, { result, line });
   else if (typeof resultUnknown === 'string') receipt.resultUnknown = resultUnknown;
+  if (typeof resultCode === 'string') receipt.resultCode = resultCode;
+  if (isResultCode(resultCode) && RESULT_CODES[resultCode]) receipt.askAgain = true;
   return receipt;
 }
 

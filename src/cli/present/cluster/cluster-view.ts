@@ -1,5 +1,6 @@
 // ClusterView → Result: verdict, facts, nodes, sequencers, next. Pure. The names in `data` are a contract
 // (schemas/status.json).
+import { remarksOn } from '../../../core/format/child-report.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
@@ -65,7 +66,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     ],
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
-    warnings: [...view.findings.slice(1).map((f) => f.reason), ...untoldFailures(view)],
+    warnings: [...view.findings.slice(1).map((f) => f.reason), ...untoldFailures(view), ...aboutChildren(view)],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
@@ -74,6 +75,10 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
 function untoldFailures({ absent, findings }: ClusterView): string[] {
   const failures = absent.filter(({ lastWord }) => lastWord !== undefined).map(lastSeen);
   return failures.filter((text) => !findings.some(({ reason }) => reason.includes(text)));
+}
+
+function aboutChildren({ sequencers }: ClusterView): string[] {
+  return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
 }
 
 /** The same view, nodes only (`seq node list`). */
@@ -155,6 +160,7 @@ function sequencerTable({ sequencers, absent }: ClusterView, leader: string | un
       { key: 'lag', align: 'right' },
       { key: 'seen', align: 'right' },
       { key: 'version' },
+      ...(sequencers.some(({ child }) => child?.version !== undefined) ? [{ key: 'child' }] : []),
       { key: 'url' },
       { key: 'pid', wide: true },
       { key: 'host', wide: true },
@@ -178,6 +184,7 @@ function sequencerRow(s: SequencerRow, leader: string | undefined) {
     lag: s.lag,
     seen: s.seenMs === null ? null : seconds(s.seenMs),
     version: s.version,
+    ...(s.child?.version !== undefined && { child: s.child.version }),
     url: s.url,
     pid: s.pid,
     host: s.host,

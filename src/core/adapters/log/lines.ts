@@ -104,7 +104,9 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'producer':
       return {
         level: event.state === 'failed' ? 'error' : 'info',
-        message: `producer ${event.state}${event.why ? `: ${event.why}` : ''}`,
+        message:
+          `producer ${event.state}${event.why ? `: ${event.why}` : ''}` +
+          (event.replay ? `; to see it again: ${event.replay}` : ''),
         fields,
         same: sameness(type, event.state, event.why),
       };

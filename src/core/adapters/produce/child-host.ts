@@ -2,9 +2,10 @@
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
 // in the same child, and the only lane of a process gets a new child. A failure that cannot be attributed to one lane
 // fails all lanes.
-import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine } from './child-messages.js';
+import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine, RESULTS_BYTES } from './child-messages.js';
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';
+import { ChildWarnings } from './child-warnings.js';
 import { OwedReplies } from './owed-replies.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
@@ -20,6 +21,8 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
   maxBlockBytes: number;
   /** From SIGTERM to SIGKILL. */
   killAfterMs?: number;
+  /** A mistake of the child that concerns all its lanes, and does not end it. */
+  warn?: (text: string) => void;
 }
 
 /** One lane as the host knows it. */
@@ -58,8 +61,6 @@ interface Run {
 
 /** Space in a line for everything except the base64 of the block's data. */
 const LINE_MARGIN_BYTES = 64 * 1024;
-/** Further space in a line of version 2, for results and answers. */
-const RESULTS_BYTES = 16 * 1024 * 1024;
 /** A child that misses the deadline of a query, and has been silent this long, hangs for all its lanes. */
 const HUNG_MS = 1000;
 /** Each lane has its own back-off. Together they start a child at most this often. */
@@ -72,6 +73,9 @@ export class ChildHost {
   readonly snapshotting = new Set<object>();
   /** When the child last finished a snapshot. */
   snapshottedAt = -Infinity;
+  /** As in the last hello. */
+  version: string | undefined;
+  readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -80,7 +84,7 @@ export class ChildHost {
 
   constructor(private readonly options: HostOptions) {}
 
-  /** The former session of the lane must have ended. */
+  /** The former session of the lane must have ended. A session whose snapshot was declined is opened once more. */
   open(session: Session): void {
     const { run } = this;
     if (run === null || run.ending) {
@@ -89,6 +93,18 @@ export class ChildHost {
     }
     run.sessions.set(session.lane, session);
     if (run.protocol !== null) this.greet(run, session);
+  }
+
+  /**
+   * Of a lane that is failing now. `isElsewhere`: the child has failed as a whole, at a message of another lane. A lane
+   * gets the last words only when they cannot be about another one.
+   */
+  circumstances({ lane }: Session): { isElsewhere: boolean; lastWords?: string | undefined } {
+    const { run } = this;
+    if (run?.sessions.has(lane) !== true) return { isElsewhere: false };
+    const isOwn = (run.owed.oldestLane ?? lane) === lane;
+    const lastWords = run.sessions.size === 1 || (run.ending && isOwn) ? run.child.lastWords : undefined;
+    return { isElsewhere: run.ending && !isOwn, lastWords };
   }
 
   /** False when the pipe is full: wait for `drained`. */
@@ -226,6 +242,8 @@ export class ChildHost {
       return this.fail(run, 'it speaks protocol 1, which has no items in `committed`; --apply needs protocol 2');
     run.protocol = protocol;
     run.features = features;
+    this.version = hello.version;
+    this.warnings.hello(hello);
     if (protocol === 2) run.child.allowMore(RESULTS_BYTES);
     for (const session of run.sessions.values()) {
       run.opening.set(session.lane, false);

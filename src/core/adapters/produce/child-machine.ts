@@ -4,12 +4,15 @@
 // chain. The lane is opened again with back-off (child-host.ts says in which child).
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
-import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
+import type { ItemResult, QueryOutcome, StateMachine, UnknownResult } from '../../base/state-machine.js';
+import type { ChildFailure, ReplayPlan } from '../../format/child-report.js';
 import type { Height } from '../../protocol/types.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
 import type { ChildHost, Session } from './child-host.js';
-import type { Feature, LaneMessage, SeqMessage } from './child-messages.js';
+import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
+import { appliedOf, TOO_MANY_BYTES, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
 import { ChildReplica } from './child-replica.js';
+import { describeFailure, workOf, type Work } from './child-work.js';
 import { Queries } from './queries.js';
 import { Results } from './results.js';
 
@@ -34,6 +37,10 @@ export interface MachineOptions {
   warn?: (text: string) => void;
   /** Time to write a snapshot. */
   snapshotMs?: number;
+  /** The lane makes no empty blocks by itself. */
+  rests?: boolean;
+  /** For the `seq replay` line of a failure. */
+  replay?: Omit<ReplayPlan, 'fromSnapshot'>;
 }
 
 /** The part of a child that makes blocks. A child of `--apply` has none. */
@@ -43,21 +50,21 @@ export interface BlockMaker {
   applied(): void;
   /** Called before the session ends. */
   failed(why: string): void;
+  /** The block that the child was asked for, and has not made yet. */
+  asked(): Height | undefined;
 }
 
 const HELLO_MS = 10_000;
 const MAX_FAILURES = 5;
 const COOL_DOWN_MS = 30_000;
 const LONGEST_RESTART_MS = 5000;
-/** With `--apply`, receipts may be this many blocks ahead of the child. */
-const APPLY_LAG_BLOCKS = 8;
 /** A child gets a millisecond more to open a lane for this much of its snapshot. */
 const LOADED_BYTES_PER_MS = 1000;
 const FLUSH = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
 
 type Phase =
-  /** `preparing`: its snapshot is being checked or fetched. */
-  | { phase: 'starting'; preparing?: true }
+  /** `preparing`: its snapshot is being checked or fetched. `loading`: it has been sent `open` after that. */
+  | { phase: 'starting'; step?: 'preparing' | 'loading' }
   /** The child is getting the blocks that it lacked when it started. */
   | { phase: 'catching-up' }
   | { phase: 'up' }
@@ -82,7 +89,11 @@ export class ChildMachine implements StateMachine {
   private acked: Height = 0;
   private readonly waiters = new Set<Waiter>();
   private readonly kept: Results;
+  /** The results up to this block were given up while the state was distrusted. */
+  private droppedUpTo: Height = 0;
   private readonly queries: Queries;
+  private readonly lag: ChildLag;
+  private failure: ChildFailure | undefined;
   /** The child has missed a deadline while it wrote a snapshot, and has said nothing of this lane since. */
   private isAbsent = false;
   private distrusted = '';
@@ -125,8 +136,21 @@ export class ChildMachine implements StateMachine {
       isExcused: () => host.snapshotting.size > 0,
       hung: (why) => this.fail(why, 'hung'),
     });
+    const head = (): Height => options.chain.head().height;
+    this.lag = new ChildLag({
+      clock,
+      head,
+      applied: () => this.acked,
+      changed: () => this.replica.changed('readiness'),
+    });
     this.replica = new ChildReplica({
-      ...{ host, clock, snapshotMs: options.snapshotMs },
+      host,
+      clock,
+      snapshotMs: options.snapshotMs,
+      rests: options.rests === true,
+      isAtHead: () => this.acked >= head(),
+      behind: () => (this.lag.isBehind ? `the producer has applied block ${this.acked} of ${head()}` : undefined),
+      failure: () => this.failure,
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
@@ -171,11 +195,13 @@ export class ChildMachine implements StateMachine {
       case 'up':
         return { ready: true };
       case 'starting':
-        if (this.state.preparing) return { ready: false, why: 'the producer is getting its snapshot' };
-        return { ready: false, why: `the producer has not said hello yet${this.flushHint}` };
+        if (this.state.step === 'preparing') return this.notYet('is getting its snapshot');
+        if (this.replica.offered)
+          return this.notYet(`is loading the snapshot at height ${this.replica.offered.height}`);
+        return this.notYet(`has not said hello yet${this.flushHint}`);
       case 'catching-up':
         if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
-        return { ready: false, why: `the producer has applied block ${this.acked} of ${this.feed.target}` };
+        return this.notYet(`has applied block ${this.acked} of ${this.feed.target}`);
       case 'down':
         return { ready: false, why: this.state.why };
       case 'closed':
@@ -199,8 +225,9 @@ export class ChildMachine implements StateMachine {
   async results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]> {
     const last = places.reduce((most, { height }) => Math.max(most, height), 0);
     if (!this.kept.has(last)) await this.reach(last, limitMs);
-    if (this.doubted !== '') return places.map(() => ({ unknown: this.doubted }));
-    return places.map(({ height, index }) => this.kept.at(height, index) ?? { unknown: this.whyNoResult(height) });
+    const doubt = this.doubted || this.distrusted;
+    if (doubt !== '') return places.map(() => ({ unknown: doubt, code: 'RESULT_IN_DOUBT' }));
+    return places.map(({ height, index }) => this.kept.at(height, index) ?? this.whyNoResult(height));
   }
 
   async includes(height: Height, limitMs: number): Promise<string> {
@@ -220,9 +247,10 @@ export class ChildMachine implements StateMachine {
 
   /** While there is a reason, this state gives no results and no answers, and is not ready. '' ends that. */
   distrust(why: string): void {
+    const before = this.distrusted;
     this.distrusted = why;
-    if (why === '') return;
-    this.kept.clear();
+    if (why === '' || before !== '') return;
+    this.dropResults();
     this.queries.refuseAll(why);
     this.release(() => true);
   }
@@ -247,6 +275,7 @@ export class ChildMachine implements StateMachine {
     this.startedAt = clock.now();
     this.feed.reset();
     this.acked = 0;
+    this.droppedUpTo = 0;
     this.isAbsent = false;
     this.cancelSilence = clock.after(helloMs, () =>
       this.failUnheard(`it did not say hello within ${helloMs} ms, or did not answer open`),
@@ -273,6 +302,7 @@ export class ChildMachine implements StateMachine {
     if (this.isAbsent) return;
     this.isAbsent = true;
     this.state = { phase: 'catching-up' };
+    this.lag.stop();
     this.release(({ outlasts }) => !outlasts);
     for (const listener of this.failureListeners) listener(`the producer is busy with a snapshot: ${why}`);
   }
@@ -284,7 +314,7 @@ export class ChildMachine implements StateMachine {
     // When a child ran well for long before it failed, the count of failures starts anew.
     if (clock.now() - this.startedAt >= coolDownMs) this.failures = 0;
     this.failures++;
-    const told = `the producer failed: ${why}`;
+    const told = `the producer failed: ${this.explain(why)}`;
     this.state = { phase: 'down', why: told };
     // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
     if (this.queries.failed(why)) this.failures = 1;
@@ -292,6 +322,39 @@ export class ChildMachine implements StateMachine {
     this.endSession(told);
     void host.close(this.session, how);
     for (const listener of this.failureListeners) listener(told);
+  }
+
+  /** A child that fails at every start is starting most of the time, so its failure is told then, too. */
+  private notYet(state: string): ReturnType<Producer['ready']> {
+    const before = this.failure?.isOver === false ? `, after it failed: ${this.failure.why}` : '';
+    return { ready: false, why: `the producer ${state}${before}` };
+  }
+
+  /** Notes the failure that is happening now, with what the child was doing. */
+  private explain(cause: string): string {
+    const { host, replay } = this.options;
+    const { offered } = this.replica;
+    const { isElsewhere, lastWords } = host.circumstances(this.session);
+    const work: Work = isElsewhere ? { at: 'other lane' } : this.work();
+    const why = describeFailure(cause, work, lastWords);
+    const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
+    const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
+    this.failure = { why, isOver: false, replay: plan };
+    const gotNowhere = work.at === 'open' || (this.isOpen && !isElsewhere && offered === undefined && this.acked === 0);
+    if (work.at === 'load' || gotNowhere) this.replica.unusable('died');
+    return why;
+  }
+
+  private work(): Work {
+    const isLoading = this.state.phase === 'starting' && this.state.step === 'loading';
+    return workOf({
+      open: isLoading ? { snapshot: this.replica.offered?.height } : undefined,
+      query: this.queries.isInWork,
+      block: this.feed.owed?.height,
+      applied: this.acked,
+      produce: this.maker?.asked(),
+      snapshot: this.replica.writes,
+    });
   }
 
   private failUnheard(why: string): void {
@@ -303,12 +366,13 @@ export class ChildMachine implements StateMachine {
   private async prepare(): ReturnType<Session['snapshot']> {
     const { clock, helloMs = HELLO_MS } = this.options;
     this.cancelSilence();
-    this.state = { phase: 'starting', preparing: true };
+    this.state = { phase: 'starting', step: 'preparing' };
     const offer = await this.replica.offer();
     if (offer === null) return null;
+    this.state = { phase: 'starting', step: 'loading' };
     const openMs = helloMs + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS);
     this.cancelSilence = clock.after(openMs, () => this.failUnheard(`it did not answer open within ${openMs} ms`));
-    return offer && { height: offer.height, path: offer.path };
+    return offer && { height: offer.height, path: offer.path, version: offer.version };
   }
 
   private hear(message: LaneMessage): void {
@@ -323,7 +387,7 @@ export class ChildMachine implements StateMachine {
       case 'failed':
         return this.fail(`it gave the lane up: ${message.reason}`);
       case 'opened':
-        return this.opened(message.height);
+        return message.declined ? this.declined() : this.opened(message);
       case 'ack':
         return this.ack(message);
       case 'block':
@@ -336,7 +400,14 @@ export class ChildMachine implements StateMachine {
     }
   }
 
-  private opened(height: Height): void {
+  private declined(): void {
+    if (this.state.phase !== 'starting' || this.replica.offered === undefined)
+      return this.fail('it declined a snapshot, but was offered none');
+    this.replica.unusable('declined');
+    this.options.host.open(this.session);
+  }
+
+  private opened({ height, wakeAt }: Extract<LaneMessage, { type: 'opened' }>): void {
     if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
     if (height > this.feed.target)
       return this.fail(
@@ -347,17 +418,26 @@ export class ChildMachine implements StateMachine {
     this.flushHint = '';
     this.openedAt = this.feed.told = height;
     this.state = { phase: 'catching-up' };
+    // The child may have been fixed, and the results of its predecessor are the ones in doubt.
+    if (this.doubted !== '' || this.distrusted !== '') this.dropResults();
+    this.replica.wished(wakeAt, false);
     this.replica.opened(height);
     this.feed.tell();
   }
 
-  private ack({ results, state }: Extract<LaneMessage, { type: 'ack' }>): void {
+  private ack(message: Extract<LaneMessage, { type: 'ack' }>): void {
+    const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
     if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { height, items } = block;
-    if (results !== undefined && this.distrusted === '') this.keepResults(height, items, results);
+    const applied = appliedOf(message, items);
+    const rewritten = this.replica.judge(height, applied);
+    if (rewritten !== undefined && this.distrusted !== '') this.droppedUpTo = height;
+    else if (rewritten !== undefined) this.kept.keep(height, { unknown: rewritten, code: 'RESULT_REWRITTEN' });
+    else if (results !== undefined) this.keepResults(height, items, results);
+    this.replica.wished(wakeAt, items > 0);
     this.watchSilence();
-    this.advance(state === undefined ? undefined : { height, state });
+    this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
     this.feed.tell();
     this.maker?.applied();
   }
@@ -370,17 +450,28 @@ export class ChildMachine implements StateMachine {
     }
     const gave = typeof results === 'string' ? results : `${results.count} results`;
     const unknown = `the child gave ${gave} for the ${items === 1 ? 'one item' : `${items} items`} of block ${height}`;
-    this.kept.keep(height, { unknown });
+    this.kept.keep(height, { unknown, code: results === TOO_MANY_BYTES ? 'RESULT_TOO_LARGE' : 'RESULT_MALFORMED' });
     this.options.warn?.(`${unknown}; their submitters get no result`);
   }
 
-  private whyNoResult(height: Height): string {
-    return (
-      this.whyWithout(height) ||
-      (height <= this.openedAt
-        ? `the child of this sequencer began with a state that included block ${height}`
-        : `the child gave no results for block ${height}`)
-    );
+  private dropResults(): void {
+    this.kept.clear();
+    this.droppedUpTo = this.acked;
+  }
+
+  private whyNoResult(height: Height): UnknownResult {
+    const without = this.whyWithout(height);
+    if (without !== '') return { unknown: without, code: 'RESULT_PENDING' };
+    if (height <= this.openedAt) {
+      const unknown = `the child of this sequencer began with a state that included block ${height}`;
+      return { unknown, code: 'RESULT_NOT_KEPT' };
+    }
+    if (height <= this.droppedUpTo)
+      return {
+        unknown: `the results of block ${height} were dropped while the state was in doubt`,
+        code: 'RESULT_NOT_KEPT',
+      };
+    return { unknown: `the child gave no results for block ${height}`, code: 'RESULT_NOT_GIVEN' };
   }
 
   /** '' when the state includes this block and may be used. */
@@ -395,10 +486,13 @@ export class ChildMachine implements StateMachine {
     const before = this.acked;
     this.acked = this.feed.applied;
     if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isAbsent) {
-      // From now on the child stays ready while it keeps acknowledging. Importing blocks never changes eligibility.
+      // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
+      this.failure &&= { ...this.failure, isOver: true };
       if (this.restarts > 0) this.options.onRestarted?.();
+      this.replica.changed('readiness');
     }
+    if (this.state.phase === 'up') this.lag.update();
     if (digest) this.replica.applied(digest.height, digest.state);
     this.replica.applied(this.acked, undefined);
     if (this.acked === before) return;
@@ -438,6 +532,7 @@ export class ChildMachine implements StateMachine {
   private endSession(why: string): void {
     this.cancelSilence();
     this.feed.stop();
+    this.lag.stop();
     this.release(({ outlasts }) => !outlasts);
     this.replica.ended(why);
   }

@@ -6,10 +6,16 @@ import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { fieldOf } from '../../format/json-text.js';
 import { hashResults, type Applied } from '../../format/state-history.js';
+import { parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;
 const MAX_REASON_LENGTH = 300;
 const HEAD_LENGTH = 1000;
+const LINE_SEPARATORS = /[\u2028\u2029]/g;
+/** Space in a line of version 2 for results and answers. */
+export const RESULTS_BYTES: number = 16 * 1024 * 1024;
+/** In place of the results of a line that was too long to be read. */
+export const TOO_MANY_BYTES: string = `more than ${RESULTS_BYTES / 1024 ** 2} MiB of results (the limit)`;
 const MAX_VERSION_BYTES = 64;
 /** A digest stands in presence records and in findings. A longer one is shortened with the help of a hash. */
 const MOST_DIGEST_LENGTH = 140;
@@ -29,10 +35,10 @@ export interface SnapshotPlace {
 
 /** What a child says about one lane. */
 export type LaneMessage =
-  /** `declined`: it cannot use the offered snapshot. `wakeAt`: it wants a block with at least this timestamp. */
-  | { type: 'opened'; height: number; declined?: true; wakeAt?: number }
+  /** `declined`: it cannot use the offered snapshot. `wakeAt`: see `wishOf`. */
+  | { type: 'opened'; height: number; declined?: true; wakeAt?: number | null }
   /** `results`: their number and the whole line, or what the child gave in their place. `state`: its digest. */
-  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string; wakeAt?: number }
+  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string; wakeAt?: number | null }
   /** `refused`: the reasons, by the index among the offered items. */
   | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
   /** `json` is null when the line was too long to be read. */
@@ -72,6 +78,11 @@ export type SeqMessage =
 
 /** With its newline. '' for a message that this version does not have. */
 export function lineOf(message: SeqMessage, protocol: 1 | 2, lane: string): string {
+  // JSON allows these raw, but the line reader of Node 24 ends a line at them.
+  return rawLineOf(message, protocol, lane).replace(LINE_SEPARATORS, (one) => `\\u${one.charCodeAt(0).toString(16)}`);
+}
+
+function rawLineOf(message: SeqMessage, protocol: 1 | 2, lane: string): string {
   if (message.type === 'query')
     return `{"type":"query","lane":${JSON.stringify(lane)},"id":${message.id},"query":${message.json}}\n`;
   const fields = fieldsOf(message, protocol);
@@ -108,7 +119,7 @@ function itemFields({ key, data }: Item): object {
 export function parseChildLine(text: string): ChildMessage {
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseLine(text);
   } catch {
     // Python writes NaN and Infinity, and an item can lead to them. As garbage, they would stop every replica for good.
     const head = headOf(text.slice(0, HEAD_LENGTH));
@@ -127,7 +138,7 @@ export function parseChildLine(text: string): ChildMessage {
  */
 export function parseLongLine(start: string): ChildMessage | null {
   const message = headOf(start);
-  if (message?.type === 'ack') return { ...message, results: 'more bytes of results than one line may have' };
+  if (message?.type === 'ack') return { ...message, results: TOO_MANY_BYTES };
   return message?.type === 'answer' ? { ...message, json: null } : null;
 }
 
@@ -191,8 +202,9 @@ function firstBytes(text: string, most: number): string {
   return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(most)).read);
 }
 
-/** A value that is no time is no wish. */
-function wishOf(wakeAt: unknown): { wakeAt?: number } {
+/** The child wants a block with at least this timestamp. Null: it knows the field, and wants none. */
+function wishOf(wakeAt: unknown): { wakeAt?: number | null } {
+  if (wakeAt === null) return { wakeAt };
   return typeof wakeAt === 'number' && Number.isFinite(wakeAt) ? { wakeAt: Math.ceil(wakeAt) } : {};
 }
 

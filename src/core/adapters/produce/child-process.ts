@@ -4,6 +4,7 @@
 // killed, the child's stdin ends. This file knows nothing about blocks.
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { Clock } from '../../base/ports.js';
+import { LastWords } from './last-words.js';
 import { LineReader } from './lines.js';
 import { ProcessFamily } from './process-family.js';
 
@@ -45,6 +46,7 @@ export class Child {
   private terminating = false;
   private spawnError: Error | null = null;
   private readonly family = new ProcessFamily();
+  private readonly words = new LastWords();
 
   constructor(
     private readonly options: ChildOptions,
@@ -68,7 +70,8 @@ export class Child {
     );
     this.process.stdout.on('data', (chunk: Buffer) => this.lines.push(chunk));
     const log = this.logger();
-    const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${start}…`));
+    const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${start.slice(0, 200)}…`));
+    this.process.stderr.on('end', () => errors.end());
     this.process.stderr.on('data', (chunk: Buffer) => errors.push(chunk));
     // Writing to a child that has ended fails. The `close` event reports that end.
     for (const stream of [this.process.stdin, this.process.stdout, this.process.stderr]) stream.on('error', () => {});
@@ -101,6 +104,11 @@ export class Child {
         end(this.spawnError !== null ? `could not be started: ${this.spawnError.message}` : howEnded(code, signal)),
       );
     });
+  }
+
+  /** The end of what it has written to stderr. */
+  get lastWords(): string | undefined {
+    return this.words.text;
   }
 
   /** False when the pipe is full: wait for `onDrain`. */
@@ -139,6 +147,7 @@ export class Child {
     let second = -1;
     let lines = 0;
     return (text) => {
+      this.words.add(text);
       const now = Math.floor(this.options.clock.now() / 1000);
       if (now !== second) {
         if (lines > LOG_LINES_PER_SECOND) this.options.log(`(${lines - LOG_LINES_PER_SECOND} more lines left out)`);

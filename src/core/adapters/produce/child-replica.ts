@@ -1,15 +1,14 @@
 // What a lane and its child say to each other about the child's state as a whole: the snapshot that `open` offers, the
-// snapshots that it writes, and its digests (docs/EXEC.md). The lane decides about them (lane/state).
-import { createHash } from 'node:crypto';
+// snapshots that it writes, its digests and its timer (docs/EXEC.md). The lane decides about them (lane/state).
 import type { Clock } from '../../base/ports.js';
 import type { ChildState, ChildWatcher, SnapshotOffer } from '../../base/snapshots.js';
+import type { ChildFailure, ChildReport } from '../../format/child-report.js';
+import type { Applied } from '../../format/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';
 
 const SNAPSHOT_MS = 10 * 60_000;
-/** A digest stands in presence records and in findings. A longer one is shortened with the help of a hash. */
-const MOST_DIGEST_LENGTH = 140;
 
 export interface ReplicaOptions {
   host: ChildHost;
@@ -18,6 +17,12 @@ export interface ReplicaOptions {
   snapshotMs?: number | undefined;
   /** Null while no child has the lane open. */
   told(): Height | null;
+  /** Whether the child has applied every block of the store. */
+  isAtHead(): boolean;
+  behind(): string | undefined;
+  failure(): ChildFailure | undefined;
+  /** The lane makes no empty blocks by itself. */
+  rests: boolean;
   send(message: SeqMessage): void;
   fail(why: string): void;
   distrust(why: string): void;
@@ -25,9 +30,12 @@ export interface ReplicaOptions {
 
 export class ChildReplica implements ChildState {
   doubted = '';
+  /** The snapshot that the last `open` named. */
+  offered: SnapshotOffer | undefined;
+  private wish: number | undefined;
   private watcher: ChildWatcher | undefined;
   private session = new AbortController();
-  private writing: { end(error?: Error): void } | null = null;
+  private writing: { height: Height; end(error?: Error): void } | null = null;
 
   constructor(private readonly options: ReplicaOptions) {}
 
@@ -37,6 +45,29 @@ export class ChildReplica implements ChildState {
 
   get takesSnapshots(): boolean {
     return this.toldHeight !== null && this.options.host.has('snapshot');
+  }
+
+  get version(): string | undefined {
+    return this.options.host.version;
+  }
+
+  get behind(): string | undefined {
+    return this.options.behind();
+  }
+
+  /** A block that the child has yet to apply may be the one that it wished for. */
+  get wakeAt(): number | undefined {
+    return this.wish !== undefined && this.options.isAtHead() ? this.wish : undefined;
+  }
+
+  /** The height of the snapshot that it is writing. */
+  get writes(): Height | undefined {
+    return this.writing?.height;
+  }
+
+  report(): ChildReport {
+    const { host, failure } = this.options;
+    return { version: this.version, failure: failure(), behind: this.behind, warnings: host.warnings.all };
   }
 
   watch(watcher: ChildWatcher): void {
@@ -64,6 +95,7 @@ export class ChildReplica implements ChildState {
       const cancel = clock.after(snapshotMs, () => fail(`it did not say snapshotted within ${snapshotMs} ms`));
       host.snapshotting.add(this);
       this.writing = {
+        height,
         end: (error) => {
           cancel();
           host.snapshotting.delete(this);
@@ -93,15 +125,38 @@ export class ChildReplica implements ChildState {
     const offer = await this.watcher?.offer(signal).catch((error: Error) => {
       if (!signal.aborted) this.options.fail(`its snapshots cannot be read: ${error.message}`);
     });
-    return signal.aborted ? null : (offer ?? undefined);
+    if (signal.aborted) return null;
+    this.offered = offer ?? undefined;
+    return this.offered;
   }
 
   opened(height: Height): void {
-    this.watcher?.opened(height);
+    this.watcher?.opened(height, height === this.offered?.height);
   }
 
-  applied(height: Height, state: string | undefined): void {
-    this.watcher?.applied(height, state === undefined ? undefined : shortened(state));
+  unusable(how: 'declined' | 'died'): void {
+    this.watcher?.unusable(how);
+  }
+
+  /** Returns why the block's results must not be given. */
+  judge(height: Height, { digest, results }: Applied): string | undefined {
+    return this.watcher?.judge(height, { digest, results, version: this.version });
+  }
+
+  applied(height: Height, digest: string | undefined): void {
+    this.watcher?.applied(height, digest);
+    if (this.wakeAt !== undefined) this.changed('wakeAt');
+  }
+
+  changed(what: Parameters<ChildWatcher['changed']>[0]): void {
+    this.watcher?.changed(what);
+  }
+
+  /** The `wakeAt` of an `opened` or an `ack`. `hadItems`: an item may have set a timer. */
+  wished(wakeAt: number | null | undefined, hadItems: boolean): void {
+    const { host, rests } = this.options;
+    this.wish = host.has('empty-blocks') ? (wakeAt ?? undefined) : undefined;
+    host.warnings.wished(wakeAt, rests && hadItems);
   }
 
   snapshotted(): void {
@@ -110,13 +165,10 @@ export class ChildReplica implements ChildState {
   }
 
   ended(why: string): void {
+    this.offered = undefined;
+    this.wish = undefined;
     this.session.abort();
     this.session = new AbortController();
     this.writing?.end(new Error(why));
   }
-}
-
-function shortened(state: string): string {
-  if (state.length <= MOST_DIGEST_LENGTH) return state;
-  return `${Buffer.from(state.slice(0, 40)).toString()}… (SHA-256 ${createHash('sha256').update(state).digest('hex')})`;
 }

@@ -45,6 +45,7 @@ class ExecProducer implements Producer {
       made: (message) => this.answer(message),
       applied: () => this.ask(),
       failed: (why) => this.childFailed(why),
+      asked: () => this.asked?.request.height,
     });
     this.machine.start();
   }
@@ -170,8 +171,13 @@ class ExecProducer implements Producer {
     return `it did not answer for block ${request.height} within ${Math.floor(request.deadlineMs)} ms`;
   }
 
+  /** The `produce` that the child has yet to answer. */
+  private get asked(): BuildRequest | null {
+    return this.voidBuild ?? (this.build?.sent === true ? this.build : null);
+  }
+
   private childFailed(why: string): void {
-    const asked = this.voidBuild ?? (this.build?.sent === true ? this.build : null);
+    const { asked } = this;
     if (asked !== null && !this.options.host.isBehindOthers(this.machine.session))
       this.suspects.failed(asked.offered, why);
     this.leads = null;

@@ -1,4 +1,8 @@
 // Cuts a child's output into lines. It never holds more than one line, and that line's length is bounded.
+
+/** Of a line that is too long, this much is looked at. */
+const START_BYTES = 1000;
+
 export class LineReader {
   private parts: Buffer[] = [];
   private length = 0;
@@ -29,10 +33,13 @@ export class LineReader {
     }
   }
 
+  /** The output has ended. A last line without its end counts, too. */
+  end(): void {
+    if (this.length > 0) this.push(Buffer.from('\n'));
+  }
+
   private cut(last: Buffer): void {
-    const start = Buffer.concat([...this.parts, last])
-      .subarray(0, Math.min(this.maxBytes, 200))
-      .toString('utf8');
+    const start = Buffer.concat([...this.parts, last], Math.min(this.maxBytes, START_BYTES)).toString('utf8');
     this.parts = [];
     this.tooLong(start);
   }

@@ -6,6 +6,7 @@ import type { Clock } from '../../base/ports.js';
 export type Request = 'open' | 'committed' | 'produce' | 'query';
 
 interface Owed {
+  lane: string;
   request: Request;
   /** Of a query. */
   id: number | undefined;
@@ -22,7 +23,7 @@ export class OwedReplies {
   constructor(private readonly clock: Clock) {}
 
   asked(lane: string, request: Request, id?: number): void {
-    const owed: Owed = { request, id };
+    const owed: Owed = { lane, request, id };
     this.all.add(owed);
     if (this.byLane.get(lane)?.push(owed) === undefined) this.byLane.set(lane, [owed]);
   }
@@ -46,6 +47,12 @@ export class OwedReplies {
     if (own === undefined) return false;
     for (const owed of this.all) if (among.includes(owed.request)) return owed !== own;
     return false;
+  }
+
+  /** The lane that a child is working for, if it reads one line at a time. */
+  get oldestLane(): string | undefined {
+    const [oldest] = this.all;
+    return oldest?.lane;
   }
 
   private find(lane: string, request: Request, id: number | undefined): Owed | undefined {

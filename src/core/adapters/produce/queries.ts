@@ -120,6 +120,11 @@ export class Queries {
     return true;
   }
 
+  /** Nothing else is ahead of a query. */
+  get isInWork(): boolean {
+    return this.inWork() !== undefined;
+  }
+
   /** The child has failed. True when the query in its hands is blamed; not when it was killed from outside. */
   failed(why: string): boolean {
     const culprit = /ended by SIG(KILL|TERM)/.test(why) ? undefined : this.inWork();

@@ -1,7 +1,7 @@
 // Remembers the results that a child gave for its blocks, so that a repeated key gets the same result. They are kept
 // in memory, within one bound for all lanes of a process. A result is never replaced: a child that applies a block
 // again after its restart cannot change what a submitter was told.
-import type { ItemResult } from '../../base/state-machine.js';
+import type { ItemResult, UnknownResult } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
 import { fieldOf, partsOf } from '../../format/json-text.js';
 import { MAX_RESULT_BYTES } from '../../format/state-history.js';
@@ -11,7 +11,7 @@ const MEMORY_BYTES = 128 * 1024 * 1024;
 const ENTRY_BYTES = 128;
 
 /** The line of the child's `ack`, which is cut up only when somebody asks; or why the block has no results. */
-export type BlockResults = { line: string } | { unknown: string };
+export type BlockResults = { line: string } | UnknownResult;
 
 /** The bound that the lanes of a process share. The lane that holds most forgets first. */
 export class ResultMemory {
@@ -42,7 +42,10 @@ export class Results {
   }
 
   keep(height: Height, results: BlockResults): void {
-    if (height <= this.forgottenUpTo || this.blocks.has(height)) return;
+    const before = this.blocks.get(height);
+    // A child that was fixed may give the results that its predecessor did not.
+    if (height <= this.forgottenUpTo || (before !== undefined && 'line' in before)) return;
+    if (before !== undefined) this.count(-sizeOf(before));
     this.blocks.set(height, results);
     this.count(sizeOf(results));
     this.memory.lanes.add(this);
@@ -55,14 +58,18 @@ export class Results {
     if (block === undefined)
       return height > this.forgottenUpTo
         ? undefined
-        : { unknown: `this sequencer remembers results from block ${this.forgottenUpTo + 1} on` };
+        : {
+            unknown: `this sequencer remembers results from block ${this.forgottenUpTo + 1} on`,
+            code: 'RESULT_NOT_KEPT',
+          };
     if ('unknown' in block) return block;
     if (this.cut?.of !== block) this.cut = { of: block, values: partsOf(fieldOf(block.line, 'results') ?? '[]') };
     const json = this.cut.values[index];
-    if (json === undefined) return { unknown: `block ${height} has no item ${index}` };
+    if (json === undefined) return { unknown: `block ${height} has no item ${index}`, code: 'RESULT_NOT_GIVEN' };
     const bytes = Buffer.byteLength(json);
     if (bytes <= MAX_RESULT_BYTES) return { json };
-    return { unknown: `the result has ${bytes} bytes, and at most ${MAX_RESULT_BYTES} are passed on: use a query` };
+    const unknown = `the result has ${bytes} bytes, and at most ${MAX_RESULT_BYTES} are passed on: use a query`;
+    return { unknown, code: 'RESULT_TOO_LARGE' };
   }
 
   forgetOldest(bytes: number): void {

@@ -3,7 +3,8 @@
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { quorumOf } from '../../base/config.js';
 import type { LaneDirectory } from '../../host/directory.js';
-import type { SequencerStatus } from '../../base/ports.js';
+import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { replayLine } from '../../format/child-report.js';
 import { retryAfter } from './envelope.js';
 import { countLanes } from './lanes.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
@@ -30,7 +31,7 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
     if (only === undefined) return lanesReady(reply);
     const { ready, why, blocked } = only.status();
     const could = ready && blocked === '';
-    return health(reply, could, { ready: could, why: ready ? blocked || why : why });
+    return health(reply, could, { ready: could, why: ready ? blocked || why : why, ...replayOf([only]) });
   });
   app.get('/leader', async (_request, reply) => {
     const { only } = lanes;
@@ -63,8 +64,23 @@ function lanesReadyOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyRep
     const draining = lanes.draining?.aborted === true;
     const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
     const counts = { wanted, running, ready };
-    return health(reply, could, { ready: could, why: draining ? 'it is being drained' : why, lanes: counts });
+    return health(reply, could, {
+      ready: could,
+      why: draining ? 'it is being drained' : why,
+      lanes: counts,
+      ...replayOf(lanes.list().map(({ api }) => api)),
+    });
   };
+}
+
+/** The command that shows again how the child fails, in the first lane in which it does. */
+function replayOf(apis: readonly SequencerApi[]): { replay?: string } {
+  for (const api of apis) {
+    const report = api.machine?.replica?.report();
+    const replay = report?.failure && replayLine(api.status().lane, report);
+    if (replay !== undefined) return { replay };
+  }
+  return {};
 }
 
 /** It is ready, or the lane's nodes say that nobody can be. */

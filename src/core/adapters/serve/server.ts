@@ -149,7 +149,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   if (options.admin) checkListen(options.admin, protection, '--admin');
   const bounds: Bounds = { ...DEFAULT_BOUNDS, ...options.bounds };
   const { lanes: directory, metrics: shown = {} } = options;
-  const only = directory.only && { status: () => directory.only!.status() };
+  const only = directory.only && {
+    status: () => directory.only!.status(),
+    childVersion: () => directory.only!.machine?.replica?.version,
+  };
   const limitsOf = (api: SequencerApi): HttpLimits => ({
     ...httpLimits(directory.maxBlockBytes(api.status().lane)),
     ...options.limits,

@@ -1,9 +1,16 @@
-// `POST /v1/submit?wait=result`: every receipt gets `result`, or `resultUnknown` with the reason (docs/HTTP.md). It
-// works on the lines of the answer, whoever wrote them. So a follower adds the results that its leader does not know,
-// for example because the leader runs no child yet.
+// `POST /v1/submit?wait=result`: every receipt gets `result`, or `resultUnknown` with the reason and its code
+// (docs/HTTP.md). It works on the lines of the answer, whoever wrote them. So a follower adds the results that
+// its leader does not know, for example because the leader runs no child yet.
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
-import type { ItemResult } from '../../base/state-machine.js';
+import { parseObject } from '../../base/http-answer.js';
+import {
+  isResultCode,
+  RESULT_CODES,
+  type ItemResult,
+  type ResultCode,
+  type UnknownResult,
+} from '../../base/state-machine.js';
 import { malformed } from './envelope.js';
 
 /** On a forwarded submission, in place of `?wait=`. */
@@ -13,7 +20,10 @@ const RESULT_MS = 10_000;
 const MOST_RESULT_BYTES = 8 * 1024 * 1024;
 const RECEIPT = /^\{"height":(\d+),"index":(\d+),/;
 const [KNOWN, UNKNOWN] = [',"result":', ',"resultUnknown":'];
-const ASK_AGAIN = `${UNKNOWN}"the results of one request are cut off at 8 MiB: submit this key again","askAgain":true}`;
+const CUT_OFF: UnknownResult = {
+  unknown: 'the results of one request are cut off at 8 MiB: submit this key again',
+  code: 'RESULT_CUT_OFF',
+};
 
 export function wantsResults(request: FastifyRequest): boolean {
   const wait = (request.query as { wait?: unknown }).wait ?? request.headers[WAIT_HEADER];
@@ -23,28 +33,58 @@ export function wantsResults(request: FastifyRequest): boolean {
   ]);
 }
 
-export async function withResults(answer: string, api: SequencerApi): Promise<string> {
+export async function withResults(answer: string, api: SequencerApi, request: FastifyRequest): Promise<string> {
   const lines = answer.split('\n');
   const open = lines.flatMap((line, at) => {
-    const receipt = line.includes(KNOWN) || line.endsWith(ASK_AGAIN) ? null : RECEIPT.exec(line);
+    const receipt = line.includes(KNOWN) || line.includes(CUT_OFF.unknown) ? null : RECEIPT.exec(line);
     return receipt === null ? [] : { at, height: Number(receipt[1]), index: Number(receipt[2]) };
   });
   if (open.length === 0) return answer;
-  const results = (await api.machine?.results(open, RESULT_MS)) ?? [];
-  const none: ItemResult = { unknown: api.machine ? '' : `${api.status().id} runs no child that gives results` };
+  const results =
+    (await api.machine?.results(open, RESULT_MS)) ?? new Array<ItemResult>(open.length).fill(noChild(api));
+  const mayAskAgain = repeatsByItself(request) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
   let bytes = answer.length;
   for (const [nth, { at }] of open.entries()) {
     const line = lines[at]!;
-    const result = results[nth] ?? none;
-    const said = line.indexOf(UNKNOWN);
-    const receipt = line.slice(0, said);
-    if ('unknown' in result) {
-      if (said < 0) lines[at] = `${receipt}${UNKNOWN}${JSON.stringify(result.unknown)}}`;
+    const result = results[nth]!;
+    const receipt = line.slice(0, line.indexOf(UNKNOWN));
+    if ('json' in result) bytes += Buffer.byteLength(result.json);
+    // The first one always fits, so that a caller who asks again gets further.
+    if ('json' in result && (bytes <= MOST_RESULT_BYTES || nth === 0)) {
+      lines[at] = `${receipt}${KNOWN}${result.json}}`;
       continue;
     }
-    bytes += Buffer.byteLength(result.json);
-    // The first one always fits, so that a caller who asks again gets further.
-    lines[at] = bytes > MOST_RESULT_BYTES && nth > 0 ? `${receipt}${ASK_AGAIN}` : `${receipt}${KNOWN}${result.json}}`;
+    const { unknown, code } = 'json' in result ? CUT_OFF : truerOf(leadersReason(line), result);
+    const again = mayAskAgain(code) ? ',"askAgain":true' : '';
+    lines[at] = `${receipt}${UNKNOWN}${JSON.stringify(unknown)},"resultCode":"${code}"${again}}`;
   }
   return lines.join('\n');
+}
+
+function noChild(api: SequencerApi): UnknownResult {
+  return { unknown: `${api.status().id} runs no child that gives results`, code: 'RESULT_NO_CHILD' };
+}
+
+const canHelpAgain = (code: ResultCode): boolean => RESULT_CODES[code];
+
+/**
+ * The client of release 0.2.0 sends a key again for as long as it reads `askAgain`. While a child is down, it would
+ * end without the receipt of an item that is in the chain. It names its batches, or a follower forwards for it.
+ */
+function repeatsByItself(request: FastifyRequest): boolean {
+  return (request.query as { batch?: unknown }).batch !== undefined || request.headers[WAIT_HEADER] !== undefined;
+}
+
+/** Undefined in a sequencer's own line, and in that of a leader of an earlier release. */
+function leadersReason(line: string): UnknownResult | undefined {
+  const { resultUnknown, resultCode } = (line.includes(UNKNOWN) ? parseObject(line) : undefined) ?? {};
+  return typeof resultUnknown === 'string' && isResultCode(resultCode)
+    ? { unknown: resultUnknown, code: resultCode }
+    : undefined;
+}
+
+/** A leader that lacks the result for a reason of its own does not speak for this follower. */
+function truerOf(leaders: UnknownResult | undefined, own: UnknownResult): UnknownResult {
+  if (leaders === undefined || leaders.code === 'RESULT_NO_CHILD') return own;
+  return own.code === 'RESULT_PENDING' && leaders.code === 'RESULT_NOT_KEPT' ? own : leaders;
 }

@@ -116,7 +116,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routed.by === 'self'
             ? answer(reply, items, routed.outcomes, batch, metrics)
             : handBack(reply, routed, api.status().id);
-        return results ? await withResults(answered.toString(), api) : answered;
+        return results ? await withResults(answered.toString(), api, request) : answered;
       } catch (error) {
         recent.failed(record, error);
         throw error;

@@ -111,10 +111,14 @@ class Folder implements SnapshotFolder {
         const { id, bytes } = encodeManifest(manifest);
         if (bytes.length > MOST_MANIFEST_BYTES) throw new Error('the names of its files are too long together');
         await this.publish(draft, id, manifest, bytes);
-        return { id, height: about.height, files: files.length, bytes: bytesOf(manifest) };
+        return { id, height: about.height, files: files.length, bytes: bytesOf(manifest), version: about.version };
       },
       discard: () => removeTree(draft),
     };
+  }
+
+  async clearDrafts(): Promise<void> {
+    for (const name of await this.names()) if (name.startsWith(DRAFT)) await removeTree(join(this.name, name));
   }
 
   async install(source: SnapshotSource, id: string): Promise<void> {
@@ -192,7 +196,7 @@ class Folder implements SnapshotFolder {
 
   private async newDraft(): Promise<string> {
     await this.make();
-    for (const name of await this.names()) if (name.startsWith(DRAFT)) await removeTree(join(this.name, name));
+    await this.clearDrafts();
     const draft = join(this.name, DRAFT + randomBytes(8).toString('hex'));
     await mkdir(join(draft, FILES), { recursive: true });
     return draft;

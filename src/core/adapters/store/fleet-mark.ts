@@ -1,5 +1,5 @@
-// Does a fleet (`seq run --lanes`) use this store? Release 0.1.0 looks for a fleet's chains in another file than for the
-// chain of a single lane, so a downgrade must know.
+// Does a fleet (`seq run --lanes`) use this store? Release 0.1.0 looks for a fleet's chains in another file than for
+// the chain of a single lane, so a downgrade must know.
 import { META, written } from './chain-file.js';
 import { laneFile, lanesIn, type Environment } from './environment.js';
 

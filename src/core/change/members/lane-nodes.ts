@@ -43,4 +43,3 @@ export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (on
   await Promise.all(Array.from({ length: Math.min(atOnce, all.length) }, worker));
   return results;
 }
-

@@ -80,6 +80,9 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   STORE_ABSENT: 'nodes',
   STORE_DAMAGED: 'stream',
   STATE_DIVERGED: 'stream',
+  PRODUCER_FAILED: 'leader',
+  PRODUCER_BEHIND: 'lag',
+  SNAPSHOT_FAILED: 'lag',
   BACKUP_BEHIND: 'lag',
   STORE_OVER_BOUND: 'lag',
 };

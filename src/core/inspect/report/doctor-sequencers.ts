@@ -1,6 +1,7 @@
 // Compares what the sequencers of one cluster say about themselves: node lists, timing, limits, clocks, disk space
 // (docs/PROTOCOL.md sections 2 and 10). Pure. A sequencer that says nothing about a subject is not compared in it.
 import { advice, seq, type NextStep } from '../../base/steps.js';
+import { remarksOn } from '../../format/child-report.js';
 import { FORMAT_LEVEL } from '../../format/level.js';
 import { factOf, type FactName } from '../../format/presence.js';
 import { releasesOf, releasesText } from '../../format/skew.js';
@@ -93,6 +94,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ),
     ...ofReleases(nodes),
     ...ofProducer(nodes),
+    ...all.flatMap(({ one }) => ofChild(one)),
     ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
     ...all.flatMap(({ one }) => ofDisk(one, all.find((other) => other.one.role === 'leader')?.one)),
   ];
@@ -133,6 +135,11 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
       fix: advice('start a sequencer that has the producer of this lane'),
     },
   ];
+}
+
+function ofChild(one: Presence): DoctorFinding[] {
+  const about = { severity: 'INFO', check: 'sequencers', node: '', fix: null } as const;
+  return remarksOn(one.id, factOf(one, 'child')).map((what) => ({ ...about, what }));
 }
 
 /** Uses the sequencer's own statement, which it measured. Without one, uses the time that its record states. */

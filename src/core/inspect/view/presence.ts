@@ -1,5 +1,6 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
+import type { ChildReport } from '../../format/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import { factOf } from '../../format/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
@@ -34,6 +35,8 @@ export interface SequencerRow {
   stranded?: string;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
+  /** Present when it runs a child. */
+  child?: ChildReport;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
@@ -83,6 +86,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const overBound = factOf(presence, 'overBound');
       const stranded = factOf(presence, 'stranded');
       const dispute = factOf(presence, 'states')?.dispute;
+      const child = factOf(presence, 'child');
       const unreached = factOf(presence, 'unreached');
       const unable = unsaidObstacle(presence, level);
       return {
@@ -104,6 +108,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(overBound ? { overBound } : {}),
         ...(stranded ? { stranded } : {}),
         ...(dispute ? { dispute } : {}),
+        ...(child ? { child } : {}),
         ...(unreached ? { unreached } : {}),
         producer: factOf(presence, 'producer') ?? '',
         margin: factOf(presence, 'margin') ?? 'inside',

@@ -1,6 +1,7 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { isTlsFailure } from '../../base/tls-causes.js';
+import { replayStep } from '../../format/child-report.js';
 import { inWords } from './lease.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -30,7 +31,9 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 }
 
 /** What helps sequencers that run and say that they are not ready. */
-export function helpUnready(unready: readonly SequencerRow[]): NextStep {
+export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
+  const [replay] = unready.flatMap(({ child }) => (child?.failure?.isOver === false && child.failure.replay) || []);
+  if (replay !== undefined) return replayStep(lane, replay);
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0

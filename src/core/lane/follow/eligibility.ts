@@ -38,6 +38,7 @@ export interface EligibilityOptions {
 
 export class Eligibility {
   private could = false;
+  private isLastResort = false;
   private reason = 'it has not asked the nodes yet';
   private retained: RetentionMargin = 'inside';
   private slow = false;
@@ -47,6 +48,11 @@ export class Eligibility {
   /** It could lead. */
   get ready(): boolean {
     return this.could;
+  }
+
+  /** It is ready, or only its child is behind: then it leads when nobody else does. */
+  get mayTry(): boolean {
+    return this.could || this.isLastResort;
   }
 
   /** Why it could not lead, or does not; '' while nothing stands in the way. */
@@ -76,6 +82,7 @@ export class Eligibility {
     this.judgeMargin(head, heads);
     const producing = producer.ready();
     this.could = false;
+    this.isLastResort = false;
     const answering = admittedViews(seen).length;
     const missing = answering < quorum ? '' : this.judgeSetBack(seen, head, quorum);
     if (answering < quorum) {
@@ -98,8 +105,11 @@ export class Eligibility {
     } else if (!producing.ready) {
       this.reason = `its producer is not ready: ${producing.why}`;
     } else {
-      this.reason = backoff(seen);
+      const pause = backoff(seen);
+      const behind = producer.machine?.replica?.behind;
+      this.reason = pause || (behind === undefined ? '' : `its producer is not ready: ${behind}`);
       this.could = this.reason === '';
+      this.isLastResort = pause === '' && behind !== undefined;
     }
   }
 
@@ -121,12 +131,14 @@ export class Eligibility {
   /** It cannot lead any more, for a reason that the nodes do not show. The next probe judges anew. */
   prevented(reason: string): void {
     this.could = false;
+    this.isLastResort = false;
     this.reason = reason;
   }
 
   /** It stops, and never leads again. */
   stopped(): void {
     this.could = false;
+    this.isLastResort = false;
   }
 
   /** Why nobody may lead from here. Blocks that the nodes have lost are reported once, even if this store has them. */

@@ -1,6 +1,7 @@
 // Decides when a leader asks its producer for a block, and handles the answer (docs/PROTOCOL.md sections 6.1, 6.8). It
 // builds one block each blockTime, empty ones too, because work is the heartbeat (I8). A lane that may rest makes no
-// empty blocks: while it has no work, its lease is extended instead. With `eager` it builds at once when there is work
+// empty blocks, unless its child's `wakeAt` is due: its lease is extended instead.
+// With `eager` it builds at once when there is work
 // that the producer takes. It builds one block at a time.
 import { makeBlock } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
@@ -13,6 +14,8 @@ import type { Inbox } from './inbox.js';
 import type { TermDriver } from './term-driver.js';
 
 const MAX_ITEMS = 16_384;
+/** A later wish of the child needs no timer yet: every beat of the rest looks at it again. */
+const LONGEST_WAKE_MS = 3_600_000;
 /** After a fruitless wait, skip batching opportunities. Their number doubles each time, up to this many. */
 const MOST_PASSED = 64;
 
@@ -32,6 +35,8 @@ export interface BlockBuilderOptions {
   maxItemsBytes: number;
   /** The timestamp of the next block, never below its parent's. */
   timestamp(): number;
+  /** The time that a block would get now. */
+  chainTime(): number;
   /**
    * Resolves when the commit pipeline has room. For a producer that needs the chain, it also waits until that producer
    * has every block.
@@ -94,6 +99,11 @@ export class BlockBuilder {
     this.makeWithin(0);
   }
 
+  /** The child has a new `wakeAt`. */
+  wishChanged(): void {
+    if (this.resting) this.schedule();
+  }
+
   /** Why no block is being written although the term leads; '' while all is well. */
   get stalled(): string {
     const { clock, blockTimeMs, producer } = this.options;
@@ -140,8 +150,24 @@ export class BlockBuilder {
   }
 
   private awaitRestBeat(): void {
-    this.cancelTimer = this.options.restBeat(this.makeNow);
+    const { restBeat, clock } = this.options;
+    const { wakeInMs } = this;
+    const cancelBeat = restBeat(this.makeNow);
+    const cancelWake =
+      wakeInMs < LONGEST_WAKE_MS ? clock.after(Math.max(0, Math.ceil(wakeInMs)), this.wake) : undefined;
+    this.cancelTimer = () => {
+      cancelBeat();
+      cancelWake?.();
+    };
   }
+
+  /** Until a block would have the timestamp that the child has asked for. */
+  private get wakeInMs(): number {
+    const wakeAt = this.options.producer.machine?.replica?.wakeAt;
+    return wakeAt === undefined ? Infinity : wakeAt - this.options.chainTime();
+  }
+
+  private readonly wake = (): void => (this.wakeInMs > 0 ? this.schedule() : this.endRest());
 
   private readonly makeNow = (): void => void this.make();
 
@@ -230,7 +256,7 @@ export class BlockBuilder {
   /** True: there is no work, and the lease is extended instead. The term says when it is ready again. */
   private rest(driver: TermDriver): boolean {
     const { rests, inbox, clock } = this.options;
-    if (!rests || this.begun !== driver || inbox.queued > 0) return false;
+    if (!rests || this.begun !== driver || inbox.queued > 0 || this.wakeInMs <= 0) return false;
     const { lastAt } = this;
     this.lastAt = clock.now();
     this.cancelTimer();

@@ -63,12 +63,17 @@ export class ChainTime {
    * parent's timestamp.
    */
   next(parent: number, now: number): number {
+    const time = this.peek(parent, now);
+    this.last = { time, madeAt: now };
+    return Math.floor(time);
+  }
+
+  /** The time that a block would get now. */
+  peek(parent: number, now: number): number {
     const median = medianClock(this.readings.values(), this.quorum());
     const shown = median === null ? parent : median.ms + now;
     const most = this.last === null ? (this.steady?.ms ?? Infinity) + now : latest(this.last, now);
-    const time = Math.max(parent, Math.min(shown, most));
-    this.last = { time, madeAt: now };
-    return Math.floor(time);
+    return Math.max(parent, Math.min(shown, most));
   }
 
   /** Clocks that differ from the median: this sequencer's wall clock and those of nodes. */

@@ -10,14 +10,14 @@ import { printIn, type DigestTrail } from './digest-trail.js';
 const MOST_ASKED = 8;
 
 /** What the comparison with one life of another replica has shown. */
-interface Peer {
+export interface Peer {
   record: StateRecord;
   differsAt: Height;
   agreesAt: Height;
 }
 
 export class Comparison {
-  private peers = new Map<string, Peer>();
+  peers: ReadonlyMap<string, Peer> = new Map();
 
   constructor(
     private readonly id: string,
@@ -40,11 +40,13 @@ export class Comparison {
     this.peers = peers;
   }
 
-  judge(dispute: Dispute | null, ledLast: boolean): Dispute | null {
+  /** `voteless`: the replicas whose digests do not count. */
+  judge(dispute: Dispute | null, ledLast: boolean, voteless: readonly string[] = []): Dispute | null {
     const heights = this.asked(dispute);
     const { id, trail } = this;
     const own = { openedAt: trail.openedAt, prints: [], digests: this.digestsAt(heights) };
-    const peers = [...this.peers].map(([id, { record, differsAt, agreesAt }]): Replica => ({
+    const voters = [...this.peers].filter(([id]) => !voteless.includes(id));
+    const peers = voters.map(([id, { record, differsAt, agreesAt }]): Replica => ({
       ...{ id, openedAt: record.openedAt, dispute: record.dispute },
       votes: votesOf(id, record, heights),
       agreesAt: differsAt === Infinity ? agreesAt : 0,
@@ -75,6 +77,18 @@ export class Comparison {
     return [...this.peers.values()].every(
       ({ record, differsAt, agreesAt }) => agreesAt >= height || differsAt <= height || record.openedAt >= height,
     );
+  }
+
+  /** The highest block after which every replica that counts is known to have this state. */
+  agreedUpTo(voteless: readonly string[]): Height {
+    const { height, newest } = this.trail;
+    let agreed = height;
+    for (const [id, { record, differsAt, agreesAt }] of this.peers) {
+      if (voteless.includes(id) || record.dispute?.standing === 'outvoted') continue;
+      const known = Math.min(differsAt - 1, Math.max(agreesAt, record.openedAt));
+      if (known < (newest?.height ?? 0)) agreed = Math.min(agreed, known);
+    }
+    return agreed;
   }
 
   private found(): Height[] {

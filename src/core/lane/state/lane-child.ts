@@ -1,15 +1,18 @@
 // Joins a lane with the state in its child: the comparison of digests, the snapshots, and what the lane does when its
 // standing among the replicas changes. A lane without a child has neither.
 import type { ChildState } from '../../base/snapshots.js';
+import type { ChildReport } from '../../format/child-report.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 import type { Eligibility } from '../follow/eligibility.js';
 import type { Follower } from '../follow/follower.js';
+import type { BlockBuilder } from '../lead/block-builder.js';
 import type { Leadership } from '../lead/leadership.js';
 import type { SequencerOptions } from '../options.js';
 import { Snapshots, type SnapshotsParts } from './snapshots.js';
 import { StateWatch, type StateWatchParts } from './state-watch.js';
 
 export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'role'> {
+  blockBuilder: BlockBuilder;
   eligibility: Eligibility;
   follower: Follower;
   leadership: Leadership;
@@ -18,6 +21,8 @@ export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'r
 export class LaneChild {
   readonly states: StateWatch | undefined;
   readonly snapshots: Snapshots | undefined;
+  private readonly replica: ChildState | undefined;
+  private isRunning = false;
 
   constructor(
     options: SequencerOptions,
@@ -26,14 +31,24 @@ export class LaneChild {
     const { producer, snapshots: ports } = options;
     const replica = producer.machine?.replica;
     if (replica === undefined) return;
+    this.replica = replica;
     const states = (this.states = new StateWatch(options, parts, () => this.standingChanged(replica, states)));
     const snapshots = (this.snapshots = ports && new Snapshots(options, ports, { ...parts, child: replica, states }));
-    producer.onFailure(() => snapshots?.fetch.giveUp());
+    producer.onFailure((why) => {
+      snapshots?.fetch.giveUp();
+      this.readinessChanged(why);
+    });
     replica.watch({
       offer: async (ended) => snapshots?.offer(ended),
-      opened(height) {
+      opened(height, fromSnapshot) {
         snapshots?.fetch.giveUp();
-        states.opened(height);
+        states.opened(height, fromSnapshot);
+      },
+      unusable: (how) => snapshots?.passOver(how),
+      judge: (height, applied) => states.history?.judge(height, applied),
+      changed: (what) => {
+        if (what === 'wakeAt') parts.blockBuilder.wishChanged();
+        else this.readinessChanged(replica.behind);
       },
       applied(height, digest) {
         states.applied(height, digest);
@@ -49,11 +64,25 @@ export class LaneChild {
     return this.states?.obstacle ?? '';
   }
 
+  /** For the presence record and `/readyz`. Undefined without a child. */
+  report(): ChildReport | undefined {
+    const own = this.replica?.report();
+    return own && { ...own, snapshots: this.snapshots?.trouble, rewrite: this.states?.history?.rewrite };
+  }
+
+  /** Changes when the report has news. The heights of a child that is behind are none. */
+  get news(): string | undefined {
+    const report = this.report();
+    return report && JSON.stringify({ ...report, behind: report.behind !== undefined });
+  }
+
   start(): void {
+    this.isRunning = true;
     this.states?.start();
   }
 
   stop(): void {
+    this.isRunning = false;
     this.states?.stop();
     this.snapshots?.stop();
   }
@@ -63,16 +92,26 @@ export class LaneChild {
     this.snapshots?.fetch.probed(seen, this.parts.membership.quorum);
   }
 
-  private standingChanged(replica: ChildState, { dispute, obstacle }: StateWatch): void {
+  /** `why`: the child is not ready from now on. Nobody may go on reading the last probe's word for it. */
+  private readinessChanged(why: string | undefined): void {
+    const { eligibility, follower, presences, role } = this.parts;
+    if (!this.isRunning) return;
+    if (role.current === 'follower') {
+      if (why !== undefined && eligibility.ready) eligibility.prevented(`its producer is not ready: ${why}`);
+      follower.probeAfter(0);
+    }
+    presences.announceSoon();
+  }
+
+  private standingChanged(replica: ChildState, { isWrong, obstacle }: StateWatch): void {
     const { eligibility, follower, leadership } = this.parts;
-    const isOutvoted = dispute?.standing === 'outvoted';
     if (obstacle !== '') {
       eligibility.prevented(obstacle);
       leadership.driver?.stepdown('STATE_DIVERGED', obstacle);
     }
-    replica.distrust(isOutvoted ? obstacle : '');
+    replica.distrust(isWrong ? obstacle : '');
     replica.doubt(obstacle);
-    if (isOutvoted) this.snapshots?.outvoted();
+    if (isWrong) this.snapshots?.outvoted();
     follower.probeAfter(0);
   }
 }

@@ -20,6 +20,8 @@ export class SnapshotFetch {
     private readonly options: SequencerOptions,
     private readonly ports: SnapshotPorts,
     private readonly stopping: AbortSignal,
+    /** The child cannot use this one. */
+    private readonly isUnusable: (id: string) => boolean,
   ) {
     if (options.store.head().height > 0) this.decided.abort();
   }
@@ -105,12 +107,12 @@ export class SnapshotFetch {
     const { peers, url } = this.options;
     const { peer, backup, folder } = this.ports;
     if (this.cluster === null || this.cluster.head === 0) return;
-    const own = heightOfSnapshot((await folder.held())[0] ?? '0');
+    const own = heightOfSnapshot((await folder.held()).find((id) => !this.isUnusable(id)) ?? '0');
     const failed = (name: string) => (error: unknown) => (logs && !ended.aborted ? this.warn(name, error) : undefined);
     const listed = async (source: SnapshotSource | undefined) =>
       ((await source?.list().catch(failed(source.name))) ?? [])
         .map((id) => ({ source: source!, id, height: heightOfSnapshot(id) }))
-        .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id));
+        .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id) && !this.isUnusable(id));
     const urls = [...new Set([...peers, ...this.cluster.peers])].filter((one) => one !== '' && one !== url);
     const ofPeers = await Promise.all(urls.map((one) => listed(peer(one, ended))));
     yield* ofPeers.flat().sort((a, b) => b.height - a.height);

@@ -21,18 +21,24 @@ import {
   provenContent,
   snapshotDamaged,
   snapshotFailed,
+  type SnapshotManifest,
 } from '../../format/snapshot.js';
 import { pause } from '../../nodes/pause.js';
-import { mayLead } from '../../protocol/divergence.js';
+import { isOpen, mayLead } from '../../protocol/divergence.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { SnapshotFetch } from './snapshot-fetch.js';
 import type { StateWatch } from './state-watch.js';
+import { UnusableSnapshots } from './unusable-snapshots.js';
 
 const KEPT = 3;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 /** Snapshots by time come up to this share early, so that lanes and replicas do not all write at once. */
 const SPREAD = 0.1;
+/** This many failures in a row are a finding. */
+const FAILURES_TOLD = 2;
+/** For this long after a new version has started, `--keep` spares the blocks that the version before it would need. */
+const WAY_BACK_MS = 60 * 60_000;
 
 export interface SnapshotsParts {
   commits: { pipeline: { readonly height: Height } };
@@ -50,6 +56,14 @@ export class Snapshots implements SnapshotApi {
   private taking: Promise<SnapshotInfo> | null = null;
   /** A child with the feature has been greeted. */
   private wasAsked = false;
+  private readonly unusable = new UnusableSnapshots();
+  /** The id of the snapshot that the child was offered last. */
+  private offered: string | undefined;
+  /** Why the child could begin neither from a snapshot nor from the chain, until it has caught up. */
+  private stranded: string | undefined;
+  private failures = { count: 0, why: '' };
+  /** When the present version was first greeted, and the newest snapshot of another version. */
+  private wayBack: { version: string | undefined; since: number; height?: Height | undefined } | undefined;
   private attempts = 0;
   private cancelTimer: Cancel | null = null;
   /** Changes of the folder happen one after the other. */
@@ -61,7 +75,13 @@ export class Snapshots implements SnapshotApi {
     private readonly parts: SnapshotsParts & { child: ChildState; states: StateWatch },
   ) {
     this.child = parts.child;
-    this.fetch = new SnapshotFetch(options, ports, parts.role.stopping);
+    this.fetch = new SnapshotFetch(options, ports, parts.role.stopping, (id) => this.unusable.has(id));
+  }
+
+  /** Why the child's snapshots are of no use, while that lasts. */
+  get trouble(): string | undefined {
+    const { count, why } = this.failures;
+    return this.stranded ?? (count < FAILURES_TOLD ? undefined : `its last ${count} snapshots have failed: ${why}`);
   }
 
   get name(): string {
@@ -93,10 +113,11 @@ export class Snapshots implements SnapshotApi {
 
   /** The lowest block that the child needs now, or at its next start. */
   neededFrom(): Height {
-    const { dispute } = this.parts.states;
     // A state that is in doubt may have to be made anew from below the difference.
-    const below = dispute === null || dispute.standing === 'trusted' ? Infinity : dispute.height;
-    const base = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
+    const below = this.doubtedFrom;
+    const own = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
+    const { since = -Infinity, height: former = own } = this.wayBack ?? {};
+    const base = this.options.clock.now() - since < WAY_BACK_MS ? Math.min(own, former) : own;
     const { toldHeight, takesSnapshots } = this.child;
     if (toldHeight === null) return base + 1;
     return takesSnapshots ? Math.min(base, toldHeight) + 1 : 1;
@@ -104,8 +125,14 @@ export class Snapshots implements SnapshotApi {
 
   offer(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
     this.wasAsked = true;
+    const { version } = this.child;
+    this.unusable.offeredTo(version);
+    if (this.wayBack === undefined || this.wayBack.version !== version)
+      this.wayBack = { version, since: this.options.clock.now() };
     return this.change(async () => {
+      await this.ports.folder.clearDrafts().catch((error: unknown) => this.warn(error));
       await this.dropDoubted();
+      await this.findWayBack();
       if (this.fetch.isWanted) await this.fetch.newest(ended);
       const own = await this.newestSound(ended);
       // Without a snapshot the child needs blocks that this store no longer has.
@@ -113,6 +140,22 @@ export class Snapshots implements SnapshotApi {
       await this.fetch.newest(ended);
       return this.newestSound(ended);
     });
+  }
+
+  /** The child has got nowhere with what it was offered. */
+  passOver(how: 'declined' | 'died'): void {
+    const { store, emit } = this.options;
+    if (this.offered !== undefined) {
+      const told = this.unusable.failed(this.offered, how);
+      const reason = `${told}: it gets an older one, a peer's, or the chain`;
+      if (told !== undefined)
+        emit({ type: 'alarm', code: 'SNAPSHOT_FAILED', reason, height: heightOfSnapshot(this.offered) });
+      return;
+    }
+    if (this.unusable.first !== undefined && store.first() > 1)
+      this.stranded = `${this.unusable.first}, no other one serves, and the blocks below ${store.first()} are trimmed`;
+    // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
+    this.unusable.forget();
   }
 
   /** When an attempt to fill the store has failed, the blocks may be trimmed. A later snapshot may have come since. */
@@ -127,6 +170,7 @@ export class Snapshots implements SnapshotApi {
   /** The child has a new block: a snapshot may be due. */
   advanced(): void {
     const { toldHeight, takesSnapshots } = this.child;
+    if (this.stranded !== undefined && this.options.producer.ready().ready) this.stranded = undefined;
     if (!takesSnapshots || toldHeight === null || this.taking !== null || this.parts.role.stopping.aborted) return;
     const { clock, random, store } = this.options;
     const { blocks, ms } = this.ports.every;
@@ -148,7 +192,7 @@ export class Snapshots implements SnapshotApi {
     }));
   }
 
-  /** Removes what this sequencer's child wrote from a state that is outvoted. */
+  /** Removes what this sequencer's child wrote from a state that is wrong. */
   outvoted(): void {
     this.change(() => this.dropDoubted()).catch((error: unknown) => this.warn(error));
   }
@@ -161,6 +205,12 @@ export class Snapshots implements SnapshotApi {
     this.cancelTimer?.();
     this.cancelTimer = null;
     if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
+  }
+
+  private get doubtedFrom(): Height {
+    const { dispute, history } = this.parts.states;
+    const disputed = isOpen(dispute) ? dispute!.height : Infinity;
+    return history?.obstacle === undefined ? disputed : Math.min(disputed, history.rewrite!.height);
   }
 
   private get mayTake(): boolean {
@@ -188,12 +238,15 @@ export class Snapshots implements SnapshotApi {
     try {
       const taken = await this.write(await this.ports.folder.draft());
       this.last.height = taken.height;
+      this.failures = { count: 0, why: '' };
       await this.prune(taken.id);
       const why = `${taken.bytes} bytes, in ${Math.round(clock.now() - startedAt)} ms`;
       emit({ type: 'snapshot', state: 'taken', height: taken.height, why });
       return taken;
     } catch (error) {
-      throw error instanceof SeqError ? error : snapshotFailed((error as Error).message);
+      const failure = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
+      if (failure.code === 'SNAPSHOT_FAILED') this.failures = { count: this.failures.count + 1, why: failure.why };
+      throw failure;
     }
   }
 
@@ -203,14 +256,16 @@ export class Snapshots implements SnapshotApi {
       const about = await turns.child(async () => {
         this.throwRefusal();
         const hash = this.hashAt(this.child.toldHeight!) ?? '';
-        return { height: await this.child.snapshot(draft.path), hash, by: this.options.id };
+        const { version } = this.child;
+        return { height: await this.child.snapshot(draft.path), hash, by: this.options.id, version };
       });
       // A wrong state must not reach a peer or a backup before anybody could notice it.
       await this.parts.states.compared(about.height);
       if (this.parts.states.obstacle !== '') throw stateInDoubt(this.parts.states.obstacle);
       return await turns.disk(() => draft.publish(about));
     } finally {
-      await draft.discard();
+      // A child that is being ended may still write into it. The next `offer` clears what is left.
+      await draft.discard().catch(() => undefined);
     }
   }
 
@@ -219,15 +274,39 @@ export class Snapshots implements SnapshotApi {
     if (refusal) throw refusal;
   }
 
-  /** Keeps the newest few, one for each height, and the last one below a difference. */
+  /** Keeps the newest few, one for each height; the last one below a difference; and the last of another version. */
   private async prune(taken: string): Promise<void> {
     const { folder } = this.ports;
     const held = await folder.held();
-    const older = held.filter((id) => heightOfSnapshot(id) < heightOfSnapshot(taken));
+    const former = await this.findWayBack();
+    const older = held.filter((id) => heightOfSnapshot(id) < heightOfSnapshot(taken) && !this.unusable.has(id));
     const undisputed = older.find((id) => heightOfSnapshot(id) < (this.parts.states.dispute?.height ?? 0));
     const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed)];
     this.heights = kept.map(heightOfSnapshot);
-    for (const id of held) if (!kept.includes(id)) await folder.remove(id);
+    for (const id of held) if (!kept.includes(id) && id !== former) await folder.remove(id);
+  }
+
+  /** The build before this one may be unable to read this one's snapshots. Returns the id of its last one. */
+  private async findWayBack(): Promise<string | undefined> {
+    const { wayBack } = this;
+    if (wayBack === undefined) return undefined;
+    for (const id of await this.ports.folder.held()) {
+      const manifest = await this.manifestOf(id);
+      if (manifest === undefined || manifest.version === wayBack.version) continue;
+      if (manifest.height + 1 < this.options.store.first()) break;
+      wayBack.height = manifest.height;
+      return id;
+    }
+    wayBack.height = undefined;
+    return undefined;
+  }
+
+  /** Undefined when it cannot be read. */
+  private manifestOf(id: string): Promise<SnapshotManifest | undefined> {
+    return this.ports.folder
+      .manifest(id)
+      .then((bytes) => decodeManifest(id, bytes))
+      .catch(() => undefined);
   }
 
   private async replace(id: string, damage: unknown): Promise<void> {
@@ -241,15 +320,20 @@ export class Snapshots implements SnapshotApi {
   }
 
   private async dropDoubted(): Promise<void> {
-    const { dispute } = this.parts.states;
+    const { dispute, history, obstacle } = this.parts.states;
     const { folder } = this.ports;
-    if (dispute === null || mayLead(dispute)) return;
-    for (const id of (await folder.held()).filter((one) => heightOfSnapshot(one) >= dispute.height).reverse()) {
-      const manifest = await folder
-        .manifest(id)
-        .then((bytes) => decodeManifest(id, bytes))
-        .catch(() => undefined);
-      if (manifest?.by !== this.options.id) continue;
+    if (obstacle === '') return;
+    const rewrite = history?.obstacle === undefined ? undefined : history.rewrite;
+    // Above a rewrite, what the build that made history has written stays.
+    const isDoubted = ({ height, version }: SnapshotManifest): boolean =>
+      (!mayLead(dispute) && height >= dispute!.height) ||
+      (rewrite !== undefined &&
+        height >= rewrite.height &&
+        version === rewrite.replayed.version &&
+        version !== rewrite.recorded.version);
+    for (const id of (await folder.held()).reverse()) {
+      const manifest = await this.manifestOf(id);
+      if (manifest?.by !== this.options.id || !isDoubted(manifest)) continue;
       this.heights = this.heights.filter((height) => height !== manifest.height);
       await folder.setAside(id);
     }
@@ -257,7 +341,8 @@ export class Snapshots implements SnapshotApi {
 
   private async newestSound(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
     const { folder } = this.ports;
-    const held = await folder.held();
+    const held = (await folder.held()).filter((id) => !this.unusable.has(id));
+    this.offered = undefined;
     for (const [index, id] of held.entries()) {
       const offer = await this.sound(id, ended).catch(async (error: unknown) => {
         // What a later release wrote stays as it is. After any other error nobody knows that the snapshot is bad.
@@ -268,6 +353,7 @@ export class Snapshots implements SnapshotApi {
       });
       if (ended.aborted) return undefined;
       if (!offer) continue;
+      this.offered = id;
       this.heights = held.slice(index).map(heightOfSnapshot);
       this.options.emit({ type: 'snapshot', state: 'offered', height: offer.height, why: offer.path });
       return offer;
@@ -282,13 +368,14 @@ export class Snapshots implements SnapshotApi {
     const { folder, turns } = this.ports;
     const { commits, clusterState } = this.parts;
     const manifest = await turns.disk(() => folder.prove(id));
-    const { height } = manifest;
+    const { height, version } = manifest;
     // The blocks of a fetched snapshot may still be on their way.
     if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
     while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted)
       await pause(clock, TIMES.turnMs, ended);
     if (ended.aborted || height + 1 < store.first()) return undefined;
-    if (this.hashAt(height) === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest) };
+    if (this.hashAt(height) === manifest.hash)
+      return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version };
     this.fetch.reject(id);
     throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
   }

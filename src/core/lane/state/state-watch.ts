@@ -1,18 +1,21 @@
 // Finds out whether this sequencer's child has the state that the others have, and acts on the verdict (docs/EXEC.md,
 // "Divergence"). It decides when the presence records are read: a leader and a resting follower would not read them by
-// themselves. A child that gives no digests costs nothing here.
+// themselves. A child that gives no digests costs next to nothing here.
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Cancel } from '../../base/schedule.js';
 import { TIMES } from '../../base/times.js';
+import type { ChildReport } from '../../format/child-report.js';
 import { factOf } from '../../format/presence.js';
 import { describeVotes, type StateRecord } from '../../format/state-record.js';
 import { pause } from '../../nodes/pause.js';
 import { admittedViews, askMembers, leaderOf, type Members, type ProbeResult } from '../../nodes/probe.js';
-import { mayLead, type Dispute } from '../../protocol/divergence.js';
+import { isOpen, mayLead, type Dispute } from '../../protocol/divergence.js';
 import type { Height, Presence } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { Comparison } from './comparison.js';
 import { DigestTrail } from './digest-trail.js';
+import { HistoryWatch } from './history-watch.js';
+import { contradiction, newcomers, vouchedUpTo, type Builds } from './peer-history.js';
 
 /** A print stays in the record for this many polls: one until it is written, one until it is read, and one to spare. */
 const SHOWN_POLLS = 3;
@@ -28,6 +31,8 @@ export interface StateWatchParts {
 }
 
 export class StateWatch {
+  /** Undefined where the store keeps no history. */
+  readonly history: HistoryWatch | undefined;
   private current: Dispute | null = null;
   private comparison: Comparison;
   private ledLast: boolean;
@@ -44,7 +49,10 @@ export class StateWatch {
     private readonly parts: StateWatchParts,
     private readonly standingChanged: () => void,
   ) {
+    const { history } = options.store;
+    this.history = history && new HistoryWatch(options, history, () => this.rewriteChanged());
     this.current = this.remembered();
+    this.history?.started(this.current);
     this.ledLast = this.current?.standing === 'leading';
     this.comparison = this.newComparison(0);
     this.lastNews = this.comparison.news(null);
@@ -56,17 +64,25 @@ export class StateWatch {
 
   /** Why this sequencer must not take over; '' when it may. */
   get obstacle(): string {
-    return mayLead(this.current) ? '' : describeDispute(this.current!);
+    return this.history?.obstacle ?? (mayLead(this.current) ? '' : describeDispute(this.current!));
+  }
+
+  /** Its state is known to be wrong, and not only in doubt. */
+  get isWrong(): boolean {
+    return this.history?.obstacle !== undefined || this.current?.standing === 'outvoted';
   }
 
   /** Changes when the presence record must be written again. */
   get news(): string {
     const { life, newest } = this.comparison.trail;
-    return newest === undefined ? '' : `${life} ${newest.height}`;
+    // A replica that contradicts a record of its own may be waiting for this one to stand for the block.
+    const agreed = this.history?.isRewrittenElsewhere === true ? this.history.agreed : 0;
+    return newest === undefined ? '' : `${life} ${newest.height} ${agreed}`;
   }
 
   start(): void {
     this.started = true;
+    if (this.history?.rewrite !== undefined) this.standingChanged();
     if (this.current === null) return;
     this.tell(this.current);
     this.standingChanged();
@@ -82,8 +98,9 @@ export class StateWatch {
     return this.kept;
   }
 
-  opened(height: Height): void {
+  opened(height: Height, fromSnapshot: boolean): void {
     this.comparison = this.newComparison(height);
+    this.history?.opened(height, fromSnapshot);
   }
 
   applied(height: Height, digest: string | undefined): void {
@@ -91,15 +108,18 @@ export class StateWatch {
     // Every term begins with a block, so no leadership is missed.
     this.ledLast ||= this.parts.role.current === 'leader';
     this.comparison.trail.add(height, digest, clock.now());
-    if (digest === undefined) return;
+    if (digest === undefined) return this.watchUnproven();
     this.parts.presences.announceWithinPoll();
     this.calmReadings = Math.min(this.calmReadings, this.readingsUntil(timing.pollMs));
     this.readWithin(timing.pollMs);
   }
 
-  /** For the presence record. Undefined while the child has given no digest. */
+  /** For the presence record. Undefined while the child has given no digest, and while it must not vote. */
   record(): StateRecord | undefined {
-    return this.isActive ? this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs) : undefined;
+    if (!this.isActive || this.history?.obstacle !== undefined) return undefined;
+    const proven = this.history?.isUnproven === false && this.history.rewrite === undefined;
+    const record = this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs);
+    return { ...record, agreed: this.history?.agreed, proven };
   }
 
   /** Resolves when the others have been compared up to this block, or after a few polls. */
@@ -120,18 +140,58 @@ export class StateWatch {
     if (role.current === 'leader') this.ledLast = true;
     else if (leader !== null && leader.id !== id) this.ledLast = false;
     // Fewer nodes may lack the record of a voter.
-    if (!this.isActive || admittedViews(seen).length < membership.quorum) return;
-    const { comparison } = this;
-    const { records, isAnyMissing } = recordsOf(seen, id);
-    comparison.take(records);
-    this.adopt(comparison.judge(this.current, this.ledLast));
+    const views = admittedViews(seen);
+    if (views.length < membership.quorum) return;
+    const { comparison, history } = this;
+    const others = othersOf(seen, id);
+    const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
+    history?.seen(Math.max(...views.map(({ head }) => head)), rewrites);
+    if (!this.isActive) return;
+    comparison.take(others.records);
+    this.judge(others);
     const news = comparison.news(this.current);
     if (news !== this.lastNews) {
       this.calmReadings = 0;
       this.parts.presences.announceSoon();
     }
     this.lastNews = news;
-    this.planReading(isAnyMissing);
+    this.planReading(others.isAnyMissing);
+  }
+
+  private judge({ records, children }: Others): void {
+    const { comparison, history } = this;
+    const builds: Builds = {
+      comparison,
+      agreed: history?.agreed ?? 0,
+      version: this.options.producer.machine?.replica?.version,
+      versions: new Map([...children].map(([id, { version }]) => [id, version])),
+    };
+    history?.vouchedFor(vouchedUpTo(comparison));
+    if (history?.obstacle !== undefined) return;
+    const voteless = newcomers(builds);
+    const dispute = comparison.judge(this.current, this.ledLast, voteless);
+    const rewrite = dispute?.standing === 'outvoted' ? undefined : contradiction(builds);
+    if (rewrite !== undefined) history?.contradicts(rewrite);
+    if (history?.obstacle !== undefined) return;
+    this.adopt(dispute);
+    // A child that runs and shows no digest may be about to show its first one.
+    const isAwaited = ([id, { rewrite, failure }]: [string, ChildReport]): boolean =>
+      !records.has(id) && rewrite === undefined && failure?.isOver !== false;
+    if (isOpen(dispute) || [...children].some(isAwaited)) return;
+    const rewriters = [...children].flatMap(([id, child]) => (child.rewrite === undefined ? [] : id));
+    history?.agree(comparison.agreedUpTo([...voteless, ...rewriters]));
+  }
+
+  /** Another sequencer may start with records that contradict this one's. A leader would not look by itself. */
+  private watchUnproven(): void {
+    if (this.history?.isUnproven === true)
+      this.readWithin(Math.max(TIMES.newsCheckMs, this.options.schedule.times.settledProbeMs));
+  }
+
+  private rewriteChanged(): void {
+    if (!this.started) return;
+    this.standingChanged();
+    this.parts.presences.announceSoon();
   }
 
   private get isActive(): boolean {
@@ -183,6 +243,7 @@ export class StateWatch {
     this.next = null;
     this.read(seen);
     if (this.next === null && this.isActive) this.readWithin(timing.pollMs);
+    if (this.next === null) this.watchUnproven();
   }
 
   private adopt(dispute: Dispute | null): void {
@@ -190,6 +251,7 @@ export class StateWatch {
     if (JSON.stringify(dispute) === JSON.stringify(before)) return;
     this.current = dispute;
     this.keep(dispute);
+    this.history?.disputed(dispute);
     this.tell(dispute);
     if (dispute?.standing !== before?.standing || dispute?.height !== before?.height) this.standingChanged();
   }
@@ -234,19 +296,29 @@ export class StateWatch {
   }
 }
 
-/** The newest record of every other sequencer that runs. */
-function recordsOf(seen: ProbeResult, own: string): { records: Map<string, StateRecord>; isAnyMissing: boolean } {
+/** What the other sequencers that run say about their children, by id. */
+interface Others {
+  records: Map<string, StateRecord>;
+  children: Map<string, ChildReport>;
+  isAnyMissing: boolean;
+}
+
+/** From the newest record of each. */
+function othersOf(seen: ProbeResult, own: string): Others {
   const newest = new Map<string, Presence>();
   const writtenAt = (record: Presence | undefined): number => factOf(record, 'seenAtMs') ?? -1;
   for (const record of admittedViews(seen).flatMap((view) => view.sequencers))
     if (record.id !== own && writtenAt(record) > writtenAt(newest.get(record.id))) newest.set(record.id, record);
   const records = new Map<string, StateRecord>();
+  const children = new Map<string, ChildReport>();
   const living = [...newest].filter(([, { role }]) => role !== 'stopping');
   for (const [id, record] of living) {
     const states = factOf(record, 'states');
     if (states !== undefined) records.set(id, states);
+    const child = factOf(record, 'child');
+    if (child !== undefined) children.set(id, child);
   }
-  return { records, isAnyMissing: records.size < living.length };
+  return { records, children, isAnyMissing: records.size < living.length };
 }
 
 function describeDispute({ height, standing, votes }: Dispute): string {

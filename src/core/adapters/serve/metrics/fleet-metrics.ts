@@ -36,6 +36,11 @@ export class FleetMetrics extends ProcessMetrics {
       this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
   }
 
+  /** One child serves all lanes. */
+  protected childVersion(): string | undefined {
+    return this.directory.list().find(({ api }) => api.machine)?.api.machine?.replica?.version;
+  }
+
   protected show(): { items: number; bytes: number } {
     const counts = countLanes(this.directory);
     for (const role of ['leader', 'follower', 'promoting'] as const) this.#roles.set({ role }, counts[role]);

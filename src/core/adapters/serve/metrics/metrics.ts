@@ -18,7 +18,7 @@ export class Metrics extends ProcessMetrics {
   };
 
   constructor(
-    private readonly api: Pick<SequencerApi, 'status'>,
+    private readonly api: Pick<SequencerApi, 'status'> & { childVersion?(): string | undefined },
     options: MetricsOptions,
   ) {
     super(options);
@@ -27,6 +27,10 @@ export class Metrics extends ProcessMetrics {
   /** Its events need no lane to tell them apart. */
   override observe(event: SeqEvent): void {
     super.observe(event);
+  }
+
+  protected childVersion(): string | undefined {
+    return this.api.childVersion?.();
   }
 
   protected show(): { items: number; bytes: number } {

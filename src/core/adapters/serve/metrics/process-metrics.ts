@@ -42,6 +42,7 @@ export abstract class ProcessMetrics {
   readonly #gauges = {
     info: this.gauge('info', 'Constant 1, who this is', ['id']),
     build: this.gauge('build_info', 'Constant 1, what runs', ['version', 'node_version']),
+    child: this.gauge('child_info', 'Constant 1, the version that the child has named', ['version']),
     inboxItems: this.gauge('inbox_items', 'Items waiting for a block'),
     inboxBytes: this.gauge('inbox_bytes', 'Bytes waiting for a block'),
     loopAge: this.gauge('loop_age_seconds', 'Time since the main loop last turned'),
@@ -82,6 +83,8 @@ export abstract class ProcessMetrics {
 
   /** Sets the gauges of the lane or lanes at a scrape, so that none is older than the scrape. Returns what waits. */
   protected abstract show(): { items: number; bytes: number };
+
+  protected abstract childVersion(): string | undefined;
 
   protected counter(name: string, help: string, labelNames: string[] = []): Counter {
     return new Counter({ name: `seq_${name}`, help, labelNames, registers: [this.#registry] });
@@ -184,6 +187,9 @@ export abstract class ProcessMetrics {
     const show = this.#gauges;
     show.info.set({ id: status.id }, 1);
     show.build.set({ version: this.options.version ?? '', node_version: process.version }, 1);
+    const childVersion = this.childVersion();
+    show.child.reset();
+    if (childVersion !== undefined) show.child.set({ version: childVersion }, 1);
     show.inboxItems.set(waiting.items);
     show.inboxBytes.set(waiting.bytes);
     show.loopAge.set(status.loopAgeMs / 1000);

@@ -156,7 +156,12 @@ export const SCHEMAS: Record<string, Schema> = {
     ),
   }),
   Snapshots: object({ snapshots: list(object(SNAPSHOT)) }),
-  TakenSnapshot: object({ ...SNAPSHOT, files: whole(), bytes: long() }),
+  TakenSnapshot: object({
+    ...SNAPSHOT,
+    files: whole(),
+    bytes: long(),
+    'version?': text('Of the child that wrote it.'),
+  }),
   Manifest: object({
     format: whole(),
     cluster: text(),
@@ -188,6 +193,7 @@ export const SCHEMAS: Record<string, Schema> = {
     ready: flag(),
     why: text(),
     'lanes?': object({ wanted: whole(), running: whole(), ready: whole() }),
+    'replay?': text('While its child fails at a block or a snapshot: the command that shows that again.'),
   }),
   Leader: object({
     leader: flag(),

@@ -25,7 +25,9 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
       `${own.id} leads and cannot produce: ${own.why || 'it says it is not ready'}`,
       [],
       // Without a successor a stepdown is refused.
-      sequencers.some(canLead) ? [seq('stepdown')] : [...makeAble(facts, own.id, options), helpUnready([own])],
+      sequencers.some(canLead)
+        ? [seq('stepdown')]
+        : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)],
     ),
   ];
 }
@@ -109,7 +111,7 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   return [
     ...beforeStart(absent),
     ...known(own, ...restartSteps(facts, ...gone.map(({ id }) => id)), ...(unexplained ? [IF_IT_RUNS] : [])),
-    ...(unready.length > 0 ? [helpUnready(unready)] : []),
+    ...(unready.length > 0 ? [helpUnready(unready, facts.lane)] : []),
   ];
 }
 

@@ -4,12 +4,14 @@ import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
+import { childFindings } from './children.js';
 import { list, members, warning, type Facts } from './facts.js';
 import { standbyFindings } from './leader.js';
 import { stateFindings } from './states.js';
 
 export function softFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   return [
+    ...childFindings(facts),
     ...stateFindings(facts),
     ...standbyFindings(facts, options),
     ...pendingFindings(facts),

@@ -1,0 +1,59 @@
+// What a child was doing when it failed, and the sentence that says so (docs/EXEC.md, "When a child fails"). Pure.
+import type { Height } from '../../protocol/types.js';
+
+export type Work =
+  | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }
+  | { at: 'open' | 'query' | 'other lane' | 'nothing' };
+
+/** What the child owed one lane. */
+export interface Debts {
+  /** It was sent `open`, with the height of the snapshot if there was one. */
+  open: { snapshot: Height | undefined } | undefined;
+  /** Nothing else was ahead of a query. */
+  query: boolean;
+  /** The oldest block that it has not acknowledged, and the last one that it has. */
+  block: Height | undefined;
+  applied: Height;
+  produce: Height | undefined;
+  snapshot: Height | undefined;
+}
+
+/** A child takes the messages of a lane in order. Only a snapshot may go on beside later ones. */
+export function workOf({ open, query, block, applied, produce, snapshot }: Debts): Work {
+  if (open !== undefined) return open.snapshot === undefined ? { at: 'open' } : { at: 'load', height: open.snapshot };
+  if (snapshot !== undefined && snapshot === applied) return { at: 'snapshot', height: snapshot };
+  if (query) return { at: 'query' };
+  if (block !== undefined) return { at: 'apply', height: block };
+  if (produce !== undefined) return { at: 'produce', height: produce };
+  return snapshot === undefined ? { at: 'nothing' } : { at: 'snapshot', height: snapshot };
+}
+
+export function describeFailure(why: string, work: Work, lastWords: string | undefined): string {
+  const doing = doingOf(work);
+  return [
+    why,
+    ...(doing === undefined ? [] : [`it was ${doing}`]),
+    ...(lastWords === undefined ? [] : [`its last words: ${JSON.stringify(lastWords)}`]),
+  ].join('; ');
+}
+
+function doingOf(work: Work): string | undefined {
+  switch (work.at) {
+    case 'open':
+      return 'opening the lane';
+    case 'load':
+      return `loading the snapshot at height ${work.height}`;
+    case 'apply':
+      return `applying block ${work.height}`;
+    case 'produce':
+      return `making block ${work.height}`;
+    case 'snapshot':
+      return `writing the snapshot at height ${work.height}`;
+    case 'query':
+      return 'answering a query';
+    case 'other lane':
+      return 'serving another lane';
+    case 'nothing':
+      return undefined;
+  }
+}

@@ -1,0 +1,94 @@
+// What a sequencer says about its child: the fact `child` of its presence record, and the words in which the log,
+// `/readyz` and the findings tell it (docs/EXEC.md). Pure.
+import { parseObject } from '../base/http-answer.js';
+import { stepLine } from '../base/step-lines.js';
+import { blank, seq, type NextStep } from '../base/steps.js';
+import { differences, isRewrite, type Applied, type Rewrite } from './state-history.js';
+
+/** What `seq replay` needs to give a child the same blocks again. */
+export interface ReplayPlan {
+  store: string;
+  /** The child had begun from a snapshot. */
+  fromSnapshot: boolean;
+  /** Absent where it may hold a secret, or is too long. */
+  command?: readonly string[] | undefined;
+}
+
+export interface ChildFailure {
+  /** What happened, what the child was doing, and its last words. */
+  why: string;
+  /** A child has caught up since. */
+  isOver: boolean;
+  /** Absent where the blocks alone do not show it again. */
+  replay?: ReplayPlan | undefined;
+}
+
+export interface ChildReport {
+  /** As in its last hello. */
+  version?: string | undefined;
+  /** The last one. */
+  failure?: ChildFailure | undefined;
+  /** How far it is behind its sequencer's store, while that matters. */
+  behind?: string | undefined;
+  /** Mistakes that do not end it. */
+  warnings?: readonly string[] | undefined;
+  /** Why its snapshots are of no use, while that lasts. */
+  snapshots?: string | undefined;
+  rewrite?: Rewrite | undefined;
+}
+
+/** Only what is well-formed is read: any process with access to a node can write a record. */
+export function readChildReport(text: string): ChildReport | undefined {
+  const fields = parseObject(text);
+  if (fields === undefined) return undefined;
+  const { version, failure, behind, warnings, snapshots, rewrite } = fields;
+  const report: ChildReport = {};
+  if (isText(version)) report.version = version;
+  if (isFailure(failure)) report.failure = failure;
+  if (isText(behind)) report.behind = behind;
+  if (isTexts(warnings)) report.warnings = warnings;
+  if (isText(snapshots)) report.snapshots = snapshots;
+  if (isRewrite(rewrite)) report.rewrite = rewrite;
+  return report;
+}
+
+function isFailure(value: unknown): value is ChildFailure {
+  const { why, isOver, replay } = (value ?? {}) as Record<string, unknown>;
+  const { store, command = [] } = (replay ?? {}) as Record<string, unknown>;
+  const canReplay = replay === undefined || (isText(store) && isTexts(command));
+  return isText(why) && typeof isOver === 'boolean' && canReplay;
+}
+
+const isText = (value: unknown): value is string => typeof value === 'string';
+const isTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every(isText);
+
+export function replayStep(lane: string, { store, fromSnapshot, command }: ReplayPlan): NextStep {
+  const flags = { store, lane: lane || undefined, 'from-snapshot': fromSnapshot === true };
+  return { ...seq('replay', flags), child: command ?? [blank('CMD')] };
+}
+
+/** The command that shows the failure again, while the child has not got over it. */
+export function replayLine(lane: string, report: ChildReport | undefined): string | undefined {
+  const plan = report?.failure?.isOver === false ? report.failure.replay : undefined;
+  return plan && stepLine(replayStep(lane, plan)).text;
+}
+
+/** What is no finding, because the lane works: mistakes that do not end the child, and a failure that is over. */
+export function remarksOn(id: string, { failure, warnings = [] }: ChildReport = {}): string[] {
+  const last = failure?.isOver === true ? [`its child runs again; at its last failure ${failure.why}`] : [];
+  return [...warnings, ...last].map((text) => `${id}: ${text}`);
+}
+
+export function describeRewrite({ height, recorded, replayed }: Rewrite): string {
+  const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
+  const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
+  const what =
+    (recorded.version ?? replayed.version) === undefined
+      ? 'the child differs from the recorded history'
+      : `${buildOf(replayed)} differs from the history that ${buildOf(recorded)} has made`;
+  return `at height ${height}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}`;
+}
+
+function buildOf({ version }: Applied): string {
+  return version === undefined ? 'a child without a version' : `version ${JSON.stringify(version)}`;
+}

@@ -1,0 +1,57 @@
+// What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
+// or replays blocks to something else than was recorded. Pure.
+import { advice, seq } from '../../../base/steps.js';
+import { describeRewrite, replayStep, type ChildReport } from '../../../format/child-report.js';
+import type { Finding } from '../cluster-view.js';
+import { list, warning, type Facts } from './facts.js';
+
+/** Replicas usually fail alike. Those that say the same are one finding. */
+export function childFindings({ sequencers, lane }: Facts): Finding[] {
+  const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+  const each = (
+    textOf: (child: ChildReport) => string | undefined,
+    finding: (ids: string, text: string, child: ChildReport) => Finding,
+  ): Finding[] => {
+    const told = running.flatMap(({ id, child }) => {
+      const text = child && textOf(child);
+      return child && text !== undefined ? { id, child, text } : [];
+    });
+    const firsts = told.filter(({ text }, at) => told.findIndex((one) => one.text === text) === at);
+    return firsts.map(({ text, child }) =>
+      finding(list(told.flatMap((one) => (one.text === text ? one.id : []))), text, child),
+    );
+  };
+  return [
+    ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
+    ...each(
+      ({ failure }) => (failure?.isOver === false ? failure.why : undefined),
+      (ids, why, { failure }) => {
+        const replay = failure?.replay === undefined ? [] : [replayStep(lane, failure.replay)];
+        return warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...replay);
+      },
+    ),
+    ...each(
+      ({ snapshots }) => snapshots,
+      (ids, why) => warning('SNAPSHOT_FAILED', `the snapshots of ${ids} do not serve: ${why}`, []),
+    ),
+    ...each(
+      ({ behind }) => behind,
+      (ids, why) => warning('PRODUCER_BEHIND', `the child of ${ids} is behind: ${why}`, []),
+    ),
+  ];
+}
+
+function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
+  const outcome =
+    rewrite?.replayed.version === undefined
+      ? `on ${ids}, blocks that changed have no results`
+      : `on ${ids}, that state neither leads nor answers`;
+  return warning(
+    'STATE_DIVERGED',
+    `${what}: ${outcome}`,
+    [],
+    advice(`restart ${ids} with the earlier build of the child`),
+    advice(`or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`),
+    seq('explain', 'STATE_DIVERGED'),
+  );
+}

@@ -1,0 +1,302 @@
+// New builds of a child, children that are behind, and timers, in virtual time and with the default timing
+// (docs/EXEC.md, "History", "Ready" and "Timers").
+import { expect, test, vi } from 'vitest';
+import { applyProducer } from '../../src/core/adapters/produce/apply.js';
+import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { DEFAULT_TIMING } from '../../src/core/base/config.js';
+import { childFindings } from '../../src/core/inspect/view/findings/children.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { mergePresence } from '../../src/core/inspect/view/presence.js';
+import type { NodeView } from '../../src/core/protocol/types.js';
+import { MemoryNode } from '../support/memory-node.js';
+import { MemoryStore } from '../support/memory-store.js';
+import { builds, type Build } from '../support/virtual-child.js';
+import { CLUSTER, IDENTITY, seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+
+vi.mock('../../src/core/adapters/produce/child-process.js', () => import('../support/virtual-child.js'));
+
+const V1: Build = { version: '1' };
+const DOUBLED: Build = { version: '2', adds: (item) => 2 * item };
+
+class Deployment {
+  readonly cluster: VirtualCluster;
+  readonly running = new Map<string, VirtualSequencer>();
+  /** Every result that a caller was given. */
+  readonly given: { height: number; index: number; json: string }[] = [];
+  private readonly stores = new Map<string, MemoryStore>();
+  private keys = 0;
+
+  constructor(rests = true) {
+    const timing = DEFAULT_TIMING;
+    const producer = (id: string) => {
+      const { clock } = this.cluster;
+      const shared = { clock, maxBlockBytes: 64 * 1024 };
+      const host = new ChildHost({ ...shared, id, command: id, args: [], manyLanes: false, log() {} });
+      return applyProducer({ ...shared, host, identity: IDENTITY, chain: this.stores.get(id)!, rests });
+    };
+    this.cluster = new VirtualCluster({ timing, limits: { retainBlocks: 10_000 }, eager: true, rests, producer });
+  }
+
+  static async of(ids: string, build: Build, rests = true): Promise<Deployment> {
+    const deployment = new Deployment(rests);
+    for (const id of ids) {
+      deployment.start(id, build);
+      await deployment.until(() => deployment.isReady(id) && deployment.leader !== undefined);
+    }
+    return deployment;
+  }
+
+  get leader(): VirtualSequencer | undefined {
+    return this.cluster.leader();
+  }
+
+  start(id: string, build: Build, { trustsState = false, empty = false } = {}): void {
+    const { clock } = this.cluster;
+    if (empty || !this.stores.has(id)) this.stores.set(id, new MemoryStore({ cluster: CLUSTER, lane: '', clock }));
+    builds.set(id, build);
+    this.running.set(id, this.cluster.start(id, this.stores.get(id), { trustsState }));
+  }
+
+  async stop(ids: string): Promise<void> {
+    await this.settled(Promise.all([...ids].map((id) => this.running.get(id)!.sequencer.stop('STOPPED', 'a deploy'))));
+    for (const id of ids) this.running.delete(id);
+  }
+
+  async restart(ids: string, build: Build, options = {}): Promise<void> {
+    await this.stop(ids);
+    for (const id of ids) this.start(id, build, options);
+    await this.pass(4000);
+  }
+
+  isReady(id: string): boolean {
+    return this.running.get(id)!.sequencer.status().ready;
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.cluster.clock.advance(ms);
+  }
+
+  until(holds: () => boolean): Promise<number> {
+    return this.cluster.until(holds, 60_000);
+  }
+
+  async settled<T>(work: Promise<T>): Promise<T> {
+    let isSettled = false;
+    void work.finally(() => (isSettled = true));
+    await this.until(() => isSettled);
+    return work;
+  }
+
+  /** Resolves with the item's height, once it has its result. */
+  async add(item: number | string): Promise<number> {
+    const { sequencer } = this.leader!;
+    const [outcome] = await this.settled(sequencer.submit([{ key: `k${++this.keys}`, data: Buffer.from(`${item}`) }]));
+    if (outcome?.outcome !== 'committed') throw new Error(JSON.stringify(outcome));
+    const [result] = await this.settled(sequencer.machine!.results([outcome.receipt], 10_000));
+    if (!('json' in result!)) throw new Error(result!.unknown);
+    this.given.push({ ...outcome.receipt, json: result.json });
+    return outcome.receipt.height;
+  }
+
+  /** Resolves when every child has applied every item. */
+  async applied(): Promise<void> {
+    const { height } = this.given.at(-1)!;
+    for (const { sequencer } of this.running.values()) await this.settled(sequencer.machine!.includes(height, 10_000));
+  }
+
+  /** What this sequencer says to each key now: the result, or the code. */
+  async results(id: string): Promise<string[]> {
+    const results = await this.settled(this.running.get(id)!.sequencer.machine!.results(this.given, 100));
+    return results.map((result) => ('json' in result ? result.json : result.code));
+  }
+
+  async changedResults(): Promise<string[]> {
+    const changed: string[] = [];
+    for (const id of this.running.keys())
+      for (const [at, result] of (await this.results(id)).entries())
+        if (!result.startsWith('RESULT_') && result !== this.given[at]!.json) changed.push(`${id}: ${result}`);
+    return changed;
+  }
+
+  /** What `seq status` says about the children. */
+  async findings(): Promise<string[]> {
+    const node = new MemoryNode(this.cluster.servers[0]!, IDENTITY, this.cluster.clock);
+    const { value } = (await this.settled(node.call({ script: 'inspect' }, 1000))) as { value: NodeView };
+    return childFindings({ lane: '', sequencers: mergePresence([value], null) } as Facts).map(({ reason }) => reason);
+  }
+
+  get alarms(): string[] {
+    const events = this.cluster.sequencers.flatMap(({ events }) => events);
+    return events.flatMap((event) => (event.type === 'alarm' && event.code === 'STATE_DIVERGED' ? event.reason : []));
+  }
+}
+
+const SEEDS = Number(process.env['SEQ_TEST_BUGS'] ?? 30);
+
+test(`${SEEDS} seeded changes of logic, by a roll or a stop of all → named at their block, and no result changes`, async () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const random = seededRandom(Math.imul(seed, 2654435761));
+    const pick = <T>(choices: readonly T[]): T => choices[Math.floor(random.unit() * choices.length)]!;
+    const ids = pick(['a', 'ab', 'abc', 'abc']);
+    const digests = pick([true, true, false]);
+    const isNamed = pick([true, true, false]);
+    const lane = await Deployment.of(ids, { digests, version: isNamed ? '1' : undefined }, pick([true, false]));
+    const heights = [];
+    for (let item = 1; item <= 6; item++) heights.push(await lane.add(item));
+    // Also the very last item, a moment before the deploy.
+    const changed = pick([1, 2, 3, 4, 5, 6]);
+    await lane.applied();
+    await lane.pass(pick([0, 3000]));
+    const next: Build = { digests, version: isNamed ? '2' : undefined, adds: (n) => (n === changed ? n + 1 : n) };
+    for (const some of seed % 2 === 0 ? [ids] : [...ids].reverse()) {
+      await lane.restart(some, next);
+      expect(await lane.changedResults(), `seed ${seed}`).toEqual([]);
+      expect((await lane.findings()).join(), `seed ${seed}`).toContain(`at height ${heights[changed - 1]}, `);
+      if (isNamed) expect(lane.leader?.id, `seed ${seed}`).toBe(some.includes('a') ? undefined : 'a');
+    }
+    if (isNamed) expect(await lane.findings()).toEqual([expect.stringMatching(/version "2" .* version "1" /)]);
+    else await lane.until(() => lane.leader !== undefined);
+  }
+}, 300_000);
+
+test('a sound version is rolled forth and back under load, with nodes cut off → no alarm, and all is agreed', async () => {
+  for (let seed = 1; seed <= SEEDS / 10; seed++) {
+    const random = seededRandom(Math.imul(seed, 2654435761));
+    const lane = await Deployment.of('abc', V1, seed % 2 === 0);
+    for (const version of '2121')
+      for (const id of 'abc') {
+        await lane.until(() => lane.leader?.sequencer.status().ready === true);
+        await lane.add(Math.floor(random.unit() * 100));
+        await lane.stop(id);
+        lane.start(id, { version }, { empty: random.unit() < 0.3 });
+        lane.running.get(id)!.nodes[seed % 3]!.setCut(random.unit() < 0.3);
+        await lane.until(() => lane.isReady(id));
+      }
+    await lane.pass(5000);
+    expect([lane.alarms, await lane.findings(), await lane.changedResults()], `seed ${seed}`).toEqual([[], [], []]);
+    for (const { store } of lane.running.values())
+      expect(store.history.mark().agreed, `seed ${seed}`).toBeGreaterThanOrEqual(lane.given.at(-1)!.height);
+  }
+}, 300_000);
+
+test('all have the changed build → nobody leads or answers, until the old one is back or an operator trusts it', async () => {
+  const lane = await Deployment.of('abc', V1);
+  await lane.add(5);
+  await lane.restart('abc', DOUBLED);
+  const asked = lane.running.get('a')!.sequencer.machine!.query('0', 0, 100);
+  expect([lane.leader, (await asked).outcome, await lane.results('a')]).toEqual([
+    undefined,
+    'diverged',
+    ['RESULT_IN_DOUBT'],
+  ]);
+  await lane.restart('abc', V1);
+  expect([await lane.findings(), await lane.results(lane.leader!.id)]).toEqual([[], ['5']]);
+  await lane.restart('abc', DOUBLED);
+  await lane.restart('b', DOUBLED, { trustsState: true });
+  expect([lane.leader?.id, await lane.results('b')]).toEqual(['b', ['10']]);
+  await lane.restart('ac', DOUBLED, { trustsState: true });
+  await lane.restart('abc', DOUBLED);
+  expect([await lane.findings(), await lane.results('a')]).toEqual([[], ['10']]);
+  await lane.restart('a', V1);
+  expect(await lane.findings()).toEqual([expect.stringMatching(/version "1" .* version "2" .*: on a, /)]);
+});
+
+test('a changed build is rolled with --trust-state → it takes over, and no finding is left', async () => {
+  const lane = await Deployment.of('abc', V1);
+  await lane.add(5);
+  await lane.pass(3000);
+  for (const id of 'cba') await lane.restart(id, DOUBLED, { trustsState: true });
+  await lane.until(() => lane.leader !== undefined && [...'abc'].every((id) => lane.isReady(id)));
+  await lane.add(1);
+  expect([await lane.findings(), lane.given.at(-1)!.json]).toEqual([[], '12']);
+});
+
+test('a child without a version has changed → it leads, and only the blocks that changed have no results', async () => {
+  const lane = await Deployment.of('a', { digests: false });
+  for (const item of [0, 5]) await lane.add(item);
+  await lane.restart('a', { ...DOUBLED, digests: false, version: undefined });
+  await lane.add(1);
+  expect(await lane.results('a')).toEqual(['0', 'RESULT_REWRITTEN', '12']);
+});
+
+test.each([
+  ['beside the sequencer that gave the results', V1, 'a'],
+  ['beside one that contradicts its records', DOUBLED, undefined],
+])('two changed builds with empty stores, %s → they outvote nobody, and do not lead', async (_, ofA, leader) => {
+  const lane = await Deployment.of('a', V1);
+  await lane.add(5);
+  await lane.pass(3000);
+  await lane.restart('a', ofA);
+  for (const id of 'bc') lane.start(id, DOUBLED);
+  await lane.pass(10_000);
+  expect([lane.leader?.id, lane.isReady('b'), lane.isReady('c')]).toEqual([leader, false, false]);
+  expect(await lane.changedResults()).toEqual([]);
+  expect(lane.running.get('a')!.events.filter(({ type }) => type === 'leadership-ended')).toEqual([]);
+});
+
+test.each([
+  ['is outvoted', 'abc', 5000],
+  ['finds no majority', 'ac', 5000],
+  ['is stopped before any verdict', 'abc', 0],
+])('a replica goes wrong, %s, and is fixed → its wrong digest is no history', async (_, ids, ms) => {
+  const lane = await Deployment.of(ids, V1);
+  await lane.add(1);
+  await lane.restart('c', { version: 'bug', adds: (item) => (item === 7 ? 0 : item) });
+  const height = await lane.add(7);
+  await lane.applied();
+  await lane.pass(ms);
+  expect(lane.running.get('c')!.store.history.mark().disputed).toBe(ms > 0);
+  await lane.restart('c', V1);
+  await lane.until(() => lane.isReady('c'));
+  await lane.pass(5000);
+  expect([lane.leader?.id, await lane.findings(), await lane.changedResults()]).toEqual(['a', [], []]);
+  expect(lane.running.get('c')!.store.history.get(height)?.version).not.toBe('bug');
+});
+
+test.each([true, false])(
+  'the changed build starts first on a store that lacks the block (digests: %s) → it yields to the records of the others',
+  async (digests) => {
+    const lane = await Deployment.of('ab', { ...V1, digests });
+    await lane.stop('b');
+    await lane.add(5);
+    await lane.stop('a');
+    for (const id of 'ba') {
+      lane.start(id, { ...DOUBLED, digests });
+      await lane.until(() => lane.leader?.id === (id === 'b' ? id : undefined));
+      await lane.pass(5000);
+    }
+    expect([lane.leader?.id, await lane.changedResults()]).toEqual([undefined, []]);
+  },
+);
+
+test("a standby's child is behind → it is not ready and comes last, but leads when nobody else can", async () => {
+  const lane = await Deployment.of('abc', V1);
+  await lane.restart('b', { ...V1, blockMs: 1000 });
+  for (let item = 0; item < 50; item++) await lane.add(1);
+  await lane.pass(3000);
+  expect([lane.isReady('b'), await lane.findings()]).toEqual([false, [expect.stringMatching(/child of b is behind/)]]);
+  await lane.stop('a');
+  await lane.until(() => lane.leader !== undefined);
+  expect(lane.leader!.id).toBe('c');
+  await lane.stop('c');
+  await lane.until(() => lane.leader !== undefined);
+  expect(lane.leader!.sequencer.machine!.replica!.behind).toMatch(/has applied block \d+ of \d+/);
+  await lane.pass(60_000);
+  expect(await lane.findings()).toEqual([]);
+});
+
+test.each([
+  ['in one term', ''],
+  ['after a failover', 'a'],
+])('wakeAt in a resting lane, %s → one block at that time, and no more', async (_, stopped) => {
+  const lane = await Deployment.of('ab', V1);
+  await lane.add('timer 7300');
+  const due = Number(lane.given[0]!.json);
+  await lane.stop(stopped);
+  await lane.pass(5000);
+  const { store } = lane.leader!;
+  const before = store.head().height;
+  await lane.pass(20_000);
+  expect(store.head().height).toBe(before + 1);
+  expect(store.head().timestamp - due).toSatisfy((lateMs: number) => lateMs >= 0 && lateMs < 20);
+});

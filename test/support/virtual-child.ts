@@ -1,0 +1,65 @@
+// A child that lives in virtual time, in place of child-process.ts. The rest of adapters/produce is the real thing.
+// A test mocks that file with this one, and names a build as the child's command.
+import type { ChildEvents, ChildOptions } from '../../src/core/adapters/produce/child-process.js';
+
+/** A sum. An item `timer MS` sets a timer. */
+export interface Build {
+  version?: string | undefined;
+  digests?: boolean;
+  /** What an item adds. */
+  adds?: (item: number) => number;
+  blockMs?: number;
+}
+
+export const builds = new Map<string, Build>();
+
+export class Child {
+  lastWords = undefined;
+  private total = 0;
+  private due: number | null = null;
+  private freeAt = 0;
+  private isGone = false;
+  private readonly build: Build;
+
+  constructor(
+    private readonly options: ChildOptions,
+    private readonly events: ChildEvents,
+  ) {
+    this.build = builds.get(options.command)!;
+    this.say(0, { type: 'hello', protocol: 2, features: ['query', 'empty-blocks'], version: this.build.version });
+  }
+
+  send(line: string): boolean {
+    const { type, lane, id, items, timestamp } = JSON.parse(line);
+    const { digests = true, adds = (item) => item, blockMs = 0 } = this.build;
+    if (type === 'open') this.say(0, { type: 'opened', lane, height: 0 });
+    if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
+    if (type !== 'committed') return true;
+    if (this.due !== null && timestamp >= this.due) this.due = null;
+    const results = items.map(({ data }: { data: string }) => {
+      const text = atob(data);
+      if (text.startsWith('timer ')) return (this.due = timestamp + Number(text.slice(6)));
+      return (this.total += adds(Number(text)));
+    });
+    const state = digests ? String(this.total) : undefined;
+    this.say(items.length > 0 ? blockMs : 0, { type: 'ack', lane, state, wakeAt: this.due, results });
+    return true;
+  }
+
+  allowMore(): void {}
+
+  onDrain(): void {}
+
+  async end(): Promise<void> {
+    if (this.isGone) return;
+    this.isGone = true;
+    await Promise.resolve();
+    this.events.ended('ended by SIGTERM');
+  }
+
+  private say(afterMs: number, message: object): void {
+    const { clock } = this.options;
+    this.freeAt = Math.max(this.freeAt, clock.now()) + afterMs;
+    clock.after(this.freeAt - clock.now(), () => this.isGone || this.events.line(JSON.stringify(message)));
+  }
+}

@@ -1,0 +1,61 @@
+// Lines of a child that JSON.parse would need seconds for, and the codes of receipts without a result.
+import type { FastifyRequest } from 'fastify';
+import { afterEach, expect, test, vi } from 'vitest';
+import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
+import { withResults } from '../../src/core/adapters/serve/submit-results.js';
+import type { SequencerApi } from '../../src/core/base/ports.js';
+
+afterEach(() => vi.restoreAllMocks());
+
+const DEEP = '['.repeat(2_200_000) + ']'.repeat(2_200_000);
+
+test.each([
+  ['a result', `{"type":"ack","lane":"","results":[1,${DEEP}]}`, { type: 'ack', results: { count: 2 } }],
+  ['an answer', `{"type":"answer","lane":"","id":1,"answer":${DEEP}}`, { type: 'answer', id: 1 }],
+  ['a digest', `{"type":"ack","lane":"","state":${DEEP}}`, { type: 'ack' }],
+  ['an unknown field', `{"type":"snapshotted","x":${DEEP},"lane":""}`, { type: 'snapshotted', lane: '' }],
+  ['a reason', `{"type":"failed","lane":"","reason":${DEEP}}`, { type: 'failed' }],
+  ['a type', `{"type":${DEEP}}`, { type: 'garbage' }],
+  ['the whole line', DEEP, { type: 'garbage' }],
+])('child line: %s is nested millions deep → it is never parsed', (_, line, message) => {
+  const parse = vi.spyOn(JSON, 'parse');
+  const parsed = parseChildLine(line);
+  expect(Math.max(0, ...parse.mock.calls.map(([text]) => text.length))).toBeLessThan(1000);
+  expect(parsed).toMatchObject(message);
+});
+
+test('child line: very many values → the results are counted, and one that is not JSON is noticed', () => {
+  const many = Array.from({ length: 16_000 }, () => '[1,2,3,4,5,6,7,8]').join();
+  expect(parseChildLine(`{"type":"ack","lane":"","results":[${many}]}`)).toMatchObject({ results: { count: 16_000 } });
+  const wrong = parseChildLine(`{"type":"ack","lane":"","results":[${many},NaN]}`);
+  expect(wrong).toMatchObject({ results: expect.stringContaining('not JSON') as string });
+});
+
+test.each([['--token=x'], ['--api-key'], ['DB_PASSWORD=x'], ['postgres://u:sesame@h/db']])(
+  'shown command: it has %s → it is not shown',
+  (word) => expect(shownCommand(['app', word])).toBeUndefined(),
+);
+
+test.each([
+  ['', 'RESULT_PENDING', {}, 'RESULT_PENDING', true],
+  ['', 'RESULT_PENDING', { batch: 'b' }, 'RESULT_PENDING', undefined],
+  ['', 'RESULT_NOT_KEPT', {}, 'RESULT_NOT_KEPT', undefined],
+  ['RESULT_NO_CHILD', 'RESULT_PENDING', {}, 'RESULT_PENDING', true],
+  ['RESULT_NOT_KEPT', 'RESULT_PENDING', {}, 'RESULT_PENDING', true],
+  ['RESULT_PENDING', 'RESULT_NOT_KEPT', {}, 'RESULT_PENDING', true],
+  ['RESULT_TOO_LARGE', 'RESULT_PENDING', {}, 'RESULT_TOO_LARGE', undefined],
+])(
+  'receipt: the leader says %j, this sequencer %s, asked with %j → %s, askAgain %s',
+  async (said, own, query, ...right) => {
+    const line = JSON.stringify({
+      height: 1,
+      index: 0,
+      epoch: 1,
+      ...(said && { resultUnknown: 'x', resultCode: said }),
+    });
+    const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
+    const { resultCode, askAgain } = JSON.parse(await withResults(line, api, { query, headers: {} } as FastifyRequest));
+    expect([resultCode, askAgain]).toEqual(right);
+  },
+);
