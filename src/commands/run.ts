@@ -52,6 +52,10 @@ export default class Run extends SeqCommand {
       description: 'keep a backup of the store in this directory or s3://BUCKET[/PREFIX]',
     }),
     'backup-every': durationFlag({ description: 'pause between two rounds of the backup (1m)' }),
+    'backup-keep': Flags.string({
+      helpValue: 'AGE|all',
+      description: 'merge the files of the backup, and remove what no restore within this age needs (remove nothing)',
+    }),
     'snapshot-every': snapshotEveryFlag({
       helpValue: 'DURATION|N|never',
       description: 'time or blocks between two snapshots of the child (1h or 100000 blocks, whichever is first)',

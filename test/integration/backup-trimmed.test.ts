@@ -4,11 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readOffline } from '../../src/cli/compose/archives.js';
-import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
+import { storeSource } from '../../src/cli/compose/backups.js';
 import { presentRestored, presentVerified } from '../../src/cli/present/backup.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
+import { BackupWriter } from '../../src/core/adapters/backup/save.js';
+import type { BackupSource } from '../../src/core/adapters/backup/source.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
 import { ResidentPages } from '../../src/core/adapters/store/resident-pages.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
@@ -55,7 +57,7 @@ async function save({
 
 async function verified() {
   const catalog = await requireCatalog(target());
-  return presentVerified('backup', catalog, await verifyBackup(target(), catalog, watcher));
+  return presentVerified('backup', catalog, await verifyBackup(catalog, watcher));
 }
 
 async function restored(more = {}) {

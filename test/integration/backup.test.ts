@@ -16,13 +16,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readOffline } from '../../src/cli/compose/archives.js';
-import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
+import { storeSource } from '../../src/cli/compose/backups.js';
 import { RunningBackup } from '../../src/cli/compose/run-backup.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackupWriter, type BackupSource } from '../../src/core/adapters/backup/save.js';
+import { BackupWriter } from '../../src/core/adapters/backup/save.js';
+import type { BackupSource } from '../../src/core/adapters/backup/source.js';
 import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
 import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
@@ -96,7 +98,7 @@ const restore = (more = {}) =>
 
 async function damages() {
   const target = folderTarget(at('backup'));
-  return verifyBackup(target, await requireCatalog(target), watcher);
+  return verifyBackup(await requireCatalog(target, { readsAllNotes: true }), watcher);
 }
 
 const files = (ending: string): string[] =>
@@ -289,8 +291,8 @@ test.each([
   for (const _ of [1, 2]) await expect(save('a', { writer })).rejects.toMatchObject({ code: 'BACKUP_UNREACHABLE' });
   expect(existsSync(at('backup'))).toBe(false);
   await save('a');
-  expect((await round('a', { writer })).losses).toEqual([expect.stringContaining('disappeared')]);
-  expect((await round('a', { writer })).losses).toEqual([]);
+  expect((await round('a', { writer })).warnings).toEqual([expect.stringContaining('disappeared')]);
+  expect((await round('a', { writer })).warnings).toEqual([]);
 });
 
 test('backup: the target vanishes between two files of a round → it is not made again', async () => {
@@ -371,15 +373,17 @@ test('backup: one lane is asked for → no file of another is listed, and a list
     return listed.length;
   };
   for (const [ms, count] of [
-    [0, 3],
-    [20_000, 3],
-    [20_000, 3],
-    [40_000, 6],
+    [0, 4],
+    [20_000, 4],
+    [20_000, 4],
+    [40_000, 8],
   ] as const)
     expect(await listedAfter(ms)).toBe(count);
-  expect((await requireCatalog(target, 't')).chains).toMatchObject([{ lane: 't' }]);
+  expect((await requireCatalog(target, { lane: 't' })).chains).toMatchObject([{ lane: 't' }]);
   expect(listed.filter((name) => !name.includes('/t.'))).toEqual([]);
-  await expect(requireCatalog(target, 'u')).rejects.toMatchObject({ message: expect.stringContaining('lacks lane u') });
+  await expect(requireCatalog(target, { lane: 'u' })).rejects.toMatchObject({
+    message: expect.stringContaining('lacks lane u'),
+  });
 });
 
 const entry = (name: string, change: string, hour = 1) => ({ name, text: `${change} ab at=${hour * 3_600_000} by=me` });
@@ -395,7 +399,7 @@ test.each([
   for (const [into, lists] of Object.entries({ forth: [one, other], back: [other, one] })) {
     for (const entries of lists)
       await save('a', { into, bend: (source) => ({ ...source, registry: { cluster: 'c1.2', entries } }) });
-    const { registry } = await requireCatalog(folderTarget(at(into)), '');
+    const { registry } = await requireCatalog(folderTarget(at(into)), { lane: '' });
     expect(new Set(registry?.entries)).toEqual(new Set(newest));
   }
 });
@@ -413,8 +417,8 @@ test.each([
 
 test('backup: of a later format → refused by name for writing and for reading', async () => {
   await threeSegments();
-  mkdirSync(at('backup', 'seq-backup-2'));
-  writeFileSync(at('backup', 'seq-backup-2', 'anything'), '');
+  mkdirSync(at('backup', 'seq-backup-3'));
+  writeFileSync(at('backup', 'seq-backup-3', 'anything'), '');
   await expect(save('a')).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
   for (const lane of [undefined, '']) await expect(restore({ lane })).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
 });

@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { headOf, readCatalog } from '../../src/core/adapters/backup/catalog.js';
+import { readCatalog } from '../../src/core/adapters/backup/catalog.js';
+import { headOf } from '../../src/core/adapters/backup/holdings.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
 import { compileProgram } from '../support/compile.js';
@@ -66,7 +67,7 @@ test(
     const target = folderTarget(at('killed'));
     const soundUpTo = async (): Promise<number> => {
       const catalog = await readCatalog(target);
-      expect(await verifyBackup(target, catalog, { signal: new AbortController().signal, progress() {} })).toEqual([]);
+      expect(await verifyBackup(catalog, { signal: new AbortController().signal, progress() {} })).toEqual([]);
       return catalog.chains[0] ? headOf(catalog.chains[0]) : 0;
     };
     for (let kills = 0; kills < KILLS;) {

@@ -1,7 +1,8 @@
 // What test/long/store-kills.test.ts kills: `backup STORE TARGET`, `restore STORE TARGET` or `trim STORE`. Its first line
 // says that the work begins. `trim` never ends, and prints each height that is synced.
 import { writeSync } from 'node:fs';
-import { restoreBackup, storeSource } from '../../src/cli/compose/backups.js';
+import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
+import { storeSource } from '../../src/cli/compose/backups.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
 import { CHURN, blocksFrom } from './churn-chain.js';

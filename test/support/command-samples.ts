@@ -87,7 +87,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['lab:kill', { args: ['seq-b'] }],
   ['lab:start', { args: ['seq-b'] }],
   ['lab:demo', { args: [], exit: [0, 75] }],
-  ...(['create', 'ls', 'verify', 'restore'].map((what) => [
+  ...(['create', 'ls', 'verify', 'restore', 'prune'].map((what) => [
     `backup:${what}`,
     { args: [] as string[], elsewhere: 'test/integration/backup.test.ts' },
   ]) as [string, Sample][]),

@@ -99,6 +99,7 @@ const PACKAGES: Record<string, string> = {
   ioredis: 'core/adapters/redis',
   lmdb: 'core/adapters/store',
   '@aws-sdk/client-s3': 'core/adapters/backup',
+  '@smithy/core': 'core/adapters/backup',
   fastify: 'core/adapters/serve',
   ink: 'tui commands',
   react: 'tui commands',

@@ -1,7 +1,6 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
 import { Args } from '@oclif/core';
-import type { BackupTarget } from '../../core/adapters/backup/target.js';
-import type { Watcher } from '../../core/adapters/backup/verify.js';
+import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 

@@ -1,20 +1,23 @@
-// Joins a backup's target with a store or a sequencer. LMDB and the S3 library are loaded only where they are used.
-import { firstOf, headOf, keysWholeAt, requireCatalog, type NotedChain } from '../../core/adapters/backup/catalog.js';
-import { backupNotFound, keysMissing } from '../../core/adapters/backup/errors.js';
+// Joins a backup's target with a store or a reader. LMDB and the S3 library are loaded only where they are used.
+import { requireCatalog } from '../../core/adapters/backup/catalog.js';
+import { currentChains } from '../../core/adapters/backup/current.js';
+import { backupDamaged } from '../../core/adapters/backup/errors.js';
 import type { ChainNote } from '../../core/adapters/backup/files.js';
-import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
-import type { SnapshotSource } from '../../core/base/snapshots.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
-import { currentChains, mustHold, readBackup, windowFrom } from '../../core/adapters/backup/read.js';
-import type { BackupSource, SourceChain } from '../../core/adapters/backup/save.js';
+import { firstOf, headOf, noteMissing } from '../../core/adapters/backup/holdings.js';
+import { historyOf } from '../../core/adapters/backup/read-history.js';
+import { readBackup } from '../../core/adapters/backup/read.js';
+import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
+import type { BackupSource, SourceChain } from '../../core/adapters/backup/source.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
-import type { Watcher } from '../../core/adapters/backup/verify.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
-import type { Height } from '../../core/protocol/types.js';
+import type { SnapshotSource } from '../../core/base/snapshots.js';
+import type { HistoryRecord } from '../../core/format/state-history.js';
+import { systemClock } from '../../core/nodes/system-clock.js';
+import type { Hash, Height } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
-import { snapshotToRestore, type SnapshotToRestore } from './backup-snapshots.js';
 
 type OnClose = (close: () => Promise<void> | void) => void;
 
@@ -29,7 +32,7 @@ export function checkTarget(name: string): string {
 
 export async function openTarget(name: string, signal: AbortSignal, onClose: OnClose): Promise<BackupTarget> {
   const target = checkTarget(name).startsWith('s3://')
-    ? (await import('../../core/adapters/backup/s3-target.js')).openS3Target(name, signal)
+    ? await (await import('../../core/adapters/backup/s3-target.js')).openS3Target(name, signal, systemClock)
     : folderTarget(name);
   onClose(() => target.close());
   return target;
@@ -38,14 +41,15 @@ export async function openTarget(name: string, signal: AbortSignal, onClose: OnC
 export async function storeSource(dir: string, onClose: OnClose): Promise<BackupSource> {
   const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
-  const chains = folder.lanes.map((name) => {
+  const chains = folder.lanes.map((name): SourceChain => {
     const chain = folder.chainOf(name)!;
-    const { cluster, lane, generation, config } = chain;
-    const [note, snapshots] = [{ cluster, lane, generation, config }, snapshotFolder(dir, { cluster, lane })];
+    const { cluster, lane, generation, config, history } = chain;
+    const note = { cluster, lane, generation, config };
+    const snapshots = snapshotFolder(dir, { cluster, lane });
     const { first, head, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
-    return { note, first, head, keysWholeAt, read: chain.range, snapshots, ...failure };
+    return { note, first, head, keysWholeAt, read: chain.range, history, snapshots, ...failure };
   });
   return { chains, registry: folder.registry };
 }
@@ -62,95 +66,32 @@ function rangeOf(chain: {
   }
 }
 
-export interface Restore extends Watcher {
-  target: BackupTarget;
-  dir: string;
-  /** Every lane without it. */
-  lane: string | undefined;
-  toHeight: Height | undefined;
-  /** The store may begin here. It begins lower where its remembered keys need that. */
-  fromHeight?: Height | undefined;
-  acceptsMissingKeys?: boolean;
-}
-
-interface RestoredLane {
-  chain: NotedChain;
-  first: Height;
-  height: Height;
-  /** Above `height`: the store may lack remembered keys. */
-  keysWholeAt: Height;
-  snapshot?: SnapshotToRestore | undefined;
-}
-
-/** Progress is counted in blocks. Resolves with the range of each restored lane. */
-export async function restoreBackup(request: Restore): Promise<RestoredLane[]> {
-  const { target, toHeight, signal } = request;
-  const catalog = await requireCatalog(target, request.lane);
-  const chains = await currentChains(target, catalog);
-  if (toHeight !== undefined && chains.length > 1)
-    throw usageError(`--to-height needs --lane: the backup has ${chains.length} lanes, each with its own heights`, []);
-  const wanted: RestoredLane[] = [];
-  for (const chain of chains) wanted.push(await planLane(chain, request));
-  const total = wanted.reduce((sum, { first, height }) => sum + height - first + 1, 0);
-  let done = 0;
-  async function* counted(parts: AsyncIterable<CommittedBlock[]>): AsyncGenerator<CommittedBlock[]> {
-    for await (const blocks of parts) {
-      signal.throwIfAborted();
-      yield blocks;
-      request.progress((done += blocks.length), total);
-    }
-  }
-  const { restoreStore } = await import('../../core/adapters/store/restore.js');
-  await restoreStore(
-    request.dir,
-    wanted.map(({ chain, first, height, ...rest }) => ({
-      ...chain.note,
-      ...rest,
-      blocks: counted(readBackup(target, chain, first, height)),
-    })),
-    catalog.registry,
-  );
-  return wanted;
-}
-
-async function planLane(chain: NotedChain, request: Restore): Promise<RestoredLane> {
-  const { target, fromHeight = 1, toHeight: height = headOf(chain) } = request;
-  if (height > headOf(chain)) throw backupNotFound(target.name, `block ${height}: it ends at ${headOf(chain)}`);
-  const lowest = firstOf(chain, height);
-  const snapshot = await snapshotToRestore(target, chain, height);
-  const noted = lowest === 1 ? 0 : keysWholeAt(chain, lowest);
-  let keysFrom: Height | undefined;
-  if (height > 0 && (fromHeight > lowest || height < noted)) {
-    mustHold(target, chain, height, height);
-    keysFrom = await windowFrom(target, chain, height);
-  }
-  const first = Math.max(lowest, Math.min(fromHeight, keysFrom ?? lowest, (snapshot?.height ?? height) + 1));
-  mustHold(target, chain, first, height);
-  const lane = { chain, first, height, snapshot, keysWholeAt: keysFrom === undefined ? noted : height };
-  if (lane.keysWholeAt > height && request.acceptsMissingKeys !== true)
-    throw keysMissing(target.name, request.dir, { ...lane, lane: chain.lane }, headOf(chain));
-  return lane;
-}
-
-/** One lane of a backup, as a reader of blocks needs it. */
-export async function backupChain(
-  target: BackupTarget,
-  lane: string,
-): Promise<{
+export interface BackupChain {
   note: ChainNote;
   first: Height;
   head: Height;
   snapshots: SnapshotSource;
   read(from: Height, to: Height): AsyncIterable<CommittedBlock>;
-}> {
-  const [chain] = await currentChains(target, await requireCatalog(target, lane));
+  /** What the lane's child made of a block. It is fastest in rising heights. */
+  history(block: { height: Height; hash: Hash }): Promise<HistoryRecord | undefined>;
+}
+
+/** One lane of a backup, as a reader of blocks needs it. Its memory does not grow with the chain. */
+export async function backupChain(target: BackupTarget, lane: string): Promise<BackupChain> {
+  const catalog = await requireCatalog(target, { lane });
+  const [chain] = await currentChains(catalog);
+  const damages = catalog.damages.filter(
+    (one) => !one.isHarmless && (one.of === 'round' || one.lane === (chain?.lane ?? lane)),
+  );
+  if (chain === undefined || damages.length > 0)
+    throw backupDamaged(target.name, damages.length > 0 ? damages : catalog.damages);
+  if (chain.note === undefined) throw backupDamaged(target.name, noteMissing(chain));
   return {
-    note: chain!.note,
-    snapshots: new BackedSnapshots(target, chain!.folder),
-    first: firstOf(chain!),
-    head: headOf(chain!),
-    async *read(from, to) {
-      for await (const blocks of readBackup(target, chain!, from, to)) yield* blocks;
-    },
+    note: chain.note,
+    first: firstOf(chain),
+    head: headOf(chain),
+    snapshots: new BackedSnapshots(target, chain.folder),
+    read: (from, to) => readBackup(catalog, chain, from, to),
+    history: historyOf(catalog, chain),
   };
 }

@@ -83,7 +83,10 @@ async function storeSource(dir: string, { lane, onClose }: ReplayRequest): Promi
 
 async function backupSource({ backup = '', lane, signal, onClose }: ReplayRequest): Promise<Source> {
   const { backupChain, openTarget } = await import('./backups.js');
-  const { note, first, head, snapshots, read } = await backupChain(await openTarget(backup, signal, onClose), lane);
+  const { note, first, head, snapshots, read, history } = await backupChain(
+    await openTarget(backup, signal, onClose),
+    lane,
+  );
   return {
     name: `the backup ${backup}`,
     chain: note,
@@ -91,7 +94,7 @@ async function backupSource({ backup = '', lane, signal, onClose }: ReplayReques
     head,
     snapshots,
     async *read(from, to) {
-      for await (const block of read(from, to)) yield { block, record: undefined };
+      for await (const block of read(from, to)) yield { block, record: await history(block) };
     },
   };
 }

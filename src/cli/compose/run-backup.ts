@@ -9,9 +9,11 @@ import type { HostFacts } from '../../core/format/presence.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
 import { BackupReader } from '../../core/adapters/backup/backed-blocks.js';
+import { laneName } from '../../core/adapters/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
 import { openTarget } from './backups.js';
+import { PruneSchedule } from '../../core/adapters/backup/prune-schedule.js';
 
 const NICENESS = 10;
 /** A backup is behind after this many rounds without a success, and never before this time. */
@@ -26,13 +28,16 @@ const MOST_REASON_CHARACTERS = 200;
 export interface BackupSettings {
   target: string;
   everyMs: number;
+  /** Of `--backup-keep`. Infinity: files are only merged. Undefined: nothing is removed. */
+  keepMs?: number | undefined;
 }
 
-/** One line of the child: the envelope of a round. */
+/** One line of a child: the envelope of a round or a prune. */
 interface Round {
   data?: {
     asOf: string;
-    lanes: { lane: string; height: string }[];
+    lanes: { lane: string; height: string; addedBlocks: number }[];
+    missing?: { lane: string; heightFrom: string | null; heightTo: string | null }[];
     failures?: { lane: string; code: string; why: string }[];
   } | null;
   warnings?: string[];
@@ -45,6 +50,10 @@ export class RunningBackup {
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
   private failure = '';
+  /** What the backup has lost, and this store cannot put back. */
+  private lacks: string | undefined;
+  private pruner: ChildProcess | undefined;
+  private readonly prunes: PruneSchedule | undefined;
   /** By lane: the height up to which the last round has found or put the chain in the backup. */
   private readonly saved = new Map<string, number>();
   private readonly stopped = new AbortController();
@@ -59,6 +68,7 @@ export class RunningBackup {
     private readonly settings: BackupSettings,
     private readonly host: { dir: string; facts: HostFacts; log: Pick<SeqLog, 'line'> },
   ) {
+    if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
       setTimeout(() => this.start(), FIRST_ROUND_MS),
@@ -73,14 +83,10 @@ export class RunningBackup {
   private start(): void {
     if (this.child !== undefined || this.stopped.signal.aborted) return;
     const { target, everyMs } = this.settings;
-    const flags = [`--store=${this.host.dir}`, '--watch', `--interval=${everyMs}ms`, '-o', 'ndjson', '-q'];
+    const flags = [`--store=${this.host.dir}`, '--in-turns', '--watch', `--interval=${everyMs}ms`];
     // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
-    const child = spawn(process.execPath, [SELF, 'backup', 'create', ...flags, '--', target], {
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
+    const child = startCommand(['create', ...flags], target, (round) => this.take(round));
     this.child = child;
-    child.once('spawn', () => lowerPriority(child.pid!));
-    createInterface({ input: child.stdout }).on('line', (line) => this.take(parseObject(Buffer.from(line)) ?? {}));
     child.on('error', (error) => this.failed('BACKUP_UNREACHABLE', `it could not be started: ${error.message}`));
     child.once('close', (_code, signal) => {
       this.child = undefined;
@@ -93,9 +99,24 @@ export class RunningBackup {
   stop(): void {
     this.stopped.abort();
     for (const timer of this.timers) clearInterval(timer);
-    this.child?.kill('SIGKILL');
-    this.child?.stdout?.destroy();
-    this.child?.unref();
+    for (const child of [this.child, this.pruner]) {
+      child?.kill('SIGKILL');
+      child?.stdout?.destroy();
+      child?.unref();
+    }
+  }
+
+  /** A process of its own, because a first prune may take hours, and the rounds must go on meanwhile. */
+  private prune(round: { lanes: number; hasWritten: boolean }): void {
+    const flags = this.prunes?.after(round, { nowMs: systemClock.now(), isBusy: this.pruner !== undefined });
+    if (flags === undefined || this.stopped.signal.aborted) return;
+    const warn = (text: string): void => this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
+    this.pruner = startCommand(['prune', ...flags, '--yes'], this.settings.target, ({ error, warnings = [] }) => {
+      if (error) warn(`${error.message}: ${error.why}`);
+      for (const text of warnings) warn(text);
+    });
+    this.pruner.on('error', (error) => warn(`its prune could not be started: ${error.message}`));
+    this.pruner.once('close', () => (this.pruner = undefined));
   }
 
   private take({ data, error, warnings = [] }: Round): void {
@@ -105,10 +126,15 @@ export class RunningBackup {
     const [failure] = data.failures ?? [];
     if (failure) this.failed(failure.code, failure.why);
     for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
+    const [lost] = data.missing ?? [];
+    const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
+    this.lacks = lost && `${blocks} of ${laneName(lost.lane)} are gone from the target, and are not in this store`;
+    this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (failure) return;
     if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });
-    [this.asOfMs, this.failure] = [Date.parse(data.asOf), ''];
+    this.asOfMs = Date.parse(data.asOf);
+    this.failure = '';
     this.noteLag();
   }
 
@@ -123,12 +149,21 @@ export class RunningBackup {
     const { facts } = this.host;
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
-    if (lagMs <= Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) delete facts.backupBehind;
-    else {
+    if (lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const why = this.failure.slice(0, MOST_REASON_CHARACTERS) || 'a round has not ended yet';
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}`;
-    }
+    } else if (this.lacks === undefined) delete facts.backupBehind;
+    else facts.backupBehind = `that is whole: ${this.lacks}`;
   }
+}
+
+function startCommand(words: string[], target: string, answered: (envelope: Round) => void): ChildProcess {
+  const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  child.once('spawn', () => lowerPriority(child.pid!));
+  createInterface({ input: child.stdout }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
+  return child;
 }
 
 function lowerPriority(pid: number): void {

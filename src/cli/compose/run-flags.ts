@@ -16,6 +16,7 @@ const RUN_FLAGS = [
   'keep',
   'backup',
   'backup-every',
+  'backup-keep',
   'snapshot-every',
   'log-level',
   'peer',

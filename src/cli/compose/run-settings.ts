@@ -23,6 +23,7 @@ import { usageError } from '../support/failure.js';
 import { parseBound } from '../support/units.js';
 import {
   asBound,
+  asAge,
   asCount,
   asDuration,
   asList,
@@ -143,7 +144,11 @@ export async function runSettings(
     retention,
     keep: keep === undefined ? undefined : parseBound(keep, '--keep'),
     exec,
-    backup: backupOf(get('backup', asText, ''), get('backup-every', asDuration, BACKUP_EVERY_MS)),
+    backup: backupOf(
+      get('backup', asText, ''),
+      get('backup-every', asDuration, BACKUP_EVERY_MS),
+      get<number | undefined>('backup-keep', asAge, undefined),
+    ),
     snapshotEvery: get('snapshot-every', asSnapshotEvery, SNAPSHOT_EVERY),
     trustsState: sources.flags['trust-state'] === true,
     peers,
@@ -177,9 +182,10 @@ export async function runSettings(
   };
 }
 
-function backupOf(target: string, everyMs: number): BackupSettings | null {
+function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {
   if (everyMs < 1000) throw usageError('--backup-every must be at least 1s: each round writes a file', []);
-  return target === '' ? null : { target: checkTarget(target), everyMs };
+  if (target === '' && keepMs !== undefined) throw usageError('--backup-keep needs --backup', []);
+  return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
 
 function storesBelow(place: string, id: string): string[] {

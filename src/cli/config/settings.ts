@@ -85,6 +85,8 @@ function fromFile<T>(parse: (text: string, what: string) => T, value: unknown, w
 
 export const asText = (text: string): string => text;
 export const asDuration = parseDuration;
+/** A duration, or `all`. */
+export const asAge = (text: string, what: string): number => (text === 'all' ? Infinity : parseDuration(text, what));
 export const asSize = parseSize;
 export const asBound = (text: string, what: string): string => parseBound(text, what).text;
 export const asCount = (text: string, what: string): number => parseCount(text, what);
@@ -149,6 +151,7 @@ export const SETTING_READERS: Record<string, (text: string, what: string) => unk
   keep: asBound,
   backup: asText,
   backupEvery: asDuration,
+  backupKeep: asAge,
   snapshotEvery: asSnapshotEvery,
   http: asText,
   advertise: asText,

@@ -16,6 +16,7 @@ const FLAGS = [
     'drain-timeout',
     'backup',
     'backup-every',
+    'backup-keep',
     'keep',
     'snapshot-every',
   ],

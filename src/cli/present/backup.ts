@@ -1,30 +1,25 @@
 // What the backup commands answer.
-import {
-  firstOf,
-  gapsIn,
-  headOf,
-  neverSaved,
-  type Catalog,
-  type NotedChain,
-} from '../../core/adapters/backup/catalog.js';
-import { describeDamage, describeShortOfKeys, laneName, type Damage } from '../../core/adapters/backup/errors.js';
+import type { Catalog } from '../../core/adapters/backup/catalog.js';
+import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/adapters/backup/errors.js';
+import type { Damage } from '../../core/adapters/backup/errors.js';
+import { absencesOf, firstOf, headOf, missingOf, neverSaved } from '../../core/adapters/backup/holdings.js';
+import { sizeOf } from '../../core/adapters/backup/ranges.js';
+import { doubtsOf, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
-import type { BackedSnapshot, SavedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
-import type { Height } from '../../core/protocol/types.js';
+import { formatSize } from '../../core/base/units.js';
 import type { Column, Result } from './result.js';
 
-const LANE: Column = { key: 'lane' };
-const number = (key: string, label?: string): Column => ({ key, align: 'right', ...(label && { label }) });
-const named = <Row extends { lane: string }>(row: Row): Row => ({ ...row, lane: row.lane || 'default' });
-const sum = (numbers: number[]): number => numbers.reduce((all, one) => all + one, 0);
-const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
-const ok = (reason: string): Result['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
+export const LANE: Column = { key: 'lane' };
+export const number = (key: string, label?: string): Column => ({ key, align: 'right', ...(label && { label }) });
+export const named = <Row extends { lane: string }>(row: Row): Row => ({ ...row, lane: row.lane || 'default' });
+export const sum = (numbers: number[]): number => numbers.reduce((all, one) => all + one, 0);
+export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
+export const ok = (reason: string): Result['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
-/** `asOfMs`: the backup has every block that the source had then, except in the lanes that failed. */
-export function presentSaved(target: string, round: SavedRound, asOfMs: number, saved: SavedSnapshots): Result {
-  const [{ lanes, losses }, snapshots] = [round, saved.added];
+export function presentSaved(target: string, round: SavedRound): Result {
+  const { lanes, snapshots, missing, asOfMs } = round;
   const failures = round.failures.map(({ lane, error }) => ({
     lane,
     code: error.code,
@@ -34,9 +29,10 @@ export function presentSaved(target: string, round: SavedRound, asOfMs: number, 
   const added = snapshots.length === 0 ? blocks : `${blocks} and ${count(snapshots.length, 'snapshot')}`;
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
   const held = `${target} holds ${count(lanes.length, 'lane')} of the source; ${added} added`;
+  const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
   const result = {
-    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures },
-    warnings: [...losses, ...failures.slice(1).map(({ why }) => why), ...saved.warnings],
+    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures, missing: missing.map(damageData) },
+    warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
   };
@@ -49,47 +45,54 @@ export function presentSaved(target: string, round: SavedRound, asOfMs: number, 
   };
 }
 
-/** `snapshots`: of each chain. */
-function lanesOf(
-  { chains }: Catalog,
-  snapshots: BackedSnapshot[][],
-): {
-  lane: string;
-  cluster: string | null;
-  heightFrom: Height;
-  height: Height;
-  missingBlocks: number;
-  files: number;
-  bytes: number;
-  snapshots: BackedSnapshot[];
-}[] {
-  return chains.map(({ lane, note, segments, begins }, index) => ({
-    lane,
-    cluster: note ? `${note.cluster}.${note.generation}` : null,
-    heightFrom: firstOf({ segments, begins }),
-    height: headOf({ segments }),
-    missingBlocks: sum(
-      gapsIn(segments, firstOf({ segments, begins }), headOf({ segments })).map(({ from, to }) => to - from + 1),
-    ),
-    files: segments.length,
-    bytes: sum(segments.map(({ bytes }) => bytes)),
-    snapshots: snapshots[index] ?? [],
+const damageData = ({ lane, of, range, snapshot, file, why }: Damage) => ({
+  lane,
+  heightFrom: range?.from ?? null,
+  heightTo: range?.to ?? null,
+  ...(snapshot !== undefined && { snapshotHeight: snapshot }),
+  ...(of !== undefined && { of }),
+  file,
+  why,
+});
+
+const lanesOf = ({ chains }: Catalog) =>
+  chains.map((chain) => ({
+    lane: chain.lane,
+    cluster: chain.note ? `${chain.note.cluster}.${chain.note.generation}` : null,
+    heightFrom: firstOf(chain),
+    height: headOf(chain),
+    missingBlocks: sizeOf(missingOf(chain)),
+    files: chain.files,
+    bytes: chain.bytes,
+    snapshots: chain.snapshots,
   }));
+
+/** The lanes share the files of rounds, so these are counted apart. */
+function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } {
+  const { files = 0, bytes = 0 } = log?.surveyed ?? {};
+  return {
+    data: { layout: log ? 2 : 1, rounds: { files, bytes } },
+    facts: log ? [['rounds', `${count(files, 'file')} that the lanes share (${formatSize(bytes)})`]] : [],
+  };
 }
 
 const heldRows = (lanes: ReturnType<typeof lanesOf>) =>
   lanes.map(({ snapshots, ...lane }) => named({ ...lane, snapshotHeight: snapshots[0]?.height }));
 
 /** A backup that begins above block 1 has no gap. One that was continued above a gap has. */
-function gapWarnings({ chains }: Catalog): string[] {
-  return chains.flatMap((chain) =>
-    neverSaved(chain, headOf(chain))
+function warningsOf(catalog: Catalog): string[] {
+  const gaps = catalog.chains.flatMap((chain) =>
+    neverSaved(chain)
       .filter(({ from }) => from > 1)
       .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`),
   );
+  const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
+  const rounds =
+    lost === 0 ? [] : [`the files of ${count(lost, 'round')} were removed by something other than a prune`];
+  return [...gaps, ...rounds, ...doubtsOf(catalog, { isWanted: (lane) => lane === (catalog.lane ?? lane) })];
 }
 
-const FIRST = number('heightFrom', 'FIRST');
+export const FIRST = number('heightFrom', 'FIRST');
 const SNAPSHOT = number('snapshotHeight', 'SNAPSHOT');
 const HELD = [
   LANE,
@@ -102,38 +105,35 @@ const HELD = [
   SNAPSHOT,
 ];
 
-export function presentCatalog(target: string, catalog: Catalog, snapshots: BackedSnapshot[][]): Result {
-  const lanes = lanesOf(catalog, snapshots);
+export function presentCatalog(target: string, catalog: Catalog): Result {
+  const lanes = lanesOf(catalog);
+  const { data, facts } = wholeOf(catalog);
+  const absent = catalog.chains.flatMap(absencesOf);
   return {
-    data: { target, lanes },
+    data: { target, ...data, lanes },
+    facts,
     tables: [{ columns: HELD, rows: heldRows(lanes) }],
-    warnings: [...catalog.damagedNotes.map(describeDamage), ...gapWarnings(catalog)],
+    warnings: [
+      ...catalog.damages.map(describeDamage),
+      ...(absent.length === 0 ? [] : [describeDamages(absent)]),
+      ...warningsOf(catalog),
+    ],
   };
 }
 
-export function presentVerified(
-  target: string,
-  catalog: Catalog,
-  found: Damage[],
-  snapshots: BackedSnapshot[][] = [],
-): Result {
-  const lanes = lanesOf(catalog, snapshots);
-  const damages = found.map(({ lane, range, snapshot, file, why }) => ({
-    lane,
-    heightFrom: range?.from ?? null,
-    heightTo: range?.to ?? null,
-    ...(snapshot !== undefined && { snapshotHeight: snapshot }),
-    file,
-    why,
-  }));
-  const data = { target, lanes, damages };
+export function presentVerified(target: string, catalog: Catalog, found: Damage[]): Result {
+  const lanes = lanesOf(catalog);
+  const whole = wholeOf(catalog);
+  const damages = found.map(damageData);
+  const data = { target, ...whole.data, lanes, damages };
+  const warnings = warningsOf(catalog);
   if (found.length === 0) {
-    const saved = snapshots.flat().length;
+    const saved = sum(lanes.map(({ snapshots }) => snapshots.length));
     const blocks = count(sum(lanes.map(({ heightFrom, height }) => height - heightFrom + 1)), 'block');
     return {
       data,
       verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
-      warnings: gapWarnings(catalog),
+      warnings,
       next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
       tables: [{ columns: HELD, rows: heldRows(lanes) }],
     };
@@ -150,7 +150,8 @@ export function presentVerified(
   return {
     data,
     verdict: { verdict: 'CRIT', reason: `${describeDamage(found[0]!)}${more}`, reasonCode: 'BACKUP_DAMAGED' },
-    tables: [{ columns, rows: damages.map(named) }],
+    warnings,
+    tables: [{ columns, rows: damages.map((one) => (one.of === 'round' ? { ...one, lane: '*' } : named(one))) }],
     next: [
       advice('move the damaged files out of the backup (-o wide names them); the next command writes what is missing'),
       seq('backup create', target, { store: blank('DIR') }),
@@ -159,17 +160,7 @@ export function presentVerified(
   };
 }
 
-export function presentRestored(
-  target: string,
-  store: string,
-  restored: {
-    chain: NotedChain;
-    first: Height;
-    height: Height;
-    keysWholeAt: Height;
-    snapshot?: { height: Height } | undefined;
-  }[],
-): Result {
+export function presentRestored(target: string, store: string, restored: PlannedLane[]): Result {
   const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,
     cluster: `${note.cluster}.${note.generation}`,

@@ -27,6 +27,15 @@ export function badValue(
   });
 }
 
+/** `2026-03-01T12:00:00Z` → ms since 1970. Without a zone the same text would mean another moment on each host. */
+export function parseTime(text: string, what: string): number {
+  const [, day] = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text) ?? [];
+  const ms = Date.parse(text);
+  // Date.parse takes the 30th of February for a day in March.
+  if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms;
+  throw badValue(what, text, 'a time with a zone, like 2026-03-01T12:00:00Z or 2026-03-01T13:00:00+01:00');
+}
+
 /** `500ms`, `2s`, `1h30m` → ms. `0` needs no unit. */
 export function parseDuration(text: string, what = 'duration'): number {
   const wanted = 'a duration like 500ms, 2s or 1h30m (a bare number has no unit)';

@@ -1,5 +1,4 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
-import { backedSnapshots } from '../../cli/compose/backup-snapshots.js';
 import { presentCatalog } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/adapters/backup/catalog.js';
@@ -14,7 +13,6 @@ export default class BackupLs extends BackupCommand {
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupLs);
     const target = await this.openTarget(args.target);
-    const catalog = await requireCatalog(target, flags.lane);
-    return presentCatalog(args.target, catalog, await backedSnapshots(target, catalog));
+    return presentCatalog(args.target, await requireCatalog(target, { lane: flags.lane }));
   }
 }

@@ -1,5 +1,4 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
-import { backedSnapshots, verifySnapshots } from '../../cli/compose/backup-snapshots.js';
 import { presentVerified } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/adapters/backup/catalog.js';
@@ -8,7 +7,7 @@ import { verifyBackup } from '../../core/adapters/backup/verify.js';
 export default class BackupVerify extends BackupCommand {
   static override summary = 'Check every hash and link of a backup';
   static override description =
-    'Reads every file, and needs no cluster. Exits with 1 and names each damaged range and snapshot.';
+    'Reads every file, and needs no cluster. Exits with 1 and names all that is damaged or missing.';
   static override examples = ['<%= config.bin %> backup verify s3://backups/seq'];
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.verify';
@@ -16,12 +15,8 @@ export default class BackupVerify extends BackupCommand {
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupVerify);
     const target = await this.openTarget(args.target);
-    const catalog = await requireCatalog(target, flags.lane);
+    const catalog = await requireCatalog(target, { lane: flags.lane, readsAllNotes: true });
     this.step('reading the backup');
-    const damages = [
-      ...(await verifyBackup(target, catalog, this.watcher('read', 'files'))),
-      ...(await verifySnapshots(target, catalog, this.watcher('read', 'snapshots'))),
-    ];
-    return presentVerified(args.target, catalog, damages, await backedSnapshots(target, catalog));
+    return presentVerified(args.target, catalog, await verifyBackup(catalog, this.watcher('read', 'files')));
   }
 }

@@ -4,19 +4,27 @@ import type { ClusterIdentity } from '../../base/ports.js';
 import type { BackedBlocks } from '../../base/trimmed.js';
 import { familyOf } from '../../format/generation.js';
 import type { Height } from '../../protocol/types.js';
-import { firstOf, gapsIn, headOf, readCatalog, type NotedChain } from './catalog.js';
-import { chainFolder } from './files.js';
-import { readBackup, windowFrom } from './read.js';
+import { readCatalog } from './catalog.js';
+import { chainFolder, laneOfFolder } from './files.js';
+import { firstOf, headOf, heldOf, type BackedChain } from './holdings.js';
+import { rangeAt } from './ranges.js';
+import { readBackup, type Backup } from './read.js';
+import { keyWindows } from './search.js';
 import type { BackupTarget } from './target.js';
 
-/** A lane's list of files is large, so it is kept only while somebody reads. */
-const KEEP_CATALOG_MS = 30_000;
+/** A survey is used while somebody reads. After a pause, a prune may have given up blocks that it names. */
+const KEEP_SURVEY_MS = 30_000;
+
+interface Surveyed {
+  backup: Backup;
+  chain: BackedChain;
+}
 
 export class BackupReader {
   private opened: Promise<BackupTarget> | undefined;
   /** By folder. */
-  private readonly kept = new Map<string, { chain: NotedChain; forget: NodeJS.Timeout }>();
-  private readonly listings = new Map<string, Promise<NotedChain | undefined>>();
+  private readonly kept = new Map<string, Surveyed & { forget: NodeJS.Timeout }>();
+  private readonly listings = new Map<string, Promise<Surveyed | undefined>>();
   private lastListing: Promise<unknown> = Promise.resolve();
   private queue: Promise<unknown> = Promise.resolve();
 
@@ -24,29 +32,36 @@ export class BackupReader {
 
   lane({ cluster, lane }: ClusterIdentity): Omit<BackedBlocks, 'savedTo'> {
     const folder = chainFolder({ cluster: familyOf(cluster), lane });
-    const chainUpTo = (height: Height): Promise<NotedChain | undefined> => this.chain(folder, height);
-    const target = (): Promise<BackupTarget> => this.target();
+    const surveyUpTo = (height: Height): Promise<Surveyed | undefined> => this.survey(folder, height);
+    const forget = (): void => this.forget(folder);
     return {
       async firstBelow(to) {
-        const chain = await chainUpTo(to);
-        return chain && gapsIn(chain.segments, to, to).length === 0 ? firstOf(chain, to) : undefined;
+        const { chain } = (await surveyUpTo(to)) ?? {};
+        return chain && rangeAt(heldOf(chain), to) ? firstOf(chain, to) : undefined;
       },
       async keysFrom() {
-        const chain = await chainUpTo(Infinity);
-        return chain && ((await windowFrom(await target(), chain, headOf(chain))) ?? firstOf(chain));
+        const { backup, chain } = (await surveyUpTo(Infinity)) ?? {};
+        if (backup === undefined || chain === undefined) return undefined;
+        const [window] = await keyWindows(backup, [{ chain, to: headOf(chain) }]);
+        return window!.from ?? firstOf(chain);
       },
       async *read(from, to) {
-        const chain = await chainUpTo(to);
-        if (chain) for await (const blocks of readBackup(await target(), chain, from, to)) yield* blocks;
+        const surveyed = await surveyUpTo(to);
+        try {
+          if (surveyed) yield* readBackup(surveyed.backup, surveyed.chain, from, to);
+        } catch (error) {
+          forget();
+          throw error;
+        }
       },
     };
   }
 
   /** The files are listed again when the known ones end below `height`. */
-  private async chain(folder: string, height: Height): Promise<NotedChain | undefined> {
+  private async survey(folder: string, height: Height): Promise<Surveyed | undefined> {
     const kept = this.kept.get(folder);
     kept?.forget.refresh();
-    if (kept !== undefined && headOf(kept.chain) >= height) return kept.chain;
+    if (kept !== undefined && headOf(kept.chain) >= height) return kept;
     if (!this.listings.has(folder)) {
       const listing = this.lastListing.then(() => this.list(folder)).finally(() => this.listings.delete(folder));
       this.listings.set(folder, listing);
@@ -58,19 +73,25 @@ export class BackupReader {
     return this.listings.get(folder);
   }
 
-  private async list(folder: string): Promise<NotedChain | undefined> {
-    const { chains } = await readCatalog(await this.target(), [`${folder}/`]);
-    const chain = chains.find((one): one is NotedChain => !!one.note && headOf(one) > 0);
+  private async list(folder: string): Promise<Surveyed | undefined> {
+    const { target, chains, memory } = await readCatalog(await this.target(), { lane: laneOfFolder(folder) });
+    const chain = chains.find((one) => one.folder === folder && one.note !== undefined && headOf(one) > 0);
+    const log = [...memory.logs.values()].find(({ record }) => record.chains.has(folder));
+    this.forget(folder);
+    if (chain === undefined) return undefined;
+    const surveyed = { backup: { target, log }, chain };
+    this.kept.set(folder, { ...surveyed, forget: setTimeout(() => this.forget(folder), KEEP_SURVEY_MS).unref() });
+    return surveyed;
+  }
+
+  private forget(folder: string): void {
     clearTimeout(this.kept.get(folder)?.forget);
-    const forget = (): void => void this.kept.delete(folder);
-    if (chain === undefined) forget();
-    else this.kept.set(folder, { chain, forget: setTimeout(forget, KEEP_CATALOG_MS).unref() });
-    return chain;
+    this.kept.delete(folder);
   }
 
   private async target(): Promise<BackupTarget> {
     const target = await (this.opened ??= this.open());
-    const read = (name: string): Promise<Buffer> => {
+    const read: BackupTarget['read'] = (name) => {
       const bytes = this.queue.then(() => target.read(name));
       this.queue = bytes.then(
         () => undefined,
@@ -78,6 +99,6 @@ export class BackupReader {
       );
       return bytes;
     };
-    return { ...target, read };
+    return { ...target, atOnce: 1, read };
   }
 }

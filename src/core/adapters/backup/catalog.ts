@@ -1,200 +1,318 @@
-// Lists what a backup holds, from the names of its files and from its notes. No segment is read.
-import {
-  BACKUP_FORMAT,
-  MOST_FILE_BYTES,
-  REGISTRY_FOLDER,
-  ROOT,
-  ROOT_PREFIX,
-  chainFolder,
-  contentOfNote,
-  decodeChainNote,
-  decodeRegistryNote,
-  fileOf,
-  laneOfFolder,
-  lanePrefix,
-  matchesName,
-  timeOfNote,
-  type ChainNote,
-  type NoteFile,
-  type SegmentFile,
-} from './files.js';
-import { entriesOf, missingFrom, type LaneEntry } from '../../fleet/entries.js';
-import { generationOf } from '../../format/generation.js';
-import { formatNewer } from '../../format/newer.js';
+// Surveys a backup: from the names of its files, its notes and its newest round. No block is read, and no list of files
+// is kept.
 import type { RegistryCopy } from '../../base/ports.js';
-import { compareVersions, parseConfiguration } from '../../protocol/configuration.js';
-import type { Height } from '../../protocol/types.js';
+import { entriesOf } from '../../fleet/entries.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { formatNewer } from '../../format/newer.js';
+import { heightOfSnapshot } from '../../format/snapshot.js';
+import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
+import { NO_CHAIN, mergeStates, type ChainState } from './chain-state.js';
 import { backupNotFound, laneName, type Damage } from './errors.js';
+import { BACKUP_FORMAT, REGISTRY_FOLDER, ROOT, ROOT_PREFIX, ROUNDS_MARKER, ROUNDS_ROOT } from './files.js';
+import { fileOf, formatOf, laneOfFolder, lanePrefix, matchesName } from './files.js';
+import type { NoteFile, SegmentFile, SnapshotPart } from './files.js';
+import { absencesOf, headOf, type BackedChain, type ListedChain } from './holdings.js';
+import { contentOfNote, decodeChainNote, decodeRegistryNote, mergeRegistries, timeOfNote } from './notes.js';
+import type { RegistryNote } from './notes.js';
+import { addRange } from './ranges.js';
+import { RoundListing, RoundLog } from './round-log.js';
+import { roundFileOf } from './rounds.js';
+import { listSegments, lowestStartFor } from './segments.js';
 import { holdsAny, type BackupTarget } from './target.js';
 
-export interface BackedChain {
-  folder: string;
-  lane: string;
-  /** The newest sound note. undefined when there is none. */
-  note: ChainNote | undefined;
-  /** When its first note was written. */
-  begunAtMs: number;
-  /** The `begins` of all its notes, each with its `keysWholeAt`. */
-  begins: { first: Height; keysWholeAt: Height | undefined }[];
-  /** In the order of their first heights. They may overlap. */
-  segments: SegmentFile[];
-}
+/** A listing is no snapshot: beside a prune it may miss a file and its replacement. */
+const MOST_SURVEYS = 4;
 
 export interface Catalog {
+  target: BackupTarget;
+  /** It covers only this lane. */
+  lane: string | undefined;
   /** By lane. A lane that was made anew has several, in the order in which they were first saved. */
   chains: BackedChain[];
   registry: RegistryCopy | undefined;
-  /** `hasTwin`: a sound note has the bytes that this one had. */
-  damagedNotes: (Damage & { hasTwin: boolean })[];
+  /** In layout 2. */
+  log: RoundLog | undefined;
+  hasMarker: boolean;
+  /** The target belongs to the first. One with blocks comes before one without, and then the earlier one. */
+  clusters: { id: string; hasBlocks: boolean }[];
+  /** Of notes and of the newest rounds. `isHarmless`: another file says the same. */
+  damages: (Damage & { isHarmless: boolean })[];
+  /** In layout 1: the lanes of which the backup has once held blocks. */
+  savedLanes: Set<string>;
   /** The names of sound notes whose twin is missing. */
   loneNotes: string[];
+  /** All files that were listed. */
+  files: number;
+  /** What a later survey need not read again. */
+  memory: { notes: Map<string, ChainState | RegistryNote>; logs: Map<string, RoundLog> };
 }
 
-async function* filesIn(target: BackupTarget, prefixes: string[]): ReturnType<BackupTarget['list']> {
-  // The folders of later formats sort behind this one's.
-  for await (const { name } of target.list(ROOT_PREFIX, `${ROOT}0`)) {
-    const format = Number.parseInt(name.slice(ROOT_PREFIX.length), 10);
-    if (format > BACKUP_FORMAT)
-      throw formatNewer(`the backup in ${target.name} has format ${format}; this version knows ${BACKUP_FORMAT}`);
+export interface Survey {
+  /** Only the files of this lane are listed. */
+  lane?: string | undefined;
+  /** Also the notes that the rounds include are read. */
+  readsAllNotes?: boolean;
+  /** A writer loses nothing by missing a lane's newest segments: it writes them again. */
+  isWriter?: boolean;
+  memory?: Catalog['memory'] | undefined;
+}
+
+/** Throws FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). A target without a backup has no chains. */
+export async function readCatalog(target: BackupTarget, survey: Survey = {}): Promise<Catalog> {
+  let { memory } = survey;
+  let lackedBefore = '[]';
+  for (let surveys = 1; ; surveys++) {
+    const catalog = await surveyOnce(target, { ...survey, memory });
+    const lacks = JSON.stringify([...catalog.damages, ...catalog.chains.flatMap(absencesOf)]);
+    if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) return catalog;
+    lackedBefore = lacks;
+    memory = catalog.memory;
   }
-  for (const prefix of prefixes) yield* target.list(prefix);
-}
-
-/**
- * Only files with these prefixes are listed. Throws FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). A target without a
- * backup has no chains.
- */
-export async function readCatalog(target: BackupTarget, prefixes: string[] = [`${ROOT}/`]): Promise<Catalog> {
-  const chains = new Map<string, BackedChain>();
-  let registry: RegistryCopy | undefined;
-  const damaged: (Damage & { file: string })[] = [];
-  const twins = new Map<string, { names: string[]; isSound: boolean }>();
-  for await (const listed of filesIn(target, prefixes)) {
-    const file = fileOf(listed);
-    if (file === undefined) continue;
-    const { folder } = file;
-    if (folder === REGISTRY_FOLDER) {
-      if (file.kind === 'note') registry = mergeRegistries(registry, await readNote(file, '', decodeRegistryNote));
-      continue;
-    }
-    const lane = laneOfFolder(folder);
-    const chain = chains.get(folder) ?? { folder, lane, note: undefined, begunAtMs: 0, begins: [], segments: [] };
-    chains.set(folder, chain);
-    if (file.kind === 'segment') chain.segments.push(file);
-    else {
-      const note = await readNote(file, lane, (bytes) => ofFolder(decodeChainNote(bytes), folder));
-      chain.begunAtMs ||= timeOfNote(file.name);
-      if (note === undefined) continue;
-      const { begins, keysWholeAt, ...rest } = note;
-      if (begins !== undefined) chain.begins.push({ first: begins, keysWholeAt });
-      if (!isBehind(note, chain.note)) chain.note = rest;
-    }
-  }
-  return {
-    chains: [...chains.values()].sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs),
-    registry,
-    damagedNotes: damaged.map((one) => ({ ...one, hasTwin: twins.get(contentOfNote(one.file))!.isSound })),
-    loneNotes: [...twins.values()].flatMap(({ names, isSound }) => (isSound && names.length === 1 ? names : [])),
-  };
-
-  async function readNote<T>(file: NoteFile, lane: string, decode: (bytes: Buffer) => T): Promise<T | undefined> {
-    const bytes = file.bytes > MOST_FILE_BYTES ? undefined : await target.read(file.name);
-    const note = bytes !== undefined && (await matchesName(file.name, bytes)) ? decode(bytes) : undefined;
-    if (note === undefined)
-      damaged.push({ lane, range: null, file: file.name, why: 'its bytes do not match its name' });
-    const { names = [], isSound = false } = twins.get(contentOfNote(file.name)) ?? {};
-    twins.set(contentOfNote(file.name), { names: [...names, file.name], isSound: isSound || note !== undefined });
-    return note;
-  }
-}
-
-const ofFolder = (note: ChainNote | undefined, folder: string): ChainNote | undefined =>
-  note && chainFolder(note) === folder ? note : undefined;
-
-/** A sequencer that lags may write older settings later. */
-export function isBehind(note: ChainNote, other: ChainNote | undefined): boolean {
-  if (other === undefined || note.generation !== other.generation) return note.generation < (other?.generation ?? 0);
-  const [own, theirs] = [note, other].map(({ config }) => parseConfiguration(config ?? ''));
-  return theirs ? !own || compareVersions(own.version, theirs.version) < 0 : false;
-}
-
-/** Operators' clocks are trusted only for changes that lie further apart than this. */
-const CLOCKS_DIFFER_MS = 600_000;
-
-/**
- * A store that lags may write an older list of lanes later, so the newest entry of each lane counts. That is the one
- * with the higher version, unless it is clearly older: versions begin again after a list was lost. `held` itself is
- * returned when `other` adds nothing to it.
- */
-export function mergeRegistries(
-  held: RegistryCopy | undefined,
-  other: RegistryCopy | undefined,
-): RegistryCopy | undefined {
-  if (held === undefined || other === undefined) return held ?? other;
-  const [before, after] = [entriesOf(held.entries), entriesOf(other.entries)];
-  const higher = new Set(missingFrom(before, after));
-  const isAhead = (entry: LaneEntry): boolean => {
-    const atMs = before.get(entry.name)?.atMs;
-    const laterMs = atMs && entry.atMs ? entry.atMs - atMs : 0;
-    return Math.abs(laterMs) > CLOCKS_DIFFER_MS ? laterMs > 0 : higher.has(entry);
-  };
-  const ahead = new Set([...after.values()].filter(isAhead).map(({ name }) => name));
-  const cluster = generationOf(other.cluster) > generationOf(held.cluster) ? other.cluster : held.cluster;
-  if (ahead.size === 0 && cluster === held.cluster) return held;
-  const kept = held.entries.filter(({ name }) => !ahead.has(name));
-  return { cluster, entries: [...kept, ...other.entries.filter(({ name }) => ahead.has(name))] };
 }
 
 /** As `readCatalog`, for callers that require the backup, or one lane of it, to exist. Throws BACKUP_NOT_FOUND (66). */
-export async function requireCatalog(target: BackupTarget, only?: string): Promise<Catalog> {
-  const catalog = await readCatalog(target, only === undefined ? undefined : [`${REGISTRY_FOLDER}/`, lanePrefix(only)]);
-  if (catalog.chains.length === 0) {
-    const hasOthers = only !== undefined && (await holdsAny(target, `${ROOT}/`));
-    throw backupNotFound(target.name, hasOthers ? laneName(only) : undefined);
+export async function requireCatalog(target: BackupTarget, survey: Survey = {}): Promise<Catalog> {
+  const { lane } = survey;
+  const catalog = await readCatalog(target, survey);
+  if (catalog.chains.length > 0 || catalog.damages.length > 0 || catalog.savedLanes.has(lane ?? '')) return catalog;
+  // Tables show the default lane under this name.
+  if (lane === 'default') return requireCatalog(target, { ...survey, lane: '' });
+  const hasOthers = lane !== undefined && (catalog.log !== undefined || (await holdsAny(target, `${ROOT}/`)));
+  throw backupNotFound(target.name, hasOthers ? laneName(lane) : undefined);
+}
+
+/** The lanes that the list of lanes names, and of which the backup has never held a chain, as far as it knows. */
+export function unsavedLanes({ registry, chains, savedLanes }: Catalog): string[] {
+  const held = new Set(chains.map(({ lane }) => lane));
+  return [...entriesOf(registry?.entries ?? []).values()]
+    .filter(({ name, state }) => state !== 'removed' && !held.has(name) && !savedLanes.has(name))
+    .map(({ name }) => name);
+}
+
+export function newChain(folder: string): BackedChain {
+  return { ...NO_CHAIN, ...newListed(folder) };
+}
+
+function newListed(folder: string): ListedChain {
+  return {
+    folder,
+    lane: laneOfFolder(folder),
+    filed: { blocks: [], history: [] },
+    lastFrom: 0,
+    files: 0,
+    bytes: 0,
+    snapshots: [],
+    lost: { blocks: [], history: [] },
+  };
+}
+
+/** Segments may reach beyond the record: in layout 1, and after an interrupted round. */
+export function addSegment(chain: BackedChain, file: SegmentFile): void {
+  if (file.to > (chain.filed.blocks.at(-1)?.to ?? 0)) chain.lastFrom = file.from;
+  addRange(chain.filed.blocks, file);
+  if (file.to > headOf(chain)) chain.blocks = { last: file.to, filedTo: file.to, ends: file.ends };
+  chain.files++;
+  chain.bytes += file.bytes;
+}
+
+async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog> {
+  const { lane, memory = { notes: new Map(), logs: new Map<string, RoundLog>() } } = survey;
+  // The rounds come first. What their record names was written before it, so the listing of the lanes has it.
+  const logs = await surveyRounds(target, memory.logs);
+  const chains = new Map<string, BackedChain>();
+  for (const { record, surveyed } of logs.values())
+    for (const [folder, state] of record.chains) {
+      const chain = { ...newChain(folder), ...state };
+      if (lane === undefined || chain.lane === lane)
+        chains.set(folder, { ...chain, lost: surveyed.losses.get(folder) ?? chain.lost });
+    }
+  const recorded = new Set(chains.keys());
+  const prefixes = lane === undefined ? [`${ROOT}/`] : [`${REGISTRY_FOLDER}/`, lanePrefix(lane)];
+  const listed = await listLanes(target, prefixes, chains);
+  if (logs.size === 0 && survey.isWriter !== true) await listTails(target, [...chains.values()]);
+  const hasRegistry = [...logs.values()].some(({ record }) => record.registry);
+  const isNew = ({ folder, name }: NoteFile): boolean =>
+    folder === REGISTRY_FOLDER ? !hasRegistry : timeOfNote(name) > chains.get(folder)!.notedAtMs;
+  const notes = await readNotes(target, survey.readsAllNotes ? listed.notes : listed.notes.filter(isNew), memory.notes);
+  for (const [folder, state] of notes.states) {
+    const chain = chains.get(folder)!;
+    Object.assign(chain, mergeStates(state, chain));
   }
-  return { ...catalog, damagedNotes: catalog.damagedNotes.filter(({ lane }) => only === undefined || lane === only) };
-}
-
-export type NotedChain = BackedChain & { note: ChainNote };
-
-export function noteMissing({ lane }: BackedChain): Damage {
-  return { lane, range: null, file: null, why: 'no sound note says whose chain this is' };
-}
-
-export function headOf({ segments }: Pick<BackedChain, 'segments'>): Height {
-  return segments.reduce((head, { to }) => Math.max(head, to), 0);
-}
-
-export function beginsAt({ begins }: Pick<BackedChain, 'begins'>, height: Height): boolean {
-  return begins.some(({ first }) => first === height);
-}
-
-/** The lowest height at which a writer's store had all its remembered keys in blocks from `from` on. */
-export function keysWholeAt(chain: BackedChain, from: Height): Height {
-  const noted = chain.begins.filter(({ first }) => first >= from);
-  return Math.min(...noted.map((one) => one.keysWholeAt ?? headOf(chain)));
-}
-
-/** The ranges below `to` that were trimmed from the writers' stores before the backup got them. */
-export function neverSaved(
-  chain: Pick<BackedChain, 'segments' | 'begins'>,
-  to: Height,
-): { from: Height; to: Height }[] {
-  return gapsIn(chain.segments, 1, to).filter((gap) => beginsAt(chain, gap.to + 1) && gap.to < to);
-}
-
-/** The block with which a chain that ends at `to` begins in this backup. */
-export function firstOf(chain: Pick<BackedChain, 'segments' | 'begins'>, to: Height = headOf(chain)): Height {
-  return (neverSaved(chain, to).at(-1)?.to ?? 0) + 1;
-}
-
-/** The ranges of from…to that none of the segments holds. */
-export function gapsIn(segments: readonly SegmentFile[], from: Height, to: Height): { from: Height; to: Height }[] {
-  const gaps: { from: Height; to: Height }[] = [];
-  let next = from;
-  for (const segment of segments) {
-    if (segment.from > next && next <= to) gaps.push({ from: next, to: Math.min(to, segment.from - 1) });
-    next = Math.max(next, segment.to + 1);
+  // A snapshot is saved only after its block, so in layout 1 it shows how far the blocks must go.
+  for (const chain of chains.values()) {
+    const height = chain.snapshots[0]?.height ?? 0;
+    if (!recorded.has(chain.folder) && height > headOf(chain)) chain.blocks = { last: height, filedTo: height };
   }
-  return next <= to ? [...gaps, { from: next, to }] : gaps;
+  const clusters = clustersOf([...chains.values()]);
+  const isClaimOnly = (id: string): boolean =>
+    id !== clusters[0]?.id && !clusters.find((one) => one.id === id)!.hasBlocks;
+  const ofCluster = (log: RoundLog, id: string | undefined): boolean =>
+    [...log.record.chains.values()].some(({ note }) => clusterIdOf(note!.cluster) === id);
+  const isAlone = clusters.length < 2 && logs.size < 2;
+  const log = [...logs.values()].find((one) => isAlone || ofCluster(one, clusters[0]?.id));
+  const registries = [...(log?.record.registry ? [log.record.registry] : []), ...notes.registries];
+  const ownerId = [...clusters.map(({ id }) => id), ...registries.map(({ cluster }) => clusterIdOf(cluster))].find(
+    (id) => registries.some(({ cluster }) => clusterIdOf(cluster) === id),
+  );
+  const own: RegistryNote[] = registries.filter(({ cluster }) => clusterIdOf(cluster) === ownerId);
+  const savedLanes = new Set(own.flatMap(({ saved = [] }) => saved).filter((one) => one === (lane ?? one)));
+  const catalog: Catalog = {
+    target,
+    lane,
+    chains: [...chains.values()]
+      .filter(({ note }) => note === undefined || !isClaimOnly(clusterIdOf(note.cluster)))
+      .sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs),
+    registry: own
+      .map(({ cluster, entries }) => ({ cluster, entries }))
+      .reduce<Catalog['registry']>(mergeRegistries, undefined),
+    log,
+    hasMarker: listed.hasMarker,
+    clusters,
+    damages: notes.damaged.map((file) => ({
+      lane: file.folder === REGISTRY_FOLDER ? '' : laneOfFolder(file.folder),
+      range: null,
+      file: file.name,
+      why: 'its bytes do not match its name',
+      isHarmless:
+        notes.sound.has(contentOfNote(file.name)) ||
+        (file.folder === REGISTRY_FOLDER ? hasRegistry : recorded.has(file.folder)),
+    })),
+    savedLanes,
+    loneNotes: notes.lone,
+    files: [...logs.values()].reduce((sum, { surveyed }) => sum + surveyed.files, listed.files),
+    memory: { notes: notes.read, logs },
+  };
+  catalog.damages.push(...damagesOfWhole(catalog));
+  return catalog;
+}
+
+function damagesOfWhole({ log, hasMarker, savedLanes, chains }: Catalog): Catalog['damages'] {
+  const damages: Catalog['damages'] = [];
+  const shared = { lane: '', range: null, of: 'round' } as const;
+  for (const { file, why } of log?.unreadable ?? [])
+    damages.push({ ...shared, file: file.name, why, isHarmless: file.parts === 0 && log!.newest !== undefined });
+  if (hasMarker && log === undefined) {
+    const why = `the folder ${ROUNDS_ROOT} is missing, and with it the newest blocks`;
+    damages.push({ ...shared, file: ROUNDS_MARKER, why, isHarmless: false });
+  }
+  const held = new Set(chains.filter((chain) => headOf(chain) > 0).map(({ lane }) => lane));
+  for (const lane of savedLanes)
+    if (!held.has(lane))
+      damages.push({ lane, range: null, of: 'lane', file: null, why: 'none is left', isHarmless: false });
+  return damages;
+}
+
+/** Also refuses a later format. */
+async function surveyRounds(target: BackupTarget, known: Map<string, RoundLog>): Promise<Map<string, RoundLog>> {
+  const listings = new Map<string, RoundListing>();
+  for (let after: string | undefined = `${ROOT}0`; after !== undefined;) {
+    const files = target.list(ROOT_PREFIX, after);
+    after = undefined;
+    for await (const listed of files) {
+      const format = formatOf(listed.name);
+      if (format === undefined && listed.name.includes('/')) {
+        // Somebody else's folder may be huge. In a listing, `0` follows `/`.
+        after = `${listed.name.split('/')[0]}0`;
+        break;
+      }
+      if (format !== undefined && format > BACKUP_FORMAT)
+        throw formatNewer(`the backup in ${target.name} has format ${format}; this version knows ${BACKUP_FORMAT}`);
+      const file = roundFileOf(listed);
+      if (file === undefined) continue;
+      if (!listings.has(file.folder)) listings.set(file.folder, new RoundListing());
+      listings.get(file.folder)!.add(file);
+    }
+  }
+  const logs = new Map<string, RoundLog>();
+  for (const [folder, listing] of listings) {
+    const log = known.get(folder) ?? new RoundLog(target, folder);
+    log.target = target;
+    await log.survey(listing);
+    logs.set(folder, log);
+  }
+  return logs;
+}
+
+/** Adds what it finds to `chains`. */
+async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<string, BackedChain>) {
+  const found = { files: 0, hasMarker: false, notes: [] as NoteFile[] };
+  let snapshot: { folder: string; id: string; bytes: number } | undefined;
+  /** The files of a snapshot are listed together, and its index comes last. */
+  const addSnapshotPart = ({ snapshots }: BackedChain, { folder, id, bytes, isIndex }: SnapshotPart): void => {
+    if (snapshot?.id !== id || snapshot.folder !== folder) snapshot = { folder, id, bytes: 0 };
+    snapshot.bytes += bytes;
+    if (!isIndex) return;
+    if (snapshots.at(-1)?.id === id) snapshots.pop();
+    snapshots.push({ id, height: heightOfSnapshot(id), bytes: snapshot.bytes });
+  };
+  for (const prefix of prefixes)
+    for await (const listed of target.list(prefix)) {
+      const file = fileOf(listed);
+      if (listed.name === ROUNDS_MARKER) found.hasMarker = true;
+      else if (file === undefined) continue;
+      found.files++;
+      if (file?.kind === 'note') found.notes.push(file);
+      if (file === undefined || file.folder === REGISTRY_FOLDER) continue;
+      if (!chains.has(file.folder)) chains.set(file.folder, newChain(file.folder));
+      const chain = chains.get(file.folder)!;
+      if (file.kind === 'segment') addSegment(chain, file);
+      if (file.kind === 'history') addRange(chain.filed.history, file);
+      if (file.kind === 'snapshot') addSnapshotPart(chain, file);
+    }
+  for (const { snapshots } of chains.values()) snapshots.reverse();
+  return found;
+}
+
+/**
+ * A merged segment sorts before most of those that it replaces, so a listing may pass its place and then find the
+ * others gone. Layout 1 has no record that would show that the chain is longer.
+ */
+function listTails(target: BackupTarget, chains: readonly BackedChain[]): Promise<void> {
+  return eachAhead(chains, 2 * fewAtOnce(target), async (chain) => {
+    for await (const file of listSegments(target, chain.folder, lowestStartFor(headOf(chain))))
+      if (file.to > headOf(chain)) addSegment(chain, file);
+  });
+}
+
+async function readNotes(target: BackupTarget, files: NoteFile[], known: Catalog['memory']['notes']) {
+  const read: Catalog['memory']['notes'] = new Map();
+  const damaged: NoteFile[] = [];
+  const unread = files.filter(({ name }) => !known.has(name));
+  for await (const { file, bytes } of readAhead(target, unread)) {
+    if (bytes === undefined) continue;
+    const note = file.folder === REGISTRY_FOLDER ? decodeRegistryNote(bytes) : decodeChainNote(file, bytes);
+    if (note && (await matchesName(file.name, bytes))) read.set(file.name, note);
+    else damaged.push(file);
+  }
+  const states: [string, ChainState][] = [];
+  const registries: RegistryNote[] = [];
+  const sound = new Map<string, string[]>();
+  for (const { name, folder } of files) {
+    const note = read.get(name) ?? known.get(name);
+    if (note === undefined) continue;
+    read.set(name, note);
+    sound.set(contentOfNote(name), [...(sound.get(contentOfNote(name)) ?? []), name]);
+    if ('entries' in note) registries.push(note);
+    else states.push([folder, note]);
+  }
+  const spoilt = new Set(damaged.map(({ name }) => contentOfNote(name)));
+  const lone = [...sound].flatMap(([content, names]) => (names.length === 1 && !spoilt.has(content) ? names : []));
+  return { read, states, registries, damaged, sound, lone };
+}
+
+function clustersOf(chains: readonly BackedChain[]): Catalog['clusters'] {
+  const clusters = new Map<string, { id: string; hasBlocks: boolean; begunAtMs: number }>();
+  for (const chain of chains) {
+    if (chain.note === undefined) continue;
+    const id = clusterIdOf(chain.note.cluster);
+    const { hasBlocks = false, begunAtMs = Infinity } = clusters.get(id) ?? {};
+    clusters.set(id, {
+      id,
+      hasBlocks: hasBlocks || headOf(chain) > 0,
+      begunAtMs: Math.min(begunAtMs, chain.begunAtMs),
+    });
+  }
+  return [...clusters.values()].sort(
+    (a, b) => Number(b.hasBlocks) - Number(a.hasBlocks) || a.begunAtMs - b.begunAtMs || a.id.localeCompare(b.id),
+  );
 }

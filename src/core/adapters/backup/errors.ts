@@ -1,5 +1,5 @@
 // The errors of backups. A backup that is refused is not changed.
-import { advice, blank, seq } from '../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';
 
@@ -8,7 +8,9 @@ export const laneName = (lane: string): string => (lane === '' ? 'the default la
 /** A file that is wrong, or heights that no sound file holds. */
 export interface Damage {
   lane: string;
-  /** null for a note or a snapshot. */
+  /** What is damaged, where it is none of a lane's blocks, notes or snapshots. A round belongs to all lanes. */
+  of?: 'history' | 'round' | 'lane';
+  /** null for a note, a round or a snapshot. */
   range: { from: Height; to: Height } | null;
   /** The height of a snapshot. */
   snapshot?: Height;
@@ -17,19 +19,32 @@ export interface Damage {
   why: string;
 }
 
-export function describeDamage({ lane, range, snapshot, file, why }: Damage): string {
-  const other = snapshot === undefined ? 'a note' : `the snapshot at height ${snapshot}`;
-  const where = range === null ? other : `blocks ${range.from} to ${range.to}`;
-  return `${where} of ${laneName(lane)}${file === null ? '' : ` (${file})`}: ${why}`;
+function placeOf({ lane, of, range, snapshot }: Damage): string {
+  if (of === 'round') return 'the record of a round';
+  if (of === 'lane') return `the blocks of ${laneName(lane)}`;
+  if (snapshot !== undefined) return `the snapshot at height ${snapshot} of ${laneName(lane)}`;
+  if (range === null) return `a note of ${laneName(lane)}`;
+  return `${of === 'history' ? 'the history of ' : ''}blocks ${range.from} to ${range.to} of ${laneName(lane)}`;
 }
 
-export function backupDamaged(target: string, damage: Damage): SeqError {
+export function describeDamage(damage: Damage): string {
+  return `${placeOf(damage)}${damage.file === null ? '' : ` (${damage.file})`}: ${damage.why}`;
+}
+
+/** The first few, and how many more there are. */
+export function describeDamages(damages: readonly Damage[], most = 3): string {
+  const more = damages.length > most ? [`and ${damages.length - most} more`] : [];
+  return [...damages.slice(0, most).map(describeDamage), ...more].join('; ');
+}
+
+/** `next`: what can be done all the same. */
+export function backupDamaged(target: string, damage: Damage | Damage[], next: NextStep[] = []): SeqError {
   return new SeqError({
     code: 'BACKUP_DAMAGED',
     message: `the backup in ${target} is damaged`,
-    why: describeDamage(damage),
+    why: describeDamages([damage].flat()),
     changed: 'nothing',
-    next: [seq('backup verify', target)],
+    next: [seq('backup verify', target), ...next],
   });
 }
 
@@ -41,6 +56,27 @@ export function backupForeign(target: string, why: string): SeqError {
     changed: 'nothing',
     next: [seq('backup ls', target), advice('keep that backup as it is, and name another target for this chain')],
   });
+}
+
+export function twoClusters(target: string, ids: readonly string[], folders: readonly string[]): SeqError {
+  return new SeqError({
+    code: 'BACKUP_FOREIGN',
+    message: `the backup in ${target} holds ${ids.length} clusters: ${ids.join(', ')}`,
+    why: 'they were given the same target, and nothing says which one is meant',
+    changed: 'nothing',
+    next: [
+      seq('backup ls', target),
+      advice(
+        `move the folders of one cluster into a target of their own; those of ${ids.at(-1)} are ${folders.join(', ')}`,
+      ),
+    ],
+  });
+}
+
+/** The target that holds this one, if this one names a backup's own folder. */
+export function outerTarget(target: string): string | undefined {
+  const [, outer] = /^(?:(.*)\/)?seq-backup-[1-9]\d?(?:\/.*)?$/.exec(target) ?? [];
+  return outer ?? (/^seq-backup-[1-9]\d?(\/|$)/.test(target) ? '.' : undefined);
 }
 
 export function backupVanished(target: string): SeqError {
@@ -78,8 +114,8 @@ export interface ShortOfKeys {
 
 export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): string {
   return (
-    `the keys that ${laneName(lane)} remembers at block ${height} may lie in blocks below ${first}, which were ` +
-    'trimmed before they were saved: an item of such a block that is sent again would be sequenced twice'
+    `the keys that ${laneName(lane)} remembers at block ${height} may lie in blocks below ${first}, which the ` +
+    'backup lacks: an item of such a block that is sent again would be sequenced twice'
   );
 }
 
@@ -87,26 +123,38 @@ export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): strin
 export function keysMissing(target: string, store: string, short: ShortOfKeys, head: Height): SeqError {
   const { lane, keysWholeAt } = short;
   const later = { store, 'to-height': keysWholeAt };
+  const known = Number.isFinite(keysWholeAt)
+    ? `is known to hold every remembered key only from block ${keysWholeAt} on`
+    : 'may lack remembered keys';
   return new SeqError({
     code: 'KEYS_MISSING',
-    message: `the backup in ${target} is known to hold every remembered key only from block ${keysWholeAt} on`,
+    message: `the backup in ${target} ${known}`,
     why: describeShortOfKeys(short),
     changed: 'nothing',
     next: [
       keysWholeAt <= head
         ? { ...seq('backup restore', target, later), lane }
         : seq('backup create', target, { store: blank('DIR') }),
-      advice('or add --accept-missing-keys, if no item of the trimmed blocks will be sent again'),
+      advice('or add --accept-missing-keys, if no item of those blocks will be sent again'),
     ],
   });
 }
 
 /** `lacks`: the part that was asked for. Without it there is no backup at all. */
 export function backupNotFound(target: string, lacks?: string): SeqError {
+  const outer = outerTarget(target);
+  if (lacks === undefined && outer !== undefined)
+    return new SeqError({
+      code: 'BACKUP_NOT_FOUND',
+      message: `there is no backup in ${target}`,
+      why: `that is a folder inside a backup: its target is ${outer}`,
+      changed: 'nothing',
+      next: [seq('backup ls', outer)],
+    });
   return new SeqError({
     code: 'BACKUP_NOT_FOUND',
     message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
-    why: 'no backup has written such a thing there',
+    why: lacks === undefined ? 'no backup has been written there' : 'it was never saved there, or it was pruned',
     changed: 'nothing',
     next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target)],
   });

@@ -1,28 +1,32 @@
-// The files of a backup (docs/BACKUP.md). Every file is immutable, and its name ends in the SHA-256 of its bytes. So
-// there is no index to rewrite, two writers cannot spoil each other's files, and every changed bit shows.
+// The names of a backup's files (docs/BACKUP.md). Every file is immutable, and its name ends in the SHA-256 of its
+// bytes. So nothing is ever rewritten, two writers cannot spoil each other's files, and every changed bit shows.
 import { createHash, subtle } from 'node:crypto';
 import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
-import { blockHash } from '../../format/block.js';
-import { parseObject } from '../../base/http-answer.js';
-import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { gunzip, gunzipSync, gzip } from 'node:zlib';
 import type { Hash, Height } from '../../protocol/types.js';
+import type { ListedFile } from './target.js';
 
-export const BACKUP_FORMAT = 1;
-/** Followed by the format, it names the one folder that a backup makes in its target. */
+export const BACKUP_FORMAT = 2;
+/** Followed by a format, it names a folder that a backup makes in its target. */
 export const ROOT_PREFIX = 'seq-backup-';
-export const ROOT = `${ROOT_PREFIX}${BACKUP_FORMAT}`;
+/** The files of single lanes. They are all that layout 1 has. */
+export const ROOT = `${ROOT_PREFIX}1`;
+/** The rounds, which layout 2 adds. Release 0.2.0 refuses a target that has this folder. */
+export const ROUNDS_ROOT = `${ROOT_PREFIX}2`;
 export const REGISTRY_FOLDER = `${ROOT}/_registry`;
+/** Without it, a copy that lacks the folder of rounds would pass for an older backup of layout 1. */
+export const ROUNDS_MARKER = `${REGISTRY_FOLDER}/continued-in-${ROUNDS_ROOT}`;
 
-/** A segment ends with the block that reaches this size. */
+/** A segment or a round ends with the block that reaches this size. */
 export const SEGMENT_BYTES: number = 4 * 1024 ** 2;
-/** No sound file is larger, packed or unpacked: a segment and the largest block. */
-export const MOST_FILE_BYTES: number = 24 * 1024 ** 2;
-/** Timestamp (8 bytes), epoch (8) and size (4) stand before each payload. Its hash follows from them and its parent. */
-export const RECORD_BYTES = 20;
-const PARENT_BYTES = 32;
+/** No sound file is larger, packed or unpacked: a segment, the largest block, and the record of many lanes. */
+export const MOST_FILE_BYTES: number = 48 * 1024 ** 2;
 /** The fastest level: a continuous backup shares its processors with a sequencer. */
-export const COMPRESSION = { level: 1, chunkSize: 256 * 1024 };
+const COMPRESSION_LEVEL = 1;
+/** A smaller file is hashed and unpacked faster than it is handed to another thread. */
+const SMALL_BYTES = 2048;
+
+export const NOT_ITS_DIGEST = 'its bytes do not match the digest in its name';
 
 /** Whose chain a folder holds, and what a recovery needs besides its blocks. */
 export interface ChainNote {
@@ -31,55 +35,87 @@ export interface ChainNote {
   generation: number;
   /** The configuration with the lane's agreed settings. */
   config?: string | undefined;
-  /** The writer's store began at this block, and the backup lacked the one below. That gap is no damage. */
-  begins?: Height;
-  /** With `begins`: from this height on, the de-duplication window does not reach below that block. */
-  keysWholeAt?: Height;
 }
 
-export interface SegmentFile {
-  kind: 'segment';
-  name: string;
+interface LaneFile extends ListedFile {
   folder: string;
-  bytes: number;
+}
+
+export interface SegmentFile extends LaneFile {
+  kind: 'segment';
   from: Height;
   to: Height;
   /** The first digits of the hash of block `to`. */
   ends: string;
 }
 
-export interface NoteFile {
-  kind: 'note';
-  name: string;
-  folder: string;
-  bytes: number;
+export interface HistoryFile extends LaneFile {
+  kind: 'history';
+  from: Height;
+  to: Height;
 }
 
-const digits = (value: number, count: number): string => String(value).padStart(count, '0');
+export interface NoteFile extends LaneFile {
+  kind: 'note';
+}
+
+export interface SnapshotPart extends LaneFile {
+  kind: 'snapshot';
+  id: string;
+  isIndex: boolean;
+}
+
+export interface NewFile {
+  name: string;
+  bytes: Buffer;
+}
+
+export const digits = (value: number, count: number): string => String(value).padStart(count, '0');
 export const shortHash = (hash: Hash): string => hash.slice(0, 16);
+export const clusterDigest = (cluster: string): string =>
+  createHash('sha256').update(cluster).digest('hex').slice(0, 8);
+
+/** The format of the folder that a name begins with. Undefined: it is somebody else's, such as `seq-backup-2026/`. */
+export function formatOf(name: string): number | undefined {
+  const [, format] = /^seq-backup-([1-9]\d?)\//.exec(name) ?? [];
+  return format === undefined ? undefined : Number(format);
+}
 
 /** Begins the folder of every chain that the lane has had. */
 export const lanePrefix = (lane: string): string => `${ROOT}/${lane || '_default'}.`;
 
 /** A lane that is made anew has another cluster id, and so a folder of its own. */
 export function chainFolder({ lane, cluster }: Pick<ChainNote, 'lane' | 'cluster'>): string {
-  return lanePrefix(lane) + createHash('sha256').update(cluster).digest('hex').slice(0, 8);
+  return lanePrefix(lane) + clusterDigest(cluster);
 }
 
 export function laneOfFolder(folder: string): string {
   return folder.slice(ROOT.length + 1, folder.lastIndexOf('.')).replace(/^_default$/, '');
 }
 
-const FOLDER = `${ROOT}/(?:_registry|(?:_default|[a-z0-9-]{1,32})\\.[0-9a-f]{8})`;
-const SEGMENT = new RegExp(`^(${FOLDER})/\\d{10}/(\\d{16})-(\\d{16})-([0-9a-f]{16})-[0-9a-f]{32}\\.gz$`);
-const NOTE = new RegExp(`^(${FOLDER})/note-\\d{15}-[0-9a-f]{32}\\.json$`);
+const CHAIN = `${ROOT}/(?:_default|[a-z0-9-]{1,32})\\.[0-9a-f]{8}`;
+const CHAIN_FOLDER = new RegExp(`^${CHAIN}$`);
+const SEGMENT = new RegExp(`^(${CHAIN})/\\d{10}/(\\d{16})-(\\d{16})-([0-9a-f]{16})-[0-9a-f]{32}\\.gz$`);
+const HISTORY = new RegExp(`^(${CHAIN})/history/(\\d{16})-(\\d{16})-[0-9a-f]{32}\\.gz$`);
+const NOTE = new RegExp(`^(${CHAIN}|${REGISTRY_FOLDER})/note-\\d{15}-[0-9a-f]{32}\\.json$`);
+const SNAPSHOT = new RegExp(`^(${CHAIN})/snapshots/(\\d{16}-[0-9a-f]{32})/(index-)?[0-9a-f]{32}\\.(?:gz|json)$`);
 
-/** undefined: it is no file of this format, such as the draft of an interrupted write. */
-export function fileOf({ name, bytes }: { name: string; bytes: number }): SegmentFile | NoteFile | undefined {
-  const [, folder, from, to, ends] = SEGMENT.exec(name) ?? NOTE.exec(name) ?? [];
+export const isChainFolder = (folder: string): boolean => CHAIN_FOLDER.test(folder);
+
+/** undefined: it is no file of a lane, such as the draft of an interrupted write. */
+export function fileOf({ name, bytes }: ListedFile): SegmentFile | HistoryFile | NoteFile | SnapshotPart | undefined {
+  const ranged = SEGMENT.exec(name) ?? HISTORY.exec(name);
+  if (ranged) {
+    const [, folder = '', first, last, ends] = ranged;
+    const from = Number(first);
+    const to = Number(last);
+    if (ends === undefined) return { kind: 'history', name, folder, bytes, from, to };
+    return { kind: 'segment', name, folder, bytes, from, to, ends };
+  }
+  const [, folder, id, index] = NOTE.exec(name) ?? SNAPSHOT.exec(name) ?? [];
   if (folder === undefined) return undefined;
-  if (ends === undefined) return { kind: 'note', name, folder, bytes };
-  return { kind: 'segment', name, folder, bytes, from: Number(from), to: Number(to), ends };
+  if (id === undefined) return { kind: 'note', name, folder, bytes };
+  return { kind: 'snapshot', name, folder, bytes, id, isIndex: index !== undefined };
 }
 
 /** Sorts before the name of every segment that begins at this height or above. A million heights share a directory. */
@@ -88,6 +124,7 @@ export function segmentsFrom(folder: string, height: Height): string {
 }
 
 export async function digestOf(bytes: Uint8Array): Promise<string> {
+  if (bytes.length < SMALL_BYTES) return createHash('sha256').update(bytes).digest('hex').slice(0, 32);
   return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex', 0, 16);
 }
 
@@ -95,69 +132,19 @@ export async function matchesName(name: string, bytes: Uint8Array): Promise<bool
   return name.includes(`-${await digestOf(bytes)}.`);
 }
 
-export interface NewFile {
-  name: string;
-  bytes: Buffer;
+const chunkFor = (bytes: number): number => Math.min(256 * 1024, Math.max(1024, bytes));
+
+export function pack(plain: Uint8Array): Promise<Buffer> {
+  return promisify(gzip)(plain, { level: COMPRESSION_LEVEL, chunkSize: chunkFor(plain.length) });
 }
 
-export async function encodeNote(folder: string, note: ChainNote | RegistryCopy, atMs: number): Promise<NewFile> {
-  const bytes = Buffer.from(`${JSON.stringify(note)}\n`);
-  return { name: `${folder}/note-${digits(atMs, 15)}-${await digestOf(bytes)}.json`, bytes };
-}
-
-export const timeOfNote = (name: string): number => Number(/note-(\d+)-/.exec(name)?.[1]);
-
-/** A note is stored twice, because no restore can do without it. Its twin is dated a millisecond later. */
-export const twinOf = (name: string): string => name.replace(/note-\d+-/, `note-${digits(timeOfNote(name) + 1, 15)}-`);
-
-/** The same for all notes of a folder that were written with the same bytes. */
-export const contentOfNote = (name: string): string => name.replace(/note-\d+-/, '');
-
-export function decodeChainNote(bytes: Buffer): ChainNote | undefined {
-  const { cluster, lane, generation, config, begins, keysWholeAt } = parseObject(bytes) ?? {};
-  if (typeof cluster !== 'string' || typeof lane !== 'string' || typeof generation !== 'number') return undefined;
-  const note = { cluster, lane, generation, config: typeof config === 'string' ? config : undefined };
-  if (typeof begins !== 'number') return note;
-  return typeof keysWholeAt === 'number' ? { ...note, begins, keysWholeAt } : { ...note, begins };
-}
-
-export function decodeRegistryNote(bytes: Buffer): RegistryCopy | undefined {
-  const note = parseObject(bytes) as Partial<RegistryCopy> | undefined;
-  return typeof note?.cluster === 'string' && Array.isArray(note.entries) ? (note as RegistryCopy) : undefined;
-}
-
-/** `blocks` follow each other, and there is at least one. */
-export async function encodeSegment(folder: string, blocks: readonly CommittedBlock[]): Promise<NewFile> {
-  const [first, last] = [blocks[0]!, blocks.at(-1)!];
-  const plain = Buffer.allocUnsafe(blocks.reduce((sum, { data }) => sum + RECORD_BYTES + data.length, PARENT_BYTES));
-  let at = plain.write(first.parent, 'hex');
-  for (const { timestamp, epoch, data } of blocks) {
-    at = plain.writeBigUInt64BE(BigInt(timestamp), at);
-    at = plain.writeBigUInt64BE(BigInt(epoch), at);
-    at = plain.writeUInt32BE(data.length, at);
-    plain.set(data, at);
-    at += data.length;
+/** The content of a file, or what is wrong with it. */
+export async function unpack(name: string, bytes: Buffer): Promise<Buffer | string> {
+  if (!(await matchesName(name, bytes))) return NOT_ITS_DIGEST;
+  const limits = { chunkSize: chunkFor(4 * bytes.length), maxOutputLength: MOST_FILE_BYTES };
+  try {
+    return bytes.length < SMALL_BYTES ? gunzipSync(bytes, limits) : await promisify(gunzip)(bytes, limits);
+  } catch (error) {
+    return (error as Error).message;
   }
-  const bytes = await promisify(gzip)(plain, COMPRESSION);
-  const range = `${segmentsFrom(folder, first.height)}-${digits(last.height, 16)}`;
-  return { name: `${range}-${shortHash(last.hash)}-${await digestOf(bytes)}.gz`, bytes };
-}
-
-/** The blocks, each with its computed hash. Throws an Error whose message says what is wrong with the file. */
-export async function decodeSegment(file: SegmentFile, bytes: Buffer): Promise<CommittedBlock[]> {
-  if (!(await matchesName(file.name, bytes))) throw new Error('its bytes do not match the digest in its name');
-  const plain = await promisify(gunzip)(bytes, { chunkSize: COMPRESSION.chunkSize, maxOutputLength: MOST_FILE_BYTES });
-  const blocks: CommittedBlock[] = [];
-  let parent = plain.toString('hex', 0, PARENT_BYTES);
-  for (let at = PARENT_BYTES; at + RECORD_BYTES <= plain.length;) {
-    const [timestamp, epoch] = [Number(plain.readBigUInt64BE(at)), Number(plain.readBigUInt64BE(at + 8))];
-    const end = at + RECORD_BYTES + plain.readUInt32BE(at + 16);
-    const [height, data] = [file.from + blocks.length, plain.subarray(at + RECORD_BYTES, end)];
-    const hash = blockHash({ height, parent, timestamp, data });
-    blocks.push({ height, parent, timestamp, data, hash, epoch });
-    [parent, at] = [hash, end];
-  }
-  if (blocks.at(-1)?.height !== file.to || shortHash(parent) !== file.ends)
-    throw new Error('its blocks do not end in the hash that its name gives');
-  return blocks;
 }

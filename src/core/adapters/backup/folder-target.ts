@@ -1,11 +1,19 @@
 // A backup in a directory. A file is written under a draft name, synced, and then renamed.
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { targetFailed, type BackupTarget } from './target.js';
+import { ROOT_PREFIX, formatOf } from './files.js';
+import { targetFailed, type BackupTarget, type Doing, type ListedFile } from './target.js';
+
+const NAMES_AT_ONCE = 40_000;
+
+interface Wanted {
+  prefix: string;
+  after: string;
+}
 
 export function folderTarget(root: string): BackupTarget {
-  const failed = (doing: 'read' | 'written') => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
+  const failed = (doing: Doing) => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
   /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
   let seen: string | undefined;
   const see = (name: string): void => void (seen ??= join(root, name.split('/')[0]!));
@@ -16,9 +24,10 @@ export function folderTarget(root: string): BackupTarget {
   };
   return {
     name: root,
+    atOnce: 8,
     async *list(prefix, after = '') {
       try {
-        for await (const file of walk(root, '', { prefix, after })) {
+        for await (const file of walk(root, prefix.slice(0, prefix.lastIndexOf('/') + 1), { prefix, after })) {
           see(file.name);
           yield file;
         }
@@ -26,31 +35,56 @@ export function folderTarget(root: string): BackupTarget {
         throw targetFailed(root, 'read', error);
       }
     },
-    read: (name) => readFile(join(root, name)).catch(failed('read')),
+    read: (name) => readFile(join(root, name)).catch(unlessMissing).catch(failed('read')),
+    remove: (name) => removeFile(join(root, name)).catch(failed('pruned')),
     write: (name, bytes) => write(name, bytes).catch(failed('written')),
     close: () => undefined,
   };
 }
 
-async function* walk(
-  root: string,
-  folder: string,
-  wanted: { prefix: string; after: string },
-): AsyncGenerator<{ name: string; bytes: number }> {
-  const { prefix, after } = wanted;
-  const entries = await readdir(join(root, folder), { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return [];
-    throw error;
-  });
-  // Drafts begin with a dot. Another writer may rename one at any moment.
-  const names = entries.flatMap((one) =>
-    one.name[0] === '.' ? [] : folder + one.name + (one.isDirectory() ? '/' : ''),
-  );
-  for (const name of names.sort()) {
-    if (!name.endsWith('/')) {
-      if (name.startsWith(prefix) && name > after) yield { name, bytes: (await stat(join(root, name))).size };
-    } else if ((name.startsWith(prefix) || prefix.startsWith(name)) && (name > after || after.startsWith(name)))
-      yield* walk(root, name, wanted);
+function unlessMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+}
+
+async function removeFile(path: string): Promise<void> {
+  await unlink(path).catch(unlessMissing);
+  // Only an empty folder goes.
+  await rmdir(dirname(path)).catch(() => undefined);
+}
+
+async function* walk(root: string, folder: string, { prefix, after }: Wanted): AsyncGenerator<ListedFile> {
+  const isWanted = (name: string): boolean => {
+    if (!name.endsWith('/')) return name.startsWith(prefix) && name > after;
+    // Somebody else's folder may be unreadable.
+    if (prefix === ROOT_PREFIX && folder === '' && formatOf(name) === undefined) return false;
+    return name.startsWith(prefix) && (name > after || after.startsWith(name));
+  };
+  for await (const name of namesIn(root, folder, isWanted)) {
+    if (name.endsWith('/')) yield* walk(root, name, { prefix, after });
+    else {
+      const found = await stat(join(root, name)).catch(unlessMissing);
+      if (found) yield { name, bytes: found.size };
+    }
+  }
+}
+
+/** In order. A folder of very many files is read several times, each time for the next part of its names. */
+async function* namesIn(root: string, folder: string, isWanted: (name: string) => boolean): AsyncGenerator<string> {
+  for (let given = ''; ;) {
+    const entries = await opendir(join(root, folder), { bufferSize: 1024 }).catch(unlessMissing);
+    let names: string[] = [];
+    let highest: string | undefined;
+    for await (const entry of entries ?? []) {
+      const name = entry.isDirectory() ? `${entry.name}/` : entry.name;
+      // Drafts begin with a dot. Another writer may rename one at any moment.
+      if (name[0] === '.' || name <= given || (highest !== undefined && name > highest)) continue;
+      if (!isWanted(folder + name) || names.push(name) < 2 * NAMES_AT_ONCE) continue;
+      names = names.sort().slice(0, NAMES_AT_ONCE);
+      highest = names.at(-1);
+    }
+    for (const name of names.sort()) yield folder + name;
+    if (highest === undefined) return;
+    given = names.at(-1)!;
   }
 }
 

@@ -1,131 +1,211 @@
-// Reads the blocks of a backup. Each is proven by its hash and by its link to the one before.
-import { genesisHash } from '../../format/block.js';
-import { SeqError } from '../../base/errors.js';
-import { BlockTrimmed } from '../../base/trimmed.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { keyNamesOf } from '../../format/items.js';
-import { parseConfiguration } from '../../protocol/configuration.js';
-import { workingSettings } from '../../protocol/open-settings.js';
-import { MOST_FILE_BYTES, decodeSegment, type SegmentFile } from './files.js';
+// Reads the blocks of a backup, for any number of lanes together: first from their own segments, and then from the
+// rounds, each of which is read once for all of them. Every block is proven by its hash and by its link to the one
+// before. A prune may move blocks meanwhile, so the reader lists again for as long as that gets it further.
 import type { CommittedBlock } from '../../base/ports.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
+import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { firstOf, gapsIn, headOf, neverSaved, noteMissing } from './catalog.js';
-import type { BackedChain, Catalog, NotedChain } from './catalog.js';
+import { fewAtOnce, mapAhead, readAhead } from './ahead.js';
+import type { Catalog } from './catalog.js';
+import type { ChainState } from './chain-state.js';
 import { backupDamaged, type Damage } from './errors.js';
+import type { SegmentFile } from './files.js';
+import { NOT_HELD, firstOf, headOf, heldOf, missingOf, notHeld, type BackedChain } from './holdings.js';
+import { gapsIn, rangeAt, type Range } from './ranges.js';
+import { GONE, type RoundLog } from './round-log.js';
+import { decodeBlocks, decodeSegment, listSegments, lowestStartFor } from './segments.js';
 import type { BackupTarget } from './target.js';
 
-export const NOT_HELD = 'no file holds them';
 export const NOT_LINKED = 'they do not continue the blocks below them';
+/** The first pass that gets no further may have listed just while a prune replaced a file. */
+const IDLE_PASSES = 2;
 
-/** The blocks of a segment, or what is wrong with it. Throws BACKUP_UNREACHABLE (74). */
-export async function readSegment(target: BackupTarget, file: SegmentFile): Promise<CommittedBlock[] | string> {
-  if (file.bytes > MOST_FILE_BYTES) return 'it is larger than any segment';
-  return decodeSegment(file, await target.read(file.name)).catch((error: Error) => {
-    if (error instanceof SeqError) throw error;
-    return error.message;
-  });
+export type Backup = Pick<Catalog, 'target' | 'log'>;
+
+export interface Want extends Range {
+  chain: ChainState & Pick<BackedChain, 'folder' | 'lane'>;
+  /** The hash of the block below `from`, where the caller has it. */
+  parent?: Hash | undefined;
+  /** It ends before the first block with a later timestamp. */
+  untilMs?: number;
 }
 
-export function damageOf(lane: string, { name, from, to }: SegmentFile, why: string): Damage {
-  return { lane, range: { from, to }, file: name, why };
-}
+/** The next blocks of a want, or why there are no more. */
+export type Piece<Wanted> = { want: Wanted; blocks: CommittedBlock[] } | { want: Wanted; damage: Damage };
 
-/** The newest chain of each lane. Throws BACKUP_DAMAGED (65). */
-export async function currentChains(target: BackupTarget, { chains, damagedNotes }: Catalog): Promise<NotedChain[]> {
-  const lost = damagedNotes.find(({ hasTwin }) => !hasTwin);
-  if (lost) throw backupDamaged(target.name, lost);
-  const newest = new Map<string, BackedChain>();
-  for (const chain of chains) {
-    const other = newest.get(chain.lane);
-    if (other === undefined || !(await isAbandoned(target, chain, other))) newest.set(chain.lane, chain);
+class Cursor<Wanted extends Want> {
+  next: Height;
+  isDone: boolean;
+  /** Counts what was learnt: blocks, and files that do not serve. */
+  moves = 0;
+  /** In this pass, the files go on only at this height. */
+  stalledAt: Height | undefined;
+  /** By name. */
+  readonly useless = new Map<string, Damage>();
+  /** A round that could not be read since the last block was. */
+  suspect: { file: string; why: string } | undefined;
+  private parent: Hash | undefined;
+
+  constructor(readonly want: Wanted) {
+    const { from, to, chain, parent } = want;
+    this.next = from;
+    this.isDone = from > to;
+    this.parent = parent ?? (from === 1 && chain.note ? genesisHash(chain.note.cluster, chain.lane) : undefined);
   }
-  const unnoted = [...newest.values()].find(({ note }) => note === undefined);
-  if (unnoted) throw backupDamaged(target.name, noteMissing(unnoted));
-  return [...newest.values()] as NotedChain[];
+
+  get isWaiting(): boolean {
+    return !this.isDone && this.stalledAt === undefined;
+  }
+
+  /** Whether a file of this range holds the next block. */
+  needs({ from, to }: Range): boolean {
+    if (this.isWaiting && from > this.next) this.stalledAt = from;
+    return this.isWaiting && to >= this.next;
+  }
+
+  *take(file: string, { from, to }: Range, read: CommittedBlock[] | string): Generator<Piece<Wanted>> {
+    const { want } = this;
+    const offered = typeof read === 'string' ? [] : read.slice(this.next - from, want.to - from + 1);
+    if (offered[0] === undefined || offered[0].parent !== (this.parent ?? offered[0].parent)) {
+      if (!this.useless.has(file)) this.moves++;
+      const why = typeof read === 'string' ? read : NOT_LINKED;
+      this.useless.set(file, { lane: want.chain.lane, range: { from, to }, file, why });
+      return;
+    }
+    const blocks = offered.filter(({ timestamp }) => timestamp <= (want.untilMs ?? Infinity));
+    this.moves++;
+    this.next += blocks.length;
+    this.parent = offered.at(-1)!.hash;
+    this.suspect = undefined;
+    this.isDone = this.next > want.to || blocks.length < offered.length;
+    if (blocks.length > 0) yield { want, blocks };
+  }
+
+  damage(): Damage {
+    const { next, want } = this;
+    const named = [...this.useless.values()].find(({ range, why }) => why !== GONE && rangeAt([range!], next));
+    const range = { from: next, to: Math.min(want.to, (this.stalledAt ?? Infinity) - 1) };
+    return named ?? { lane: want.chain.lane, range, ...(this.suspect ?? { file: null, why: NOT_HELD }) };
+  }
 }
 
-/**
- * An old store may bring a lane's abandoned chain into the backup after the one that was made anew. The chain with the
- * newer last block counts. Without two such blocks, a chain that was made anew counts before the lane's first one.
- */
-async function isAbandoned(target: BackupTarget, chain: BackedChain, savedEarlier: BackedChain): Promise<boolean> {
-  const [own, other] = [await lastBlockMs(target, chain), await lastBlockMs(target, savedEarlier)];
-  if (own !== undefined && other !== undefined) return own < other;
-  const isAnew = ({ note }: BackedChain): boolean =>
-    note === undefined || clusterIdOf(`${note.cluster}.1`) !== note.cluster;
-  return !isAnew(chain) && isAnew(savedEarlier);
+/** The pieces of each want come in order. Damage ends only the want that it meets. Throws BACKUP_UNREACHABLE (74). */
+export async function* readChains<Wanted extends Want>(
+  { target, log }: Backup,
+  wants: readonly Wanted[],
+): AsyncGenerator<Piece<Wanted>> {
+  const cursors = wants.map((want) => new Cursor(want));
+  const open = (): Cursor<Wanted>[] => cursors.filter(({ isDone }) => !isDone);
+  const moves = (): number => cursors.reduce((sum, cursor) => sum + cursor.moves, 0);
+  for (let pass = 0, idle = 0; open().length > 0 && idle < IDLE_PASSES; pass++) {
+    const before = moves();
+    for (const cursor of cursors) cursor.stalledAt = undefined;
+    const filed = open().filter(({ next, want }) => pass > 0 || !log || next <= want.chain.blocks.filedTo);
+    yield* fromSegments(target, filed);
+    if (log && open().length > 0) yield* fromRounds(log, open(), { seeks: idle === 0 });
+    idle = moves() > before ? 0 : idle + 1;
+  }
+  for (const cursor of open()) yield { want: cursor.want, damage: cursor.damage() };
 }
 
-async function lastBlockMs(target: BackupTarget, chain: BackedChain): Promise<number | undefined> {
-  const head = headOf(chain);
-  const file = chain.segments.find(({ to }) => to === head);
-  const blocks = file && (await readSegment(target, file));
-  return Array.isArray(blocks) ? blocks.at(-1)!.timestamp : undefined;
+async function* fromSegments<Wanted extends Want>(
+  target: BackupTarget,
+  cursors: Cursor<Wanted>[],
+): AsyncGenerator<Piece<Wanted>> {
+  const listings = mapAhead(cursors, { atOnce: 2 * fewAtOnce(target) }, async (cursor) => {
+    const files = listSegments(target, cursor.want.chain.folder, lowestStartFor(cursor.next));
+    return { cursor, files, first: await files.next() };
+  });
+  const gaps = new Map<Cursor<Wanted>, Height>();
+  async function* planned(): AsyncGenerator<SegmentFile & { cursor: Cursor<Wanted> }> {
+    for await (const { cursor, files, first } of listings) {
+      let next = cursor.next;
+      for (let listed = first; !listed.done && cursor.isWaiting; listed = await files.next()) {
+        const file = listed.value;
+        if (file.to < next || cursor.useless.has(file.name)) continue;
+        if (file.from > next) {
+          gaps.set(cursor, file.from);
+          break;
+        }
+        next = file.to + 1;
+        yield { ...file, cursor };
+        if (next > cursor.want.to) break;
+      }
+    }
+  }
+  for await (const { file, bytes } of readAhead(target, planned()))
+    if (file.cursor.needs(file))
+      yield* file.cursor.take(file.name, file, bytes === undefined ? GONE : await decodeSegment(file, bytes));
+  for (const [cursor, from] of gaps) cursor.stalledAt ??= from;
+}
+
+async function* fromRounds<Wanted extends Want>(
+  log: RoundLog,
+  cursors: Cursor<Wanted>[],
+  { seeks }: { seeks: boolean },
+): AsyncGenerator<Piece<Wanted>> {
+  const byFolder = new Map<string, Cursor<Wanted>[]>();
+  const segmentsAt = cursors.map(({ stalledAt }) => stalledAt ?? Infinity);
+  for (const cursor of cursors) {
+    const { folder } = cursor.want.chain;
+    byFolder.set(folder, [...(byFolder.get(folder) ?? []), cursor]);
+    cursor.stalledAt = undefined;
+  }
+  const isAboveFirst = cursors.every(({ next, want }) => next > want.chain.blocks.filedTo + 1);
+  const start =
+    seeks && isAboveFirst
+      ? await log.seek(({ chains }) =>
+          cursors.every(({ next, want }) => (chains.get(want.chain.folder)?.blocks.last ?? 0) < next),
+        )
+      : undefined;
+  for await (const { file, round } of log.read(log.list(start?.number))) {
+    if (typeof round === 'string') {
+      if (round !== GONE && file.parts > 0)
+        for (const cursor of cursors) if (cursor.isWaiting) cursor.suspect ??= { file: file.name, why: round };
+      continue;
+    }
+    for (const part of round.parts)
+      for (const cursor of part.track === 'blocks' ? (byFolder.get(part.folder) ?? []) : [])
+        if (cursor.needs(part)) yield* cursor.take(file.name, part, decodeBlocks(part, part.plain));
+    if (!cursors.some(({ isWaiting }) => isWaiting)) break;
+  }
+  for (const [at, cursor] of cursors.entries())
+    if (segmentsAt[at]! > cursor.next) cursor.stalledAt = Math.min(cursor.stalledAt ?? Infinity, segmentsAt[at]!);
 }
 
 /** Throws BACKUP_DAMAGED (65) when files are missing, or BLOCK_TRIMMED (66), before anything is read. */
-export function mustHold(target: BackupTarget, chain: NotedChain, from: Height, to: Height): void {
-  const [range] = gapsIn(chain.segments, from, to);
-  if (range === undefined) return;
-  if (neverSaved(chain, headOf(chain)).some((gap) => gap.from <= range.from && gap.to >= range.to))
-    throw new BlockTrimmed(range.from, firstOf(chain), `the backup ${target.name}`);
-  throw backupDamaged(target.name, { lane: chain.lane, range, file: null, why: NOT_HELD });
+export function mustHold(target: BackupTarget, chain: BackedChain, from: Height, to: Height): void {
+  const [gap] = gapsIn(heldOf(chain), from, to);
+  if (gap === undefined) return;
+  const missing = rangeAt(missingOf(chain), gap.from);
+  if (missing === undefined) throw new BlockTrimmed(gap.from, firstOf(chain), `the backup ${target.name}`);
+  throw backupDamaged(target.name, notHeld(chain.lane, missing));
 }
 
-/**
- * A height below which no block belongs to the de-duplication window of block `to`. It reads the window's segments.
- * Undefined: they do not show that the window ends above the backup's first block.
- */
-export async function windowFrom(target: BackupTarget, chain: NotedChain, to: Height): Promise<Height | undefined> {
-  const first = firstOf(chain, to);
-  const settings = parseConfiguration(chain.note.config ?? '')?.settings;
-  if (settings === undefined) return undefined;
-  const { dedupMs, dedupItems } = workingSettings(settings, {});
-  let [from, keyed, oldestMs] = [to + 1, 0, -Infinity];
-  while (from > first) {
-    const start = Math.max(first, chain.segments.findLast((one) => one.from < from)!.from);
-    const blocks: CommittedBlock[][] = [];
-    for await (const some of readBackup(target, chain, start, from - 1)) blocks.push(some);
-    for (const { height, timestamp, data } of blocks.flat().reverse()) {
-      if (height === to) oldestMs = timestamp - dedupMs;
-      else if (timestamp < oldestMs || keyed >= dedupItems) return from;
-      from = height;
-      keyed += keyNamesOf(data).length;
-    }
-  }
-  return keyed >= dedupItems ? first : undefined;
-}
-
-/**
- * Blocks from…to, as far as the backup goes, a segment's worth at a time. Where two writers have left overlapping
- * segments, a damaged one is passed over. Throws BACKUP_DAMAGED (65).
- */
+/** Blocks from…to of one lane, as far as the backup goes. Throws BACKUP_DAMAGED (65) or BLOCK_TRIMMED (66). */
 export async function* readBackup(
-  target: BackupTarget,
-  chain: NotedChain,
+  backup: Backup,
+  chain: BackedChain,
   from: Height,
   to: Height = Infinity,
-): AsyncGenerator<CommittedBlock[]> {
-  const { lane, note } = chain;
+): AsyncGenerator<CommittedBlock> {
   const last = Math.min(to, headOf(chain));
-  mustHold(target, chain, from, last);
-  let next = from;
-  let parent: Hash | undefined = from === 1 ? genesisHash(note.cluster, lane) : undefined;
-  let damage: Damage | undefined;
-  for (const file of chain.segments) {
-    if (next > last || file.from > next) break;
-    if (file.to < next) continue;
-    const read = await readSegment(target, file);
-    if (typeof read === 'string') {
-      damage = damageOf(lane, file, read);
-      continue;
-    }
-    const blocks = read.slice(next - file.from, last - file.from + 1);
-    if (parent !== undefined && blocks[0]!.parent !== parent)
-      throw backupDamaged(target.name, damageOf(lane, file, NOT_LINKED));
-    next += blocks.length;
-    parent = blocks.at(-1)!.hash;
-    yield blocks;
+  mustHold(backup.target, chain, from, last);
+  for await (const piece of readChains(backup, [{ chain, from, to: last }])) {
+    if ('damage' in piece) throw backupDamaged(backup.target.name, piece.damage);
+    yield* piece.blocks;
   }
-  if (next <= last) throw backupDamaged(target.name, damage!);
+}
+
+/** One block for each of the places, or undefined where it cannot be read. Only the headers are kept. */
+export async function headersAt(
+  backup: Backup,
+  places: readonly { chain: Want['chain']; height: Height }[],
+): Promise<({ hash: Hash; timestamp: number } | undefined)[]> {
+  const headers: ({ hash: Hash; timestamp: number } | undefined)[] = places.map(() => undefined);
+  const wants = places.map(({ chain, height }, index) => ({ chain, from: height, to: height, index }));
+  for await (const piece of readChains(backup, wants))
+    if ('blocks' in piece)
+      headers[piece.want.index] = { hash: piece.blocks[0]!.hash, timestamp: piece.blocks[0]!.timestamp };
+  return headers;
 }

@@ -1,57 +1,103 @@
 // A backup in a bucket of S3, or of a server that speaks its protocol. Endpoint, region and credentials come from the
-// SDK's usual places (AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID, profiles, roles), never from the command line.
-import { GetObjectCommand, PutObjectCommand, S3Client, paginateListObjectsV2 } from '@aws-sdk/client-s3';
-import { targetFailed, type BackupTarget } from './target.js';
+// SDK's usual places (s3-settings.ts), never from the command line.
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListObjectsV2Command,
+  NoSuchKey,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
+import type { Clock } from '../../base/ports.js';
+import { sleep } from '../../nodes/pause.js';
+import { CONNECTIONS, s3Settings } from './s3-settings.js';
+import { targetFailed, type BackupTarget, type Doing } from './target.js';
 
-const CONNECT_MS = 10_000;
-/** The longest silence of an open connection. */
-const SILENCE_MS = 30_000;
+/** The SDK gives up after three attempts within a second. These pauses follow, about a minute together. */
+const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 15_000, 15_000, 15_000];
+
+interface Failure {
+  name?: string;
+  code?: string;
+  $metadata?: { httpStatusCode?: number };
+}
+
+/** `hasAnswered`: a server that has never answered is more likely a wrong address than a passing fault. */
+function mayPass({ name, code, $metadata }: Failure, hasAnswered: boolean): boolean {
+  const status = $metadata?.httpStatusCode ?? 0;
+  if (status >= 300) return (status >= 500 && status !== 501) || status === 429 || name === 'RequestTimeout';
+  return hasAnswered || code === 'ECONNRESET';
+}
 
 /** `name` is `s3://BUCKET[/PREFIX]`. */
-export function openS3Target(name: string, abortSignal: AbortSignal): BackupTarget {
+export async function openS3Target(name: string, abortSignal: AbortSignal, clock: Clock): Promise<BackupTarget> {
   const [Bucket, ...path] = name.slice('s3://'.length).split('/').filter(Boolean);
   const base = path.map((part) => `${part}/`).join('');
-  const { env } = process;
   // The SDK would print a notice about Node 20 between this program's own lines.
-  env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
-  const ownServer = Boolean(env['AWS_ENDPOINT_URL'] || env['AWS_ENDPOINT_URL_S3']);
-  const client = new S3Client({
-    // Other servers seldom have a host name for each bucket, a region, or Amazon's newer checksums.
-    ...(ownServer && {
-      forcePathStyle: true,
-      region: env['AWS_REGION'] || 'us-east-1',
-      requestChecksumCalculation: 'WHEN_REQUIRED',
-      responseChecksumValidation: 'WHEN_REQUIRED',
-    }),
-    requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
-  });
-  const failure = (doing: 'read' | 'written', error: unknown): unknown =>
-    abortSignal.aborted ? abortSignal.reason : targetFailed(name, doing, error);
+  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
+  const settings = await s3Settings().catch((error: unknown) => Promise.reject(targetFailed(name, 'read', error)));
+  const client = new S3Client(settings.client);
+  // Each request that is under way listens to it.
+  setMaxListeners(0, abortSignal);
+  let hasAnswered = false;
+  /** Once one request has given up, those that were under way beside it do not wait any longer. */
+  let givenUp = 0;
+
+  async function ask<Answer>(doing: Doing, request: () => Promise<Answer>): Promise<Answer> {
+    const givenUpBefore = givenUp;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const answer = await request();
+        hasAnswered = true;
+        return answer;
+      } catch (error) {
+        abortSignal.throwIfAborted();
+        const failure = error as Failure;
+        // The SDK's attempts end with the headers of an answer, so they do not cover a body that is cut.
+        const isUsedUp = settings.hasAttempts && failure.$metadata !== undefined;
+        const pauseMs = PAUSES_MS[attempt];
+        if (pauseMs === undefined || isUsedUp || givenUp > givenUpBefore || !mayPass(failure, hasAnswered)) {
+          givenUp++;
+          throw targetFailed(name, doing, error);
+        }
+        await sleep({ clock, signal: abortSignal }, pauseMs);
+      }
+    }
+  }
+
   return {
     name,
+    atOnce: CONNECTIONS,
     async *list(prefix, after) {
-      const asked = { Bucket, Prefix: base + prefix, ...(after !== undefined && { StartAfter: base + after }) };
-      try {
-        for await (const page of paginateListObjectsV2({ client }, asked, { abortSignal }))
-          for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { name: Key.slice(base.length), bytes: Size };
-      } catch (error) {
-        throw failure('read', error);
-      }
+      const StartAfter = after === undefined ? undefined : base + after;
+      let ContinuationToken: string | undefined;
+      do {
+        const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken };
+        const page = await ask('read', () => client.send(new ListObjectsV2Command(asked), { abortSignal }));
+        for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { name: Key.slice(base.length), bytes: Size };
+        ContinuationToken = page.NextContinuationToken;
+      } while (ContinuationToken);
     },
-    async read(file) {
-      try {
-        const { Body } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }), { abortSignal });
-        return Buffer.from(await Body!.transformToByteArray());
-      } catch (error) {
-        throw failure('read', error);
-      }
-    },
+    read: (file) =>
+      ask('read', async () => {
+        try {
+          const { Body } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }), { abortSignal });
+          const bytes = await Body!.transformToByteArray();
+          return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+        } catch (error) {
+          if (error instanceof NoSuchKey) return undefined;
+          throw error;
+        }
+      }),
     async write(file, Body) {
-      try {
-        await client.send(new PutObjectCommand({ Bucket, Key: base + file, Body }), { abortSignal });
-      } catch (error) {
-        throw failure('written', error);
-      }
+      const ContentMD5 = settings.needsMd5 ? createHash('md5').update(Body).digest('base64') : undefined;
+      const object = { Bucket, Key: base + file, Body, ContentMD5 };
+      await ask('written', () => client.send(new PutObjectCommand(object), { abortSignal }));
+    },
+    async remove(file) {
+      await ask('pruned', () => client.send(new DeleteObjectCommand({ Bucket, Key: base + file }), { abortSignal }));
     },
     close: () => client.destroy(),
   };

@@ -1,51 +1,19 @@
-// Copies the blocks that a backup lacks from a sequencer's chains. Committed blocks never change, so a sequencer may
-// run meanwhile. Segments appear in the order of their heights: an interrupted run leaves a shorter backup, never a
-// gap.
+// A round of a writer: it copies what a backup lacks from a sequencer's chains. Committed blocks never change, so a
+// sequencer may run meanwhile. An interrupted round leaves a shorter backup, never a gap.
 import { SeqError } from '../../base/errors.js';
-import type { SnapshotSource } from '../../base/snapshots.js';
-import { BlockTrimmed } from '../../base/trimmed.js';
-import {
-  RECORD_BYTES,
-  REGISTRY_FOLDER,
-  SEGMENT_BYTES,
-  chainFolder,
-  encodeNote,
-  encodeSegment,
-  fileOf,
-  segmentsFrom,
-  shortHash,
-  twinOf,
-  type ChainNote,
-  type NewFile,
-} from './files.js';
-import { clusterIdOf } from '../../format/generation.js';
-import type { Clock, CommittedBlock, RegistryCopy } from '../../base/ports.js';
-import type { Hash, Height } from '../../protocol/types.js';
-import { beginsAt, gapsIn, headOf, isBehind, mergeRegistries, readCatalog } from './catalog.js';
-import type { BackedChain, Catalog } from './catalog.js';
-import { backupForeign, backupVanished, laneName, sourceEnded } from './errors.js';
-import { readSegment } from './read.js';
-import { holdsAny, type BackupTarget } from './target.js';
-import type { Watcher } from './verify.js';
-
-/** One chain of a store, or of a sequencer that is asked over HTTP. */
-export interface SourceChain {
-  note: ChainNote;
-  first: Height;
-  head: Height;
-  /** A height at which the source has had all its remembered keys in blocks from `first` on. */
-  keysWholeAt(first: Height): Height | Promise<Height>;
-  snapshots?: SnapshotSource;
-  /** Why not even its range can be read. */
-  unreadable?: SeqError;
-  /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
-  read(from: Height, to: Height): AsyncIterable<CommittedBlock> | Iterable<CommittedBlock>;
-}
-
-export interface BackupSource {
-  chains: SourceChain[];
-  registry: RegistryCopy | undefined;
-}
+import type { Clock } from '../../base/ports.js';
+import type { Height } from '../../protocol/types.js';
+import { compareChains, type Pair } from './compare.js';
+import { copySnapshot, type AddedSnapshot } from './copy-snapshots.js';
+import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
+import type { Draft } from './draft.js';
+import { laneName, type Damage } from './errors.js';
+import { chainFolder } from './files.js';
+import { absencesOf, headOf, missingOf } from './holdings.js';
+import { Lookout } from './lookout.js';
+import { sizeOf, within } from './ranges.js';
+import type { BackupSource } from './source.js';
+import type { BackupTarget, Watcher } from './target.js';
 
 interface SavedChain {
   lane: string;
@@ -56,242 +24,238 @@ interface SavedChain {
 }
 
 export interface SavedRound {
+  /** The backup has every block that the source had then, except in the lanes that failed. */
+  asOfMs: number;
   lanes: SavedChain[];
+  snapshots: AddedSnapshot[];
   /** The lanes that could not be saved. */
   failures: { lane: string; error: SeqError }[];
-  /** What had disappeared from the target, so that the writer has listed it anew. */
-  losses: string[];
+  /** What had disappeared from the target, and why a snapshot was not added. */
+  warnings: string[];
+  /** What the backup should hold, and neither it nor this source has. */
+  missing: Damage[];
+}
+
+export interface WriterOptions {
+  /** It runs again and again, so that its rounds add little each. */
+  repeats?: boolean;
+  /** It adds no new block while another writer keeps the backup fresh. */
+  takesTurns?: boolean;
 }
 
 /** These concern one chain. Any other error would meet the next chain, too. */
 const OF_ONE_CHAIN = ['BACKUP_FOREIGN', 'BLOCK_TRIMMED', 'STORE_DAMAGED', 'STORE_UNREADABLE'];
+/** A single run gives so many lanes files of their own: the loss of a file then costs one lane, and not all. */
+const FEW_LANES = 8;
 
-type Listed = Pick<Catalog, 'registry' | 'loneNotes'>;
-
-/** What is known of a chain in the target. */
-interface Known extends Pick<BackedChain, 'folder' | 'note' | 'begins' | 'segments'> {
-  /** An earlier round has seen to every height up to here. */
-  savedTo: Height;
-  /** The segment that holds block `savedTo` begins here or above. */
-  lastFrom: Height;
+/** How a round left a chain. */
+interface Left {
+  head: Height;
+  agreed: Height;
+  /** In the backup. */
+  last: Height;
 }
 
-type Written = (blocks: number, bytes: number) => void;
-
-const lacking = (known: Known, first: Height, head: Height): { from: Height; to: Height }[] =>
-  gapsIn(known.segments, Math.max(first, known.savedTo + 1), head);
-
-/** Each round after the first lists only what others may have added since, and only for chains that have grown. */
 export class BackupWriter {
-  private catalog: Listed | undefined;
-  private readonly known = new Map<string, Known>();
-  /** The folder of a chain that this writer has saved. Each round looks for its note, also when nothing has grown. */
-  private savedIn: string | undefined;
-  private readonly losses: string[] = [];
+  private readonly lookout: Lookout;
+  /** By folder. */
+  private left = new Map<string, Left>();
+  private lookedAtMs = 0;
+  private published: string | undefined;
 
-  constructor(private readonly clock: Pick<Clock, 'wall'>) {}
+  constructor(
+    private readonly clock: Pick<Clock, 'wall'>,
+    private readonly options: WriterOptions = {},
+  ) {
+    this.lookout = new Lookout(clock);
+  }
 
   /**
-   * Progress is counted in blocks. Throws BACKUP_FOREIGN (76) or FORMAT_NEWER (78) before it writes anything, and
+   * Progress is counted in blocks. Throws BACKUP_FOREIGN (76) or FORMAT_NEWER (78) before it writes a block, and
    * BACKUP_UNREACHABLE (74). A foreign or damaged chain stops no other one: its error is thrown only if none is saved.
    */
-  async save(target: BackupTarget, source: BackupSource, watcher: Watcher): Promise<SavedRound> {
-    if (this.catalog && this.savedIn && !(await holdsAny(target, `${this.savedIn}/note-`)))
-      this.forget(`the notes in ${this.savedIn} had disappeared from ${target.name}`);
-    const isListed = this.catalog === undefined;
-    const catalog = (this.catalog ??= await this.begin(target, source));
-    const failures: SavedRound['failures'] = [];
-    const failed = ({ note }: SourceChain, error: unknown): void => {
-      if (!(error instanceof SeqError) || !OF_ONE_CHAIN.includes(error.code)) throw error;
-      failures.push({ lane: note.lane, error });
-    };
-    const work: { chain: SourceChain; known: Known }[] = [];
-    for (const chain of source.chains) {
-      const known = await this.compared(target, chain, isListed).catch((error: unknown) => failed(chain, error));
-      if (known === 'gone') {
-        // A sequencer trims what it believes to be saved. So files that are gone are written again while it has them.
-        this.forget(`saved blocks of ${laneName(chain.note.lane)} had disappeared from ${target.name}`);
-        return this.save(target, source, watcher);
-      }
-      if (known) work.push({ chain, known });
+  async save(
+    target: BackupTarget,
+    source: BackupSource,
+    watcher: Watcher & { ofSnapshot?: Watcher['progress'] },
+    sourceAtMs: number = this.clock.wall(),
+  ): Promise<SavedRound> {
+    try {
+      const { draft, isSurveyed, warnings } = await this.lookout.look(target, source);
+      const round = new Round(draft, source, watcher);
+      const onlyGaps = this.isFresh(draft, round.sound());
+      await round.compare(this.left);
+      await round.copy(
+        { onlyGaps, nowMs: Math.floor(this.clock.wall()), mayUseOwnFiles: this.options.repeats !== true },
+        this.left,
+      );
+      await round.copySnapshots({ onlyGaps, isSurveyed });
+      const saved = round.result(onlyGaps ? this.lookedAtMs : sourceAtMs);
+      const left = round.sound().map((pair) => [pair.chain.folder, leftOf(pair)] as const);
+      this.left = new Map(left);
+      this.lookedAtMs = sourceAtMs;
+      this.published = draft.published;
+      return { ...saved, warnings: [...warnings, ...saved.warnings] };
+    } catch (error) {
+      this.lookout.forget();
+      throw error;
     }
-    const gaps = work.flatMap(({ chain, known }) => lacking(known, chain.first, chain.head));
-    const total = gaps.reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  }
+
+  /**
+   * Another writer has added blocks since this one's last round, and the backup has all that this one had then. That
+   * needs no common clock. Of two writers that wrote at the same moment, the one whose round counts as newest goes on.
+   */
+  private isFresh({ catalog }: Draft, pairs: readonly Pair[]): boolean {
+    if (this.options.takesTurns !== true) return false;
+    if (this.published !== undefined && this.published === catalog.log?.newest) return false;
+    const then = (pair: Pair): Left => this.left.get(pair.chain.folder) ?? leftOf(pair);
+    const isCovered = (pair: Pair): boolean =>
+      headOf(pair.chain) >= then(pair).head && (!catalog.log || pair.chain.history.last >= then(pair).agreed);
+    const hasNews = pairs.some(({ source, chain }) => source.head > headOf(chain));
+    return hasNews && pairs.some((pair) => headOf(pair.chain) > then(pair).last) && pairs.every(isCovered);
+  }
+}
+
+function leftOf({ source, chain }: Pair): Left {
+  const agreed = Math.min(source.head, source.history?.mark().agreed ?? 0);
+  return { head: source.head, agreed, last: headOf(chain) };
+}
+
+class Round {
+  private readonly pairs: Pair[];
+  private readonly failures = new Map<Pair, SeqError>();
+  private readonly added = new Map<Pair, { addedBlocks: number; addedBytes: number }>();
+  private readonly snapshots: AddedSnapshot[] = [];
+  private readonly warnings: string[] = [];
+
+  constructor(
+    private readonly draft: Draft,
+    private readonly source: BackupSource,
+    private readonly watcher: Watcher & { ofSnapshot?: Watcher['progress'] },
+  ) {
+    this.pairs = source.chains.map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
+    for (const pair of this.pairs) if (pair.source.unreadable) this.fail(pair, pair.source.unreadable);
+  }
+
+  sound(): Pair[] {
+    return this.pairs.filter((pair) => !this.failures.has(pair));
+  }
+
+  /** A chain that is as an earlier round left it, and has no gap to fill, was compared then. */
+  async compare(left: ReadonlyMap<string, Left>): Promise<void> {
+    const changed = this.sound().filter((pair) => {
+      const { head, last } = left.get(pair.chain.folder) ?? { head: -1, last: -1 };
+      return pair.source.head !== head || last < head || lackingOf(pair, { onlyGaps: false }).length > 0;
+    });
+    await compareChains(this.draft.catalog, changed, (pair, error) => this.fail(pair, error));
+    this.mustSaveOne();
+  }
+
+  async copy(
+    { mayUseOwnFiles, ...how }: Pick<Copying, 'onlyGaps' | 'nowMs'> & { mayUseOwnFiles: boolean },
+    left: ReadonlyMap<string, Left>,
+  ): Promise<void> {
+    const { draft, watcher } = this;
+    const lacking = this.sound().map((pair) => sizeOf(lackingOf(pair, how)));
+    const total = lacking.reduce((sum, blocks) => sum + blocks, 0);
+    const ownFiles = mayUseOwnFiles && lacking.filter(Boolean).length <= FEW_LANES;
     let done = 0;
-    const lanes: SavedChain[] = [];
-    for (const { chain, known } of work) {
-      const added = { lane: chain.note.lane, height: chain.head, addedBlocks: 0, addedBytes: 0 };
-      await this.saveChain(target, chain, known, (blocks, bytes) => {
+    for (const [at, pair] of this.sound().entries()) {
+      this.warnOfLoss(pair, left.get(pair.chain.folder)?.last ?? 0);
+      draft.note(pair.source.note);
+      noteChild(draft, pair, { addsBlocks: lacking[at]! > 0 });
+    }
+    for (const pair of this.sound()) {
+      const added = { addedBlocks: 0, addedBytes: 0 };
+      this.added.set(pair, added);
+      const copied = (blocks: number, bytes: number): void => {
         added.addedBlocks += blocks;
         added.addedBytes += bytes;
         watcher.progress((done += blocks), total);
         watcher.signal.throwIfAborted();
-      }).then(
-        () => lanes.push(added),
-        (error: unknown) => failed(chain, error),
-      );
-    }
-    if (lanes.length === 0 && failures[0]) throw failures[0].error;
-    const registry = mergeRegistries(catalog.registry, source.registry);
-    if (registry && registry !== catalog.registry) await this.writeNote(target, REGISTRY_FOLDER, registry);
-    catalog.registry = registry;
-    for (const name of catalog.loneNotes.splice(0)) await target.write(twinOf(name), await target.read(name));
-    return { lanes, failures, losses: this.losses.splice(0) };
-  }
-
-  private async saveChain(target: BackupTarget, chain: SourceChain, known: Known, written: Written): Promise<void> {
-    const { note, first, head } = chain;
-    const isAboveGap = first > 1 && lacking(known, first - 1, first - 1).length > 0 && !beginsAt(known, first);
-    if (isAboveGap) {
-      const keysWholeAt = await chain.keysWholeAt(first);
-      await this.writeNote(target, known.folder, { ...note, begins: first, keysWholeAt });
-      known.begins.push({ first, keysWholeAt });
-    } else if (!isSame(note, known.note) && !isBehind(note, known.note))
-      await this.writeNote(target, known.folder, note);
-    known.note = note;
-    this.savedIn = known.folder;
-    const gaps = lacking(known, first, head);
-    try {
-      for (const { from, to } of gaps) {
-        const last = (await writeSegments(target, known.folder, chain.read(from, to), written)) ?? from - 1;
-        if (last < to) throw sourceEnded(note.lane, last + 1);
+      };
+      const copying = { ...how, draft, ownFiles, copied };
+      try {
+        await copyBlocks(pair, copying, left.get(pair.chain.folder)?.last ?? 0);
+        await copyHistory(pair, copying);
+      } catch (error) {
+        this.fail(pair, error);
       }
-    } catch (error) {
-      // A sequencer with --keep and without --backup does not wait for this reader.
-      if (!(error instanceof BlockTrimmed) || error.firstHeight <= first || error.firstHeight > head) throw error;
-      return this.saveChain(target, { ...chain, first: error.firstHeight }, known, written);
     }
-    if (head === known.savedTo) return;
-    known.lastFrom = [...gaps, ...known.segments].find(({ from, to }) => from <= head && to >= head)?.from ?? 1;
-    known.savedTo = head;
-    known.segments = known.segments.filter((segment) => segment.to > head);
+    draft.keepRegistry(this.source.registry);
+    await draft.publish();
+    this.mustSaveOne();
   }
 
-  private forget(loss: string): void {
-    this.losses.push(`${loss}; what the backup lacks is written again, as far as the source has it`);
-    this.catalog = undefined;
-    this.known.clear();
-  }
-
-  private async begin(target: BackupTarget, source: BackupSource): Promise<Listed> {
-    const { chains, registry, loneNotes } = await readCatalog(target);
-    // A directory whose disk is not mounted looks empty. A new backup in it would fill the sequencer's own disk.
-    if (chains.length === 0 && this.savedIn !== undefined) throw backupVanished(target.name);
-    const [own, theirs] = [source.chains, chains].map((all) =>
-      all.flatMap(({ note }) => (note ? clusterIdOf(note.cluster) : [])),
-    );
-    const stranger = theirs!.find((cluster) => !own!.includes(cluster));
-    if (stranger !== undefined && own!.length > 0)
-      throw backupForeign(target.name, `it holds cluster ${stranger}, and this is cluster ${own![0]}`);
-    for (const chain of chains) this.known.set(chain.folder, { ...chain, savedTo: 0, lastFrom: 1 });
-    return { registry, loneNotes };
-  }
-
-  /**
-   * Learns what other writers have added to a chain, and refuses a backup that holds other blocks than the source.
-   * `isListed`: this round has listed the whole target. 'gone': the newest block that an earlier round has saved is.
-   */
-  private async compared(target: BackupTarget, chain: SourceChain, isListed: boolean): Promise<Known | 'gone'> {
-    if (chain.unreadable) throw chain.unreadable;
-    const folder = chainFolder(chain.note);
-    const known: Known = this.known.get(folder) ?? {
-      folder,
-      note: undefined,
-      begins: [],
-      segments: [],
-      savedTo: 0,
-      lastFrom: 1,
+  async copySnapshots(how: { onlyGaps: boolean; isSurveyed: boolean }): Promise<void> {
+    const { draft, watcher } = this;
+    const progress: Watcher['progress'] = (done, total) => {
+      watcher.signal.throwIfAborted();
+      watcher.ofSnapshot?.(done, total);
     };
-    this.known.set(folder, known);
-    if (chain.head === known.savedTo) return known;
-    if (!isListed) {
-      known.segments = [];
-      for await (const listed of target.list(`${folder}/0`, segmentsFrom(folder, known.lastFrom))) {
-        const file = fileOf(listed);
-        if (file?.kind === 'segment') known.segments.push(file);
+    for (const pair of this.sound())
+      try {
+        const added = await copySnapshot(pair, { ...how, draft }, progress);
+        if (added) this.snapshots.push(added);
+      } catch (error) {
+        watcher.signal.throwIfAborted();
+        const { code, message, why } = error as Partial<SeqError>;
+        if (code === 'BACKUP_UNREACHABLE') throw error;
+        this.warnings.push(`no snapshot of ${laneName(pair.chain.lane)} was added: ${message}${why ? `: ${why}` : ''}`);
       }
-      if (known.savedTo > 0 && gapsIn(known.segments, known.savedTo, known.savedTo).length > 0) return 'gone';
-    }
-    await mustBeOneChain(target, chain, known);
-    return known;
+    await draft.publish();
   }
 
-  private async writeNote(target: BackupTarget, folder: string, note: ChainNote | RegistryCopy): Promise<void> {
-    const { name, bytes } = await encodeNote(folder, note, Math.floor(this.clock.wall()));
-    for (const each of [name, twinOf(name)]) await target.write(each, bytes);
+  result(asOfMs: number): SavedRound {
+    const { chains, damages } = this.draft.catalog;
+    const held = new Set(chains.filter((chain) => headOf(chain) > 0).map(({ lane }) => lane));
+    const failed = new Set([...this.failures.keys()].map(({ chain }) => chain));
+    return {
+      asOfMs,
+      lanes: this.sound().map((pair) => ({ lane: pair.chain.lane, height: savedTo(pair), ...this.added.get(pair)! })),
+      snapshots: this.snapshots,
+      failures: [...this.failures].map(([{ chain }, error]) => ({ lane: chain.lane, error })),
+      warnings: this.warnings,
+      missing: [
+        ...damages.filter(({ of, lane }) => of === 'lane' && !held.has(lane)),
+        // Between two surveys the snapshots that others have added are not listed.
+        ...chains
+          .flatMap((chain) => (failed.has(chain) ? [] : absencesOf(chain)))
+          .filter(({ range, of }) => range !== null && of === undefined),
+      ],
+    };
   }
-}
 
-const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
-
-/**
- * A hash covers the blocks below it, but none beyond a gap. So the highest block that both have is compared, and the
- * block below each range that is to be written. Throws BACKUP_FOREIGN (76).
- */
-async function mustBeOneChain(target: BackupTarget, chain: SourceChain, known: Known): Promise<void> {
-  const beyond = known.segments.find(({ from, to }) => from <= chain.head && to > chain.head);
-  const inside = beyond && (await readSegment(target, beyond));
-  const below = known.segments.filter(({ to }) => to <= chain.head);
-  const highest = beyond ? chain.head : headOf({ segments: below });
-  for (const height of new Set([highest, ...lacking(known, chain.first, chain.head).map(({ from }) => from - 1)])) {
-    const theirs =
-      height === highest && Array.isArray(inside)
-        ? inside[height - beyond!.from]!.hash
-        : below.find(({ to }) => to === height)?.ends;
-    if (theirs === undefined || height < chain.first - 1) continue;
-    const own = await hashAt(chain, height);
-    if (own === undefined || shortHash(own) === shortHash(theirs)) continue;
-    throw backupForeign(
-      target.name,
-      `its block ${height} of ${laneName(chain.note.lane)} is not this sequencer's: a recovery has lost blocks since`,
+  private warnOfLoss({ source, chain }: Pair, onceSavedTo: Height): void {
+    const [gap] = within(missingOf(chain), source.first, source.head);
+    const lost = gap ?? (onceSavedTo > headOf(chain) ? { from: headOf(chain) + 1, to: onceSavedTo } : undefined);
+    if (lost === undefined) return;
+    this.warnings.push(
+      `blocks ${lost.from} to ${lost.to} of ${laneName(chain.lane)} had disappeared from ` +
+        `${this.draft.catalog.target.name}; they are written again, as far as the source has them`,
     );
   }
+
+  private fail(pair: Pair, error: unknown): void {
+    if (!(error instanceof SeqError) || !OF_ONE_CHAIN.includes(error.code)) throw error;
+    if (!this.failures.has(pair)) this.failures.set(pair, error);
+  }
+
+  private mustSaveOne(): void {
+    const [first] = this.failures.values();
+    if (first && this.sound().length === 0) throw first;
+  }
 }
 
-/** The block below the first one is known as a parent. Undefined: it has been trimmed meanwhile. */
-async function hashAt(chain: SourceChain, height: Height): Promise<Hash | undefined> {
-  const at = Math.max(height, chain.first);
-  try {
-    for await (const { hash, parent } of chain.read(at, at)) return at === height ? hash : parent;
-  } catch (error) {
-    if (!(error instanceof BlockTrimmed)) throw error;
-  }
-  return undefined;
+/** A sequencer trims by this. Another writer may have left a gap in the source's range since the round began. */
+function savedTo(pair: Pair): Height {
+  const [gap] = lackingOf(pair, { onlyGaps: false });
+  return gap ? Math.min(gap.from - 1, headOf(pair.chain)) : pair.source.head;
 }
 
-/** One segment is compressed and written while the next is read. Resolves with the last height that is written. */
-async function writeSegments(
-  target: BackupTarget,
-  folder: string,
-  source: ReturnType<SourceChain['read']>,
-  written: Written,
-): Promise<Height | undefined> {
-  let last: Height | undefined;
-  let before: Promise<void> = Promise.resolve();
-  const write = async (blocks: CommittedBlock[]): Promise<void> => {
-    const [count, to, earlier] = [blocks.length, blocks.at(-1)!.height, before];
-    before = Promise.all([encodeSegment(folder, blocks), earlier]).then(async ([{ name, bytes }]: [NewFile, void]) => {
-      await target.write(name, bytes);
-      last = to;
-      written(count, bytes.length);
-    });
-    // Its failure is thrown where it is awaited, below or with the next segment.
-    before.catch(() => undefined);
-    await earlier;
-  };
-  let [blocks, bytes]: [CommittedBlock[], number] = [[], 0];
-  try {
-    for await (const block of source) {
-      blocks.push(block);
-      // Empty blocks count for what they take in memory.
-      bytes += block.data.length + 16 * RECORD_BYTES;
-      if (bytes < SEGMENT_BYTES) continue;
-      await write(blocks);
-      [blocks, bytes] = [[], 0];
-    }
-    if (blocks.length > 0) await write(blocks);
-  } finally {
-    await before;
-  }
-  return last;
+function noteChild(draft: Draft, { source, chain }: Pair, { addsBlocks }: { addsBlocks: boolean }): void {
+  const child = source.hasChild === undefined ? 'unknown' : source.hasChild ? 'yes' : 'no';
+  if (chain.child === 'yes' || chain.child === child || (child === 'unknown' && !addsBlocks)) return;
+  if (draft.catalog.log) draft.update(chain, { child });
 }

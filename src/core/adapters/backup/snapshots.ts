@@ -1,7 +1,5 @@
 // The snapshots in a backup (docs/BACKUP.md). Each has a folder with its manifest and its content in compressed parts,
 // and an index that names them. The index is written last, so an interrupted write leaves no snapshot.
-import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
 import type { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
@@ -14,24 +12,12 @@ import {
   provenContent,
   snapshotDamaged,
 } from '../../format/snapshot.js';
-import type { Height } from '../../protocol/types.js';
-import { COMPRESSION, MOST_FILE_BYTES, SEGMENT_BYTES, digestOf, matchesName } from './files.js';
+import { readAhead } from './ahead.js';
+import { MOST_FILE_BYTES, NOT_ITS_DIGEST, SEGMENT_BYTES, digestOf, matchesName, pack, unpack } from './files.js';
+import type { BackedSnapshot } from './holdings.js';
 import type { BackupTarget } from './target.js';
 
 const FILE = new RegExp(`^(${SNAPSHOT_ID})/((?:index-)?[0-9a-f]{32}\\.(?:gz|json))$`);
-
-export interface BackedSnapshot {
-  id: string;
-  height: Height;
-  /** Of its files in the backup. */
-  bytes: number;
-}
-
-export interface SavedSnapshots {
-  added: { lane: string; height: Height; bytes: number }[];
-  /** Why a lane's newest snapshot is not in the backup. Its blocks are. */
-  warnings: string[];
-}
 
 /** Reads one chain's snapshots. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
 export class BackedSnapshots implements SnapshotSource {
@@ -68,11 +54,15 @@ export class BackedSnapshots implements SnapshotSource {
   }
 
   async manifest(id: string): Promise<Buffer> {
-    return this.unpacked(id, (await this.partsOf(id))[0]!);
+    const [name] = await this.partsOf(id);
+    return this.unpacked(id, name!, await this.read(id, name!));
   }
 
   async *content(id: string): AsyncGenerator<Uint8Array> {
-    for (const part of (await this.partsOf(id)).slice(1)) yield await this.unpacked(id, part);
+    const files = (await this.partsOf(id))
+      .slice(1)
+      .map((part) => ({ part, name: `${this.prefix}${id}/${part}`, bytes: this.files.get(id)!.get(part)! }));
+    for await (const { file, bytes } of readAhead(this.target, files)) yield await this.unpacked(id, file.part, bytes);
   }
 
   /** It has an index, and every file that the index names. */
@@ -83,33 +73,35 @@ export class BackedSnapshots implements SnapshotSource {
     );
   }
 
-  /** Proves the snapshot while it copies it. Resolves with the bytes that it wrote. Progress is counted in bytes. */
+  /** Proves the snapshot while it copies it. Resolves with the bytes of its files. Progress is counted in bytes. */
   async save(source: SnapshotSource, id: string, progress: (done: number, total: number) => void): Promise<number> {
     const bytes = await source.manifest(id);
     const manifest = decodeManifest(id, bytes);
     const parts: string[] = [];
-    let [written, done] = [0, 0];
+    const sizes = new Map<string, number>();
+    let done = 0;
     const write = async (kind: 'index-' | '', content: Buffer): Promise<string> => {
       const name = `${kind}${await digestOf(content)}.${kind === '' ? 'gz' : 'json'}`;
       await this.target.write(`${this.prefix}${id}/${name}`, content);
-      written += content.length;
+      sizes.set(name, content.length);
       return name;
     };
-    const add = async (plain: Buffer): Promise<void> =>
-      void parts.push(await write('', await promisify(gzip)(plain, COMPRESSION)));
+    const add = async (plain: Buffer): Promise<void> => void parts.push(await write('', await pack(plain)));
     await add(bytes);
-    let [pieces, size]: [Uint8Array[], number] = [[], 0];
+    let pieces: Uint8Array[] = [];
+    let size = 0;
     for await (const { piece } of provenContent(id, manifest, source.content(id))) {
       pieces.push(piece);
       size += piece.length;
       if (size < SEGMENT_BYTES) continue;
       await add(Buffer.concat(pieces));
       progress((done += size), bytesOf(manifest));
-      [pieces, size] = [[], 0];
+      pieces = [];
+      size = 0;
     }
     if (size > 0) await add(Buffer.concat(pieces));
     await write('index-', Buffer.from(`${JSON.stringify({ parts })}\n`));
-    return written;
+    return [...sizes.values()].reduce((sum, each) => sum + each);
   }
 
   private indexOf(id: string): string | undefined {
@@ -121,7 +113,10 @@ export class BackedSnapshots implements SnapshotSource {
     const files = this.files.get(id) ?? new Map<string, number>();
     let why = 'it has no index';
     for (const index of [...files.keys()].filter((name) => name.startsWith('index-'))) {
-      const { parts } = parseObject(await this.read(id, index)) ?? {};
+      const bytes = await this.read(id, index);
+      if (bytes === undefined) continue;
+      if (!(await matchesName(`-${index}`, bytes))) throw snapshotDamaged(id, NOT_ITS_DIGEST);
+      const { parts } = parseObject(bytes) ?? {};
       // Only names of the listing are ever read.
       if (Array.isArray(parts) && parts.length > 0 && parts.every((part: string) => files.has(part))) return parts;
       why = 'a file that its index names is missing';
@@ -129,17 +124,15 @@ export class BackedSnapshots implements SnapshotSource {
     throw snapshotDamaged(id, why);
   }
 
-  private async read(id: string, name: string): Promise<Buffer> {
+  private async read(id: string, name: string): Promise<Buffer | undefined> {
     this.lastFile = `${this.prefix}${id}/${name}`;
-    const bytes = this.files.get(id)!.get(name)! > MOST_FILE_BYTES ? undefined : await this.target.read(this.lastFile);
-    if (bytes !== undefined && (await matchesName(`-${name}`, bytes))) return bytes;
-    throw snapshotDamaged(id, 'its bytes do not match the digest in its name');
+    return this.files.get(id)!.get(name)! > MOST_FILE_BYTES ? Buffer.alloc(0) : this.target.read(this.lastFile);
   }
 
-  private async unpacked(id: string, name: string): Promise<Buffer> {
-    const limits = { chunkSize: COMPRESSION.chunkSize, maxOutputLength: MOST_FILE_BYTES };
-    return promisify(gunzip)(await this.read(id, name), limits).catch((error: Error) => {
-      throw snapshotDamaged(id, error.message);
-    });
+  private async unpacked(id: string, name: string, bytes: Buffer | undefined): Promise<Buffer> {
+    this.lastFile = `${this.prefix}${id}/${name}`;
+    const plain = bytes === undefined ? 'a file that its index names is missing' : await unpack(`-${name}`, bytes);
+    if (typeof plain === 'string') throw snapshotDamaged(id, plain);
+    return plain;
   }
 }

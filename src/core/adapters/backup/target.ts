@@ -2,16 +2,33 @@
 import { advice } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 
+export interface ListedFile {
+  name: string;
+  bytes: number;
+}
+
 export interface BackupTarget {
   /** As the operator wrote it. */
   readonly name: string;
+  /** How many requests may be under way together. */
+  readonly atOnce: number;
   /** The files whose names begin with `prefix` and sort behind `after`, in that order. */
-  list(prefix: string, after?: string): AsyncIterable<{ name: string; bytes: number }>;
-  read(name: string): Promise<Buffer>;
+  list(prefix: string, after?: string): AsyncIterable<ListedFile>;
+  /** Undefined: there is no such file. A prune may remove one at any moment. */
+  read(name: string): Promise<Buffer | undefined>;
   /** Resolves when the file is durable. It appears whole or not at all. */
   write(name: string, bytes: Buffer): Promise<void>;
+  /** A file that is not there counts as removed. */
+  remove(name: string): Promise<void>;
   close(): void;
 }
+
+export interface Watcher {
+  signal: AbortSignal;
+  progress(done: number, total: number): void;
+}
+
+export type Doing = 'read' | 'written' | 'pruned';
 
 export async function holdsAny(target: BackupTarget, prefix: string): Promise<boolean> {
   for await (const { name } of target.list(prefix)) if (name) return true;
@@ -19,20 +36,21 @@ export async function holdsAny(target: BackupTarget, prefix: string): Promise<bo
 }
 
 /** Every method of a target fails with this. */
-export function targetFailed(target: string, doing: 'read' | 'written', cause: unknown): SeqError {
+export function targetFailed(target: string, doing: Doing, cause: unknown): SeqError {
+  const why =
+    cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause);
+  const toCheck = target.startsWith('s3:')
+    ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment'
+    : 'check that the directory may be read and written, and that its disk has room';
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
     message: `the backup in ${target} could not be ${doing}`,
-    why: cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause),
+    why: doing === 'pruned' ? `the target did not let a file be deleted: ${why}` : why,
     changed: doing === 'read' ? 'nothing' : 'unknown',
     cause,
     retryable: true,
     next: [
-      advice(
-        target.startsWith('s3:')
-          ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment'
-          : 'check that the directory may be read and written, and that its disk has room',
-      ),
+      advice(doing === 'pruned' ? 'give this user the right to delete there, or leave the backup unpruned' : toCheck),
       advice('then run the same command again: the files that are there stay valid'),
     ],
   });

@@ -1,53 +1,164 @@
-// Reads every file of a backup, and checks every hash and link. It continues after a damaged file, so that all damage
-// is reported.
+// Reads every file of a backup, checks every hash and link, and holds what is sound against what should be there. It
+// continues after a damaged file, so that all damage is reported.
+import type { CommittedBlock } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { gapsIn, headOf, neverSaved, noteMissing, type BackedChain, type Catalog } from './catalog.js';
+import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
+import { readCatalog, type Catalog } from './catalog.js';
+import { floorOf } from './chain-state.js';
 import type { Damage } from './errors.js';
-import { NOT_HELD, NOT_LINKED, damageOf, readSegment } from './read.js';
-import type { BackupTarget } from './target.js';
+import { ROOT, fileOf, lanePrefix, unpack, type HistoryFile, type SegmentFile } from './files.js';
+import { absencesOf, headOf, missingOf, notHeld, type BackedChain } from './holdings.js';
+import { damageOfSnapshot } from './prove-snapshots.js';
+import { addRange, within, without, type Range } from './ranges.js';
+import { NOT_LINKED, readChains } from './read.js';
+import { GONE } from './round-log.js';
+import { decodeBlocks, decodeSegment, hashIn } from './segments.js';
+import { BackedSnapshots } from './snapshots.js';
+import type { Watcher } from './target.js';
 
-export interface Watcher {
-  signal: AbortSignal;
-  progress(done: number, total: number): void;
+/** What the files that were read so far say of one chain. */
+class ChainCheck {
+  readonly sound: Range[] = [];
+  /** Of files that are named as damaged. */
+  readonly named: Range[] = [];
+  /** The hashes of the blocks at which snapshots were taken. */
+  readonly atSnapshots = new Map<Height, Hash | undefined>();
+  /** The hashes at the ends of the ranges that are linked so far. */
+  private readonly ends = new Map<Height, Hash>();
+
+  constructor(readonly chain: BackedChain) {
+    if (chain.note) this.ends.set(0, genesisHash(chain.note.cluster, chain.lane));
+    for (const { height } of chain.snapshots) this.atSnapshots.set(height, undefined);
+  }
+
+  /** False: the blocks contradict those of an earlier file. */
+  links(blocks: CommittedBlock[]): boolean {
+    const from = blocks[0]!.height;
+    const { height: to, hash } = blocks.at(-1)!;
+    const met: Height[] = [];
+    for (let height = from - 1; height <= to; height++) if (this.ends.has(height)) met.push(height);
+    if (met.some((height) => this.ends.get(height) !== hashIn(blocks, height))) return false;
+    for (const height of met) if (height > 0) this.ends.delete(height);
+    if (met.length === 0) this.ends.set(from - 1, blocks[0]!.parent);
+    this.ends.set(to, hash);
+    for (const block of blocks) if (this.atSnapshots.has(block.height)) this.atSnapshots.set(block.height, block.hash);
+    addRange(this.sound, { from, to });
+    return true;
+  }
 }
 
 /** Progress is counted in files. */
-export async function verifyBackup(target: BackupTarget, catalog: Catalog, watcher: Watcher): Promise<Damage[]> {
-  const total = catalog.chains.reduce((sum, { segments }) => sum + segments.length, 0);
+export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<Damage[]> {
+  const checks = new Map(catalog.chains.map((chain) => [chain.folder, new ChainCheck(chain)]));
+  const damages: Damage[] = [...catalog.damages];
   let done = 0;
-  const damages: Damage[] = [...catalog.damagedNotes];
-  for (const chain of catalog.chains) {
-    const read = (): void => {
-      watcher.signal.throwIfAborted();
-      watcher.progress(++done, total);
-    };
-    for await (const damage of damagesOf(target, chain, read)) damages.push(damage);
-  }
-  return damages;
+  const read = (): void => {
+    watcher.signal.throwIfAborted();
+    watcher.progress(Math.min(++done, catalog.files), catalog.files);
+  };
+  for await (const damage of checkOwnFiles(catalog, checks, read)) damages.push(damage);
+  for await (const damage of checkRounds(catalog, checks, read))
+    if (!catalog.damages.some(({ file }) => file === damage.file)) damages.push(damage);
+  const ofSnapshots = await checkSnapshots(catalog, [...checks.values()], read);
+  const unread = (check: ChainCheck, chain = check.chain): Range[] =>
+    without(within(missingOf(chain, check.sound), 1, headOf(check.chain)), check.named);
+  const absences = (chain: BackedChain): Damage[] => absencesOf(chain).filter(({ range, of }) => !range || of);
+  const isWhole = [...checks.values()].every((check) => unread(check).length === 0);
+  if (isWhole && ofSnapshots.length === 0) return [...damages, ...catalog.chains.flatMap(absences)];
+  // A prune may have moved or given up what was not found, so it is looked for once more.
+  const now = await readCatalog(catalog.target, { lane: catalog.lane, memory: catalog.memory });
+  const wants = now.chains.flatMap((chain) => {
+    const check = checks.get(chain.folder);
+    return check ? unread(check, chain).map((range) => ({ chain, ...range })) : [];
+  });
+  for await (const piece of readChains(now, wants))
+    if ('damage' in piece)
+      damages.push(
+        notHeld(piece.damage.lane, { from: Math.max(piece.want.from, piece.damage.range!.from), to: piece.want.to }),
+      );
+  const isStillThere = ({ lane, snapshot }: Damage): boolean =>
+    now.chains.some((chain) => chain.lane === lane && chain.snapshots.some(({ height }) => height === snapshot));
+  const named = ofSnapshots.filter(isStillThere);
+  const isNamed = (absent: Damage): boolean =>
+    named.some(({ lane, snapshot }) => lane === absent.lane && snapshot === absent.snapshot);
+  return [...damages, ...named, ...now.chains.flatMap(absences).filter((absent) => !isNamed(absent))];
 }
 
-async function* damagesOf(target: BackupTarget, chain: BackedChain, read: () => void): AsyncGenerator<Damage> {
-  const { lane, note, segments } = chain;
-  if (note === undefined) yield noteMissing(chain);
-  const trimmed = new Set(neverSaved(chain, headOf(chain)).map(({ to }) => to));
-  for (const range of gapsIn(segments, 1, headOf(chain)))
-    if (!trimmed.has(range.to)) yield { lane, range, file: null, why: NOT_HELD };
-  // Segments of one chain have the same hash wherever one of them begins or ends.
-  const borders = new Set(segments.flatMap(({ from, to }) => [from - 1, to]));
-  const hashes = new Map<Height, Hash>(note && [[0, genesisHash(note.cluster, lane)]]);
-  for (const file of segments) {
-    const blocks = await readSegment(target, file);
+async function* checkOwnFiles(
+  { target, lane }: Catalog,
+  checks: ReadonlyMap<string, ChainCheck>,
+  read: () => void,
+): AsyncGenerator<Damage> {
+  async function* files(): AsyncGenerator<SegmentFile | HistoryFile> {
+    for await (const listed of target.list(lane === undefined ? `${ROOT}/` : lanePrefix(lane))) {
+      const file = fileOf(listed);
+      if (file?.kind !== 'segment' && file?.kind !== 'history') continue;
+      const check = checks.get(file.folder);
+      if (check && file.to >= floorOf(check.chain)) yield file;
+    }
+  }
+  /** The segment that reaches highest. One that lies inside it meets none of the ends. */
+  let widest: { folder: string; blocks: CommittedBlock[] } | undefined;
+  const wrongIn = (file: SegmentFile, blocks: CommittedBlock[]): string | undefined => {
+    const outer = widest?.folder === file.folder ? hashIn(widest.blocks, file.to) : undefined;
+    if (outer !== undefined) return outer === blocks.at(-1)!.hash ? undefined : NOT_LINKED;
+    if (!checks.get(file.folder)!.links(blocks)) return NOT_LINKED;
+    widest = { folder: file.folder, blocks };
+    return undefined;
+  };
+  for await (const { file, bytes } of readAhead(target, files())) {
     read();
-    if (typeof blocks === 'string') {
-      yield damageOf(lane, file, blocks);
+    if (bytes === undefined) continue;
+    const check = checks.get(file.folder)!;
+    const damage = { lane: check.chain.lane, range: { from: file.from, to: file.to }, file: file.name };
+    if (file.kind === 'history') {
+      const plain = await unpack(file.name, bytes);
+      if (typeof plain === 'string') yield { ...damage, of: 'history', why: plain };
       continue;
     }
-    const own = [
-      { height: file.from - 1, hash: blocks[0]!.parent },
-      ...blocks.filter((one) => borders.has(one.height)),
-    ];
-    if (own.some(({ height, hash }) => (hashes.get(height) ?? hash) !== hash)) yield damageOf(lane, file, NOT_LINKED);
-    else for (const { height, hash } of own) hashes.set(height, hash);
+    const blocks = await decodeSegment(file, bytes);
+    const why = typeof blocks === 'string' ? blocks : wrongIn(file, blocks);
+    if (why === undefined) continue;
+    addRange(check.named, file);
+    yield { ...damage, why };
   }
+}
+
+async function* checkRounds(
+  { log }: Catalog,
+  checks: ReadonlyMap<string, ChainCheck>,
+  read: () => void,
+): AsyncGenerator<Damage> {
+  for await (const { file, round } of log?.read(log.list()) ?? []) {
+    read();
+    if (typeof round === 'string') {
+      if (round !== GONE) yield { lane: '', range: null, of: 'round', file: file.name, why: round };
+      continue;
+    }
+    for (const part of round.parts) {
+      const check = part.track === 'blocks' ? checks.get(part.folder) : undefined;
+      if (check === undefined) continue;
+      const blocks = decodeBlocks(part, part.plain);
+      if (typeof blocks !== 'string' && check.links(blocks)) continue;
+      addRange(check.named, part);
+      const why = typeof blocks === 'string' ? blocks : NOT_LINKED;
+      yield { lane: check.chain.lane, range: { from: part.from, to: part.to }, file: file.name, why };
+    }
+  }
+}
+
+async function checkSnapshots(catalog: Catalog, checks: readonly ChainCheck[], read: () => void): Promise<Damage[]> {
+  const damages: Damage[] = [];
+  const withSnapshots = checks.filter(({ chain }) => chain.snapshots.length > 0);
+  await eachAhead(withSnapshots, Math.min(4, fewAtOnce(catalog.target)), async ({ chain, atSnapshots }) => {
+    const backed = new BackedSnapshots(catalog.target, chain.folder);
+    await backed.list();
+    for (const { id, height } of chain.snapshots) {
+      read();
+      const damage = await damageOfSnapshot(backed, { lane: chain.lane, id, blockHash: atSnapshots.get(height) });
+      if (damage) damages.push(damage);
+    }
+  });
+  return damages;
 }

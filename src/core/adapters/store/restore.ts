@@ -1,36 +1,60 @@
 // Makes a store from chains that come from elsewhere. It is written into a draft directory, and appears in one step
-// when it is whole: a part of a chain must never pass for the chain in a recovery.
-import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
+// when it is whole: a part of a chain must never pass for the chain in a recovery. The draft outlives an interruption,
+// and the same restore goes on with it.
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { EXIT, SeqError } from '../../base/errors.js';
 import { makeFolder } from '../../base/home.js';
+import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import { keyNamesOf } from '../../format/items.js';
 import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
+import { decodeHistoryRecord } from '../../format/state-history.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { workingSettings } from '../../protocol/open-settings.js';
-import type { Height } from '../../protocol/types.js';
+import type { Hash, Height } from '../../protocol/types.js';
 import { syncDirectory, type About } from './chain-file.js';
 import { lanesPath } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain } from './first-layout.js';
 import { LaneStores } from './lane-stores.js';
+import type { LmdbStore } from './lmdb-store.js';
 import { ResidentPages } from './resident-pages.js';
 import { cannotBeMade, notEmpty } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 /** Each key that a transaction adds or removes may touch a page of its own, and the kernel maps its neighbours, too. */
 const KEYS_AT_ONCE = 128;
+const BYTES_AT_ONCE = 4 * 1024 ** 2;
+/** What a block takes in memory besides its payload, until it is synced. */
+const BLOCK_BYTES = 1024;
+const RECORDS_AT_ONCE = 4096;
+const PLAN = 'plan.json';
 
 export interface RestoredChain extends Omit<About, 'format'> {
   config?: string | undefined;
-  blocks: AsyncIterable<CommittedBlock[]>;
+  first: Height;
+  height: Height;
   /** Where the blocks begin above block 1: see `ChainStore.keysWholeAt`. */
-  keysWholeAt?: Height;
-  /** Writes the snapshot of its child into a store's directory. */
-  snapshot?: { install(store: string): Promise<void> } | undefined;
+  keysWholeAt: Height;
+  /** Of its history records. */
+  revision: number;
 }
 
-/** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what a chain's blocks throw. */
-export async function restoreStore(dir: string, chains: RestoredChain[], registry?: RegistryCopy): Promise<void> {
+export interface Restoring {
+  /** Names the source and what was asked of it. A draft of another restore is not continued. */
+  key: string;
+  chains: RestoredChain[];
+  registry: RegistryCopy | undefined;
+  /** The blocks above those that the draft has. Each lane's come in order. */
+  blocks(heads: Map<string, { height: Height; hash: Hash }>): AsyncIterable<{ lane: string; blocks: CommittedBlock[] }>;
+  /** Encoded. Of two records for one height, the later one counts. */
+  history(): AsyncIterable<{ lane: string; entries: { height: Height; record: Buffer }[] }>;
+  /** Writes the snapshots of the children into a store's directory. */
+  snapshots(store: string): Promise<void>;
+}
+
+/** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what the source throws. */
+export async function restoreStore(dir: string, restoring: Restoring): Promise<void> {
   try {
     makeFolder(dir);
   } catch (error) {
@@ -38,26 +62,75 @@ export async function restoreStore(dir: string, chains: RestoredChain[], registr
   }
   const lock = takeWriterLock(dir);
   const draft = join(dir, 'restore.draft');
+  const discard = (): void => rmSync(draft, { recursive: true, force: true });
   try {
-    if (existsSync(lanesPath(dir)) || (existsSync(chainPath(dir)) && !(await isMarked(dir)))) throw notEmpty(dir);
-    rmSync(draft, { recursive: true, force: true });
-    const stores = await LaneStores.open(draft);
-    try {
-      const resident = new ResidentPages();
-      for (const chain of chains) await fill(stores, chain, resident);
-      if (registry) await stores.keepRegistry(registry);
-      await stores.noteRestored(Date.now());
-    } finally {
-      await stores.close();
+    if (existsSync(lanesPath(dir)) || (existsSync(chainPath(dir)) && !(await isMarked(dir)))) {
+      discard();
+      throw notEmpty(dir);
     }
-    for (const { snapshot } of chains) await snapshot?.install(draft);
+    if (!mayContinue(draft, restoring)) discard();
+    await fillDraft(draft, restoring);
+    await restoring.snapshots(draft);
     moveSnapshots(join(draft, SNAPSHOTS_FOLDER), join(dir, SNAPSHOTS_FOLDER));
     await markFirstChain(dir);
     renameSync(lanesPath(draft), lanesPath(dir));
     syncDirectory(dir);
+    discard();
+  } catch (error) {
+    // A repeat would meet the same damage, in the source or in the draft itself.
+    if (error instanceof SeqError && (error.exit === EXIT.data || error.code === 'STORE_UNREADABLE')) discard();
+    throw error;
   } finally {
-    rmSync(draft, { recursive: true, force: true });
     lock.release();
+  }
+}
+
+/** The source may have grown, and lost its oldest blocks, since the draft was begun. */
+function mayContinue(draft: string, { key, chains }: Restoring): boolean {
+  const path = join(draft, PLAN);
+  const plan = (existsSync(path) ? parseObject(readFileSync(path)) : undefined) as Partial<Restoring> | undefined;
+  if (plan?.key !== key || !Array.isArray(plan.chains)) return false;
+  const now = new Map(chains.map((chain) => [chain.lane, chain]));
+  return plan.chains.every(({ lane, cluster, first, height }) => {
+    const chain = now.get(lane);
+    return chain?.cluster === cluster && chain.first >= first && chain.height >= height;
+  });
+}
+
+async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
+  const { key, chains, registry } = restoring;
+  const stores = await LaneStores.open(draft);
+  try {
+    writeFileSync(join(draft, PLAN), JSON.stringify({ key, chains }), { flush: true });
+    const opened = await Promise.all(chains.map(async (chain) => ({ chain, store: await openLane(stores, chain) })));
+    const lanes = new Map(opened.map((one) => [one.chain.lane, one]));
+    const resident = new ResidentPages();
+    const heads = new Map(opened.map(({ chain, store }) => [chain.lane, store.head()]));
+    // One part is synced while the next is read.
+    let syncing: Promise<unknown> = Promise.resolve();
+    for await (const some of transactionsOf(restoring.blocks(heads))) {
+      await syncing;
+      if (resident.isDue()) await stores.mapAgain();
+      const appends: Promise<void>[] = [];
+      for (const { lane, block } of some) {
+        const { chain, store } = lanes.get(lane)!;
+        if (block.height > store.head().height + 1) await store.begin(block, chain.keysWholeAt);
+        else {
+          const append = store.append(block);
+          // Its failure is thrown with the others of its transaction.
+          append.catch(() => undefined);
+          appends.push(append);
+        }
+      }
+      syncing = Promise.all(appends);
+      syncing.catch(() => undefined);
+    }
+    await syncing;
+    await fillHistory(lanes, restoring, () => (resident.isDue() ? stores.mapAgain() : undefined));
+    if (registry) await stores.keepRegistry(registry);
+    await stores.noteRestored(Date.now());
+  } finally {
+    await stores.close();
   }
 }
 
@@ -74,35 +147,59 @@ async function isMarked(dir: string): Promise<boolean> {
   return first === 'marker';
 }
 
-async function fill(stores: LaneStores, chain: RestoredChain, resident: ResidentPages): Promise<void> {
-  const { cluster, lane, generation, config, blocks, keysWholeAt } = chain;
+async function openLane(stores: LaneStores, { cluster, lane, generation, config }: RestoredChain): Promise<LmdbStore> {
   const configuration = parseConfiguration(config ?? '');
   // Where the lane's window is not known, every key is kept. The sequencer narrows the window at its first block.
   const { dedupItems, dedupMs } = workingSettings(configuration?.settings ?? null, {});
   const store = await stores.lane({ cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
   if (configuration) store.keepSettings(configuration);
-  // One part is synced while the next is read.
-  let syncing: Promise<unknown> = Promise.resolve();
-  for await (const some of transactionsOf(blocks)) {
-    await syncing;
-    if (resident.isDue()) await stores.mapAgain();
-    const begins = some[0]!.height > store.head().height + 1;
-    if (begins) await store.begin(some[0]!, keysWholeAt);
-    syncing = Promise.all(some.slice(Number(begins)).map((block) => store.append(block)));
-    syncing.catch(() => undefined);
-  }
-  await syncing;
-  await store.close();
+  return store;
 }
 
-async function* transactionsOf(parts: AsyncIterable<CommittedBlock[]>): AsyncGenerator<CommittedBlock[]> {
-  for await (const part of parts) {
-    let [from, keys] = [0, 0];
-    for (const [at, { data }] of part.entries()) {
-      keys += keyNamesOf(data).length;
-      if (keys < KEYS_AT_ONCE && at < part.length - 1) continue;
-      yield part.slice(from, at + 1);
-      [from, keys] = [at + 1, 0];
+async function* transactionsOf(
+  parts: ReturnType<Restoring['blocks']>,
+): AsyncGenerator<{ lane: string; block: CommittedBlock }[]> {
+  let some: { lane: string; block: CommittedBlock }[] = [];
+  let keys = 0;
+  let bytes = 0;
+  for await (const { lane, blocks } of parts)
+    for (const block of blocks) {
+      // A copy, so that the file of a whole round is not kept for one block of it.
+      const isSmallPart = blocks.length * block.data.length < block.data.buffer.byteLength / 8;
+      some.push({ lane, block: isSmallPart ? { ...block, data: Buffer.from(block.data) } : block });
+      keys += keyNamesOf(block.data).length;
+      bytes += block.data.length + BLOCK_BYTES;
+      if (keys < KEYS_AT_ONCE && bytes < BYTES_AT_ONCE) continue;
+      yield some;
+      some = [];
+      keys = 0;
+      bytes = 0;
     }
+  yield some;
+}
+
+async function fillHistory(
+  lanes: ReadonlyMap<string, { chain: RestoredChain; store: LmdbStore }>,
+  restoring: Restoring,
+  afterFlush: () => Promise<void> | undefined,
+): Promise<void> {
+  const agreed = new Map<string, Height>();
+  let unsynced = 0;
+  for await (const { lane, entries } of restoring.history()) {
+    const { store } = lanes.get(lane)!;
+    for (const { height, record } of entries) {
+      const header = store.header(height);
+      if (header === undefined) continue;
+      // A record that was withdrawn says nothing, also where an earlier one was restored.
+      store.history.keep(decodeHistoryRecord(header, record) ?? { height, hash: header.hash });
+      agreed.set(lane, Math.max(height, agreed.get(lane) ?? 0));
+      if (++unsynced % RECORDS_AT_ONCE > 0) continue;
+      await Promise.all([...agreed.keys()].map((each) => lanes.get(each)!.store.history.flush()));
+      await afterFlush();
+    }
+  }
+  for (const [lane, height] of agreed) {
+    const { chain, store } = lanes.get(lane)!;
+    store.history.note({ agreed: height, disputed: false, revision: chain.revision });
   }
 }

@@ -1,0 +1,75 @@
+// What `seq backup prune` asks and answers. The names in `data` are a contract (schemas/backup.prune.json).
+import { describeDamage, laneName } from '../../core/adapters/backup/errors.js';
+import type { KeptFor } from '../../core/adapters/backup/expire.js';
+import type { PrunePlan, Pruned } from '../../core/adapters/backup/prune.js';
+import { seq, type NextStep } from '../../core/base/steps.js';
+import { formatSize } from '../../core/base/units.js';
+import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
+import type { Result } from './result.js';
+
+const KEPT_FOR: Record<KeptFor, string> = {
+  age: 'the age',
+  keys: 'the remembered keys',
+  snapshot: 'the snapshot at the beginning of the age',
+  child: 'its child, which has no sound snapshot that old',
+  'unknown-child': 'a child that it may have: no writer has recorded that it has none',
+};
+const MOST_LANES_ASKED = 20;
+
+function expiredText({ lanes }: Pick<PrunePlan, 'lanes'>): string | undefined {
+  const blocks = sum(lanes.map(({ expiredBlocks }) => expiredBlocks));
+  const snapshots = sum(lanes.map(({ expiredSnapshots }) => expiredSnapshots));
+  if (snapshots > 0) return `${count(blocks, 'block')} and ${count(snapshots, 'snapshot')}`;
+  return blocks > 0 ? count(blocks, 'block') : undefined;
+}
+
+/** Merging loses nothing, so it needs no confirmation. */
+export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptive'; what: string; effect: string[] } {
+  const expired = expiredText(plan);
+  const lanes = plan.lanes.filter((lane) => expiredText({ lanes: [lane] }));
+  const effect = lanes
+    .slice(0, MOST_LANES_ASKED)
+    .map(
+      (lane) =>
+        `${laneName(lane.lane)} loses ${expiredText({ lanes: [lane] })}, and begins at block ${lane.heightFrom}`,
+    );
+  if (lanes.length > effect.length) effect.push(`and ${lanes.length - effect.length} more lanes`);
+  const what = `remove ${expired} from the backup in ${plan.catalog.target.name} for good`;
+  return { level: expired === undefined ? 'undoable' : 'disruptive', what, effect };
+}
+
+/** `apply`: the command that carries out a dry run. */
+export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, apply?: NextStep): Result {
+  const { lanes } = plan;
+  const target = plan.catalog.target.name;
+  const expired = expiredText(plan);
+  const removed = `${count(counts.removedFiles, 'file')} (${formatSize(counts.removedBytes)})`;
+  const written = `${count(counts.writtenFiles, 'file')} (${formatSize(counts.writtenBytes)})`;
+  const done = apply
+    ? `about ${removed} would be merged or removed; ${expired ?? 'no block'} would be given up`
+    : `${removed} removed, ${written} written; ${expired ?? 'no block'} given up`;
+  const held = lanes.filter(({ keptFor }) => keptFor === 'child' || keptFor === 'unknown-child');
+  const columns = [
+    LANE,
+    FIRST,
+    number('height'),
+    number('expiredBlocks', 'EXPIRED BLOCKS'),
+    number('expiredSnapshots', 'EXPIRED SNAPSHOTS'),
+    { key: 'keptFor', label: 'KEPT FOR', prose: true },
+  ];
+  return {
+    data: { target, dryRun: apply !== undefined, ...counts, lanes },
+    verdict: ok(done),
+    tables: [
+      { columns, rows: lanes.map((lane) => named({ ...lane, keptFor: lane.keptFor && KEPT_FOR[lane.keptFor] })) },
+    ],
+    warnings: [
+      ...damages.map((damage) => `left as it is: ${describeDamage(damage)}`),
+      ...held.slice(0, 1).map(({ lane, keptFor }) => {
+        const others = held.length > 1 ? `; so do ${count(held.length - 1, 'other lane')}` : '';
+        return `${laneName(lane)} keeps every block for ${KEPT_FOR[keptFor!]}${others}`;
+      }),
+    ],
+    next: apply ? [apply] : damages.length > 0 ? [seq('backup verify', target)] : [],
+  };
+}

@@ -1,0 +1,59 @@
+// Is the chain in a backup the one that a writer has? A hash covers the blocks below it, but none beyond a gap. So the
+// highest block that both have is compared, and the block below each gap that the writer is going to fill.
+import type { SeqError } from '../../base/errors.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { backupForeign, laneName } from './errors.js';
+import { shortHash } from './files.js';
+import { heldOf, type BackedChain } from './holdings.js';
+import { gapsIn, within } from './ranges.js';
+import { headersAt, type Backup } from './read.js';
+import type { SourceChain } from './source.js';
+
+/** A chain of the source, and the same one in the backup. */
+export interface Pair {
+  source: SourceChain;
+  chain: BackedChain;
+}
+
+/** Calls `failed` with BACKUP_FOREIGN (76), or with what the source throws, for each pair that does not fit. */
+export async function compareChains(
+  backup: Backup,
+  pairs: readonly Pair[],
+  failed: (pair: Pair, error: unknown) => void,
+): Promise<void> {
+  const places = pairs.flatMap((pair) => {
+    const { source, chain } = pair;
+    const common = within(heldOf(chain), Math.max(1, source.first - 1), source.head);
+    const below = gapsIn(common, source.first, source.head).map(({ from }) => from - 1);
+    return common
+      .filter(({ to }, at) => at === common.length - 1 || below.includes(to))
+      .map(({ to }) => ({ pair, chain, height: to, ends: to === chain.blocks.last ? chain.blocks.ends : undefined }));
+  });
+  const unknown = places.filter(({ ends }) => ends === undefined);
+  for (const [at, header] of (await headersAt(backup, unknown)).entries())
+    unknown[at]!.ends = header && shortHash(header.hash);
+  for (const { pair, height, ends } of places)
+    try {
+      const own = ends === undefined ? undefined : await hashAt(pair.source, height);
+      if (own !== undefined && shortHash(own) !== ends) throw forked(backup.target.name, pair, height);
+    } catch (error) {
+      failed(pair, error);
+    }
+}
+
+function forked(target: string, { chain }: Pair, height: Height): SeqError {
+  const block = `its block ${height} of ${laneName(chain.lane)}`;
+  return backupForeign(target, `${block} is not this sequencer's: a recovery has lost blocks since`);
+}
+
+/** The block below the first one is known as a parent. Undefined: it has been trimmed meanwhile. */
+async function hashAt(source: SourceChain, height: Height): Promise<Hash | undefined> {
+  const at = Math.max(height, source.first);
+  try {
+    for await (const { hash, parent } of source.read(at, at)) return at === height ? hash : parent;
+  } catch (error) {
+    if (!(error instanceof BlockTrimmed)) throw error;
+  }
+  return undefined;
+}

@@ -1,0 +1,76 @@
+// Which blocks and snapshots does no restore to a time within an age need? The block at the beginning of that age must
+// be restored with its remembered keys, and a child must reach it from a snapshot. What is not known counts as needed.
+import { heightOfSnapshot } from '../../format/snapshot.js';
+import type { Height } from '../../protocol/types.js';
+import type { Catalog } from './catalog.js';
+import { floorOf, type Floor } from './chain-state.js';
+import { heldOf, type BackedChain } from './holdings.js';
+import { damageOfSnapshot } from './prove-snapshots.js';
+import { gapsIn } from './ranges.js';
+import { heightsAt, keyWindows } from './search.js';
+import { BackedSnapshots } from './snapshots.js';
+
+/** Why a lane keeps its lowest block. */
+export type KeptFor = 'age' | 'keys' | 'snapshot' | 'child' | 'unknown-child';
+
+export interface Expiry {
+  chain: BackedChain;
+  /** Undefined: the floor stays where it is. */
+  floor?: Floor;
+  keptFor: KeptFor;
+}
+
+/** `sinceMs`: the beginning of the age. It changes nothing. */
+export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Expiry[]> {
+  const chains = catalog.chains.filter(({ note }) => note !== undefined);
+  const atTime = await heightsAt(catalog, chains, sinceMs);
+  const plans = new Map<BackedChain, Expiry>(chains.map((chain) => [chain, { chain, keptFor: 'age' }]));
+  const ends: { chain: BackedChain; to: Height }[] = [];
+  for (const chain of chains) {
+    const to = atTime.get(chain)!.height;
+    if (to === 0) continue;
+    if (!mayHaveChild(chain) || chain.snapshots.some(({ height }) => height <= to)) ends.push({ chain, to });
+    else plans.set(chain, { chain, keptFor: childOf(chain) });
+  }
+  for (const [at, { from: keysFrom }] of (await keyWindows(catalog, ends)).entries()) {
+    const { chain, to } = ends[at]!;
+    plans.set(chain, await expiryOf(catalog, chain, { to, keysFrom: keysFrom ?? floorOf(chain) }));
+  }
+  return [...plans.values()];
+}
+
+const mayHaveChild = ({ child, snapshots, snapshot }: BackedChain): boolean =>
+  child !== 'no' || snapshots.length > 0 || snapshot !== undefined;
+
+const childOf = ({ child, snapshots }: BackedChain): KeptFor =>
+  child === 'yes' || snapshots.length > 0 ? 'child' : 'unknown-child';
+
+async function expiryOf(
+  { target }: Catalog,
+  chain: BackedChain,
+  { to, keysFrom }: { to: Height; keysFrom: Height },
+): Promise<Expiry> {
+  const snapshot = mayHaveChild(chain)
+    ? await soundSnapshot(new BackedSnapshots(target, chain.folder), chain, to)
+    : undefined;
+  if (mayHaveChild(chain) && snapshot === undefined) return { chain, keptFor: childOf(chain) };
+  // The snapshot's own block stays: it proves that the snapshot belongs to this chain.
+  const childFrom = snapshot === undefined ? Infinity : heightOfSnapshot(snapshot);
+  const first = Math.max(floorOf(chain), Math.min(keysFrom, childFrom));
+  const keptFor = childFrom < keysFrom ? 'snapshot' : keysFrom < to ? 'keys' : 'age';
+  const freesSnapshots = chain.snapshots.some(({ height }) => height < childFrom) && snapshot !== chain.floor?.snapshot;
+  if (first === floorOf(chain) && !freesSnapshots) return { chain, keptFor };
+  // A longer age than an earlier prune had brings back none of the keys that this one gave up.
+  return { chain, keptFor, floor: { first, keysWholeAt: Math.max(to, chain.floor?.keysWholeAt ?? 0), snapshot } };
+}
+
+/** The newest from which a child can reach block `to`. It is read whole, because older ones go on its word. */
+async function soundSnapshot(backed: BackedSnapshots, chain: BackedChain, to: Height): Promise<string | undefined> {
+  const held = heldOf(chain);
+  await backed.list();
+  for (const { id, height } of chain.snapshots) {
+    if (height > to || gapsIn(held, height + 1, to).length > 0) continue;
+    if ((await damageOfSnapshot(backed, { lane: chain.lane, id })) === undefined) return id;
+  }
+  return undefined;
+}

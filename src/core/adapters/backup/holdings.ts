@@ -1,0 +1,104 @@
+// What a backup holds of one chain, held against what it should hold. Each height is held, pruned, never saved, or
+// missing. Only the last is damage. Pure.
+import { heightOfSnapshot } from '../../format/snapshot.js';
+import type { Height } from '../../protocol/types.js';
+import { floorOf, type ChainState, type Track } from './chain-state.js';
+import type { Damage } from './errors.js';
+import type { ChainNote } from './files.js';
+import { gapsIn, rangeAt, union, within, without, type Range } from './ranges.js';
+
+export const NOT_HELD = 'no file holds them';
+
+export interface BackedSnapshot {
+  id: string;
+  height: Height;
+  /** Of its files in the backup. */
+  bytes: number;
+}
+
+/** What a listing shows of a chain's folder. */
+export interface ListedChain {
+  folder: string;
+  lane: string;
+  filed: Record<Track, Range[]>;
+  /** The first height of the segment that reaches highest. */
+  lastFrom: Height;
+  /** Its segments. */
+  files: number;
+  bytes: number;
+  /** Those that have an index, the newest first. */
+  snapshots: BackedSnapshot[];
+  /** What missing rounds held. */
+  lost: Record<Track, Range[]>;
+}
+
+export type BackedChain = ChainState & ListedChain;
+export type NotedChain = BackedChain & { note: ChainNote };
+
+export const headOf = ({ blocks }: Pick<ChainState, 'blocks'>): Height => blocks.last;
+
+export function heldOf(chain: BackedChain, track: Track = 'blocks'): Range[] {
+  const { filedTo, last } = chain[track];
+  const inRounds = gapsIn(union(chain.lost[track], track === 'blocks' ? chain.skipped : []), filedTo + 1, last);
+  return within(union(chain.filed[track], inRounds), floorOf(chain), last);
+}
+
+/** The ranges that were trimmed from the writers' stores before the backup got them. */
+export function neverSaved(chain: BackedChain, held: readonly Range[] = heldOf(chain)): Range[] {
+  const gaps = gapsIn(held, floorOf(chain), headOf(chain));
+  return union(
+    ...chain.begins.map(({ first, after }) =>
+      within(gaps, after === undefined ? (rangeAt(gaps, first - 1)?.from ?? first) : after + 1, first - 1),
+    ),
+  );
+}
+
+export function missingOf(chain: BackedChain, held: readonly Range[] = heldOf(chain)): Range[] {
+  return without(gapsIn(held, floorOf(chain), headOf(chain)), neverSaved(chain, held));
+}
+
+export function missingHistoryOf(chain: BackedChain): Range[] {
+  return gapsIn(heldOf(chain, 'history'), Math.max(firstOf(chain), chain.history.first), chain.history.last);
+}
+
+/** The block with which a chain that ends at `to` begins in this backup. */
+export function firstOf(chain: BackedChain, to: Height = headOf(chain)): Height {
+  return (neverSaved(chain).findLast((gap) => gap.to < to)?.to ?? floorOf(chain) - 1) + 1;
+}
+
+/** The lowest height at which all remembered keys are known to lie in blocks from `from` on. */
+export function keysWholeAt(chain: BackedChain, from: Height): Height {
+  if (from === 1) return 0;
+  const noted = [...chain.begins, ...(chain.floor ? [chain.floor] : [])].filter(({ first }) => first >= from);
+  return Math.min(...noted.map((one) => one.keysWholeAt ?? headOf(chain)));
+}
+
+/** The ids of the recorded snapshots that a listing does not show whole. */
+export function missingSnapshots({ snapshot, floor, snapshots }: BackedChain): string[] {
+  const lacks = (id: string, bytes = 0): boolean => !snapshots.some((one) => one.id === id && one.bytes >= bytes);
+  const missing = new Set<string>();
+  if (snapshot && lacks(snapshot.id, snapshot.bytes)) missing.add(snapshot.id);
+  if (floor?.snapshot !== undefined && lacks(floor.snapshot)) missing.add(floor.snapshot);
+  return [...missing];
+}
+
+export const notHeld = (lane: string, range: Range): Damage => ({ lane, range, file: null, why: NOT_HELD });
+
+export function noteMissing({ lane }: BackedChain): Damage {
+  return { lane, range: null, file: null, why: 'no sound note says whose chain this is' };
+}
+
+export function snapshotMissing(lane: string, id: string): Damage {
+  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing' };
+}
+
+/** All that a listing shows to be missing. */
+export function absencesOf(chain: BackedChain): Damage[] {
+  const { lane } = chain;
+  return [
+    ...(chain.note ? [] : [noteMissing(chain)]),
+    ...missingOf(chain).map((range) => notHeld(lane, range)),
+    ...missingHistoryOf(chain).map((range): Damage => ({ ...notHeld(lane, range), of: 'history' })),
+    ...missingSnapshots(chain).map((id) => snapshotMissing(lane, id)),
+  ];
+}

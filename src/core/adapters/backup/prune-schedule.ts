@@ -1,0 +1,34 @@
+// When does a sequencer with `--backup-keep` prune? A prune costs a few requests for each lane, so it waits for more
+// rounds where there are more lanes. Finding what an age needs reads each lane's window of keys, so that is rarer.
+
+const LEAST_ROUNDS = 10;
+const ROUNDS_PER_LANE = 2;
+/** A backup holds up to this part of its age more than it must, and never more than a day. */
+const AGE_SHARE = 0.1;
+const DAY_MS = 86_400_000;
+
+export class PruneSchedule {
+  private rounds = 0;
+  private written = 0;
+  private expiredAtMs = -Infinity;
+
+  /** `keepMs` is Infinity where files are only merged. */
+  constructor(private readonly keepMs: number) {}
+
+  /** The flags of the prune that is due after this round, if one is. */
+  after(
+    { lanes, hasWritten }: { lanes: number; hasWritten: boolean },
+    { nowMs, isBusy }: { nowMs: number; isBusy: boolean },
+  ): string[] | undefined {
+    this.rounds++;
+    if (hasWritten) this.written++;
+    if (isBusy || this.rounds < LEAST_ROUNDS) return undefined;
+    const expires = this.keepMs < Infinity && nowMs - this.expiredAtMs >= Math.min(DAY_MS, AGE_SHARE * this.keepMs);
+    // Of writers that take turns, the one that writes also merges.
+    if (!expires && this.written < Math.max(LEAST_ROUNDS, ROUNDS_PER_LANE * lanes)) return undefined;
+    this.rounds = 0;
+    this.written = 0;
+    if (expires) this.expiredAtMs = nowMs;
+    return expires ? [`--keep=${this.keepMs}ms`] : [];
+  }
+}
