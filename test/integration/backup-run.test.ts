@@ -56,6 +56,23 @@ test('backup: two writers, a failover, the loss of everything → the restored c
   expect((await ask('backup', 'verify', target)).data.damages).toEqual([]);
 });
 
+test('backup: --backup-keep without a child → old blocks are given up, and the rest is restored', async () => {
+  const home = newHome();
+  const target = join(home, 'backup');
+  const nodes = await threeServers();
+  await initialise(nodes, ['--dedup-items', '2']);
+  const flags = ['--backup', target, '--backup-every', '1s', '--backup-keep', '1s', '--dedup-items', '2', '--rest'];
+  const a = await start('a', nodes, flags);
+  for (const key of ['k1', 'k2', 'k3', 'k4']) await submit(a, key);
+  const first = await until('a first block above 1', async () => {
+    const { data } = await ask('backup', 'ls', target);
+    return Number(data?.lanes[0].heightFrom) > 1 ? data.lanes[0].heightFrom : undefined;
+  });
+  const { data } = await ask('backup', 'restore', target, '--store', join(home, 'restored'));
+  expect(Number(data.lanes[0].heightFrom)).toBeGreaterThanOrEqual(Number(first));
+  expect((await ask('backup', 'verify', target)).data.damages).toEqual([]);
+});
+
 test('backup: the target cannot be written → commits go on, status says why, and it recovers by itself', async () => {
   const [target, nodes] = [join(newHome(), 'backup'), await threeServers()];
   writeFileSync(target, 'a file is in the way');

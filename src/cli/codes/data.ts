@@ -61,7 +61,9 @@ export const DATA = {
     ],
   },
   BACKUP_BEHIND: {
-    meaning: 'A sequencer with --backup has not completed a round for three times --backup-every. Commits continue.',
+    meaning:
+      'A sequencer with --backup has not completed a round for three times --backup-every, or the backup has lost ' +
+      'blocks that its store no longer has. Commits continue.',
     causes: ['the target cannot be written, or belongs to another chain', 'the first backup of a long chain'],
     todo: ['remove the cause that seq status and the log name: the backup then continues by itself'],
   },
@@ -71,7 +73,7 @@ export const DATA = {
     todo: [
       'seq backup verify TARGET names each range and file',
       'move damaged files away; seq backup create then writes what is missing',
-      'seq backup restore --to-height restores what lies below the damage',
+      'seq backup restore --to-height restores what lies below the damage, and --lanes the other lanes',
     ],
   },
   BACKUP_FOREIGN: {

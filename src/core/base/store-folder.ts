@@ -11,6 +11,8 @@ export interface StoreReader {
   readonly generation: number;
   /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
   readonly config: string | undefined;
+  /** Whether the sequencer that opened the lane last had a child. Undefined: it did not say. */
+  readonly hasChild?: boolean | undefined;
   /** What the lane's child made of its blocks. */
   readonly history: HistoryReader;
   /** Which generation its head is of. */

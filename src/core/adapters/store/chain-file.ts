@@ -89,6 +89,8 @@ export const META = {
   history: Buffer.from('history'),
   /** In the default lane: whether a fleet used the store last (fleet-mark.ts). */
   fleet: Buffer.from('fleet'),
+  /** Whether the sequencer that opened the lane last had a child: `yes` or `no`. Earlier releases did not say. */
+  child: Buffer.from('child'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };

@@ -165,6 +165,13 @@ export class LaneStores {
     return markFleet(this.environment, this.dir, isFleet);
   }
 
+  /** A backup gives up old blocks only where it knows that no child needs them. */
+  async noteChild(lane: string, hasChild: boolean): Promise<void> {
+    const { meta } = laneFile(this.environment, lane);
+    const word = hasChild ? 'yes' : 'no';
+    if (meta.get(META.child)?.toString() !== word) await written(this.dir, meta.put(META.child, Buffer.from(word)));
+  }
+
   noteRestored(atMs: number): Promise<void> {
     return written(this.dir, laneFile(this.environment, '').meta.put(META.restored, Buffer.from(String(atMs))));
   }

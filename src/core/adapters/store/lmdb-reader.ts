@@ -147,11 +147,13 @@ function reader(
       return { height, hash: header.hash };
     });
   const first = (): Height => fresh(() => readFirst(file));
+  const child = file.meta.get(META.child)?.toString();
   return {
     cluster: about.cluster,
     lane: about.lane,
     generation: about.generation,
     config: file.meta.get(META.config)?.toString(),
+    hasChild: child === undefined ? undefined : child !== 'no',
     history: {
       get: (height) => fresh(() => readRecord(file, height, readMark(file))),
       mark: () => fresh(() => readMark(file)),
