@@ -7,11 +7,12 @@ import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
 import { runSettings, SEQUENCER_LOG_LEVELS } from '../cli/compose/run-settings.js';
-import { asSnapshotEvery } from '../cli/config/settings.js';
+import { asAge, asSnapshotEvery } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
 import type { StopCode } from '../core/base/events.js';
 import type { SnapshotEvery } from '../core/base/snapshots.js';
 
+const ageFlag = Flags.custom<number>({ parse: async (text) => asAge(text, '--backup-keep') });
 const snapshotEveryFlag = Flags.custom<SnapshotEvery>({
   parse: async (text) => asSnapshotEvery(text, '--snapshot-every'),
 });
@@ -52,7 +53,7 @@ export default class Run extends SeqCommand {
       description: 'keep a backup of the store in this directory or s3://BUCKET[/PREFIX]',
     }),
     'backup-every': durationFlag({ description: 'pause between two rounds of the backup (1m)' }),
-    'backup-keep': Flags.string({
+    'backup-keep': ageFlag({
       helpValue: 'AGE|all',
       description: 'merge the files of the backup, and remove what no restore within this age needs (remove nothing)',
     }),
