@@ -291,3 +291,63 @@ describe('the generation after a recovery, where automatic recovery is agreed', 
       });
   });
 });
+
+describe('recover: chains rank by generation, then by height', () => {
+  /** `G+` is proven, and began at time G unless `tT` says otherwise; `G?` is not. `!`: only its head is posted. */
+  function ranked(text: string, at: number): StoreEvidence {
+    const [, generation, sign, time, posted, blocks] = /^(\d)([+?])(?:t(\d))?(!?) (.*)$/.exec(text)!;
+    const provenance = { generation: Number(generation), base: sign === '+' ? (time ?? generation) : undefined };
+    const shown = { ...store(blocks!, at), cluster: `c.${generation}`, provenance };
+    if (!posted) return shown;
+    const { height, hash } = shown.chain!.links.at(-1)!;
+    const seat = { name: `seq-${at}`, host: 'far', dir: '/s', isRunning: true };
+    return { ...shown, seat, isHeadOnly: true, chain: { floor: height, floorHash: hash, links: [] } };
+  }
+
+  test.each<[string, string[], string, string[]]>([
+    ['a longer chain was abandoned', ['1+ 25', '2+ 5bfrom4'], '5 from seq-1', []],
+    ['it was abandoned, and is trimmed', ['1+ 20..25', '2+ 5bfrom4'], '5 from seq-1', []],
+    ['it continues the later generation', ['1+ 25', '2+ 3'], '25 from seq-0', []],
+    ['an older release wrote the abandoned one', ['2? 25', '2+ 5bfrom4'], '5 from seq-1', ['contradiction']],
+    ['an older release wrote both', ['2? 25', '2? 5bfrom4'], '25 from seq-0', ['outdone']],
+    ['a generation was given out again, later', ['5+t1 25', '2+t2 5bfrom4'], '5 from seq-1', ['contradiction']],
+    ['a store is far behind', ['2+ 50..90', '2? 3'], '90 from seq-0', []],
+    ['it is far behind a chain that is not proven', ['2? 50..90', '2? 3'], '90 from seq-0', ['unknown']],
+    ['the same, and no recovery was ever made', ['1? 50..90', '1? 3'], '90 from seq-0', []],
+    ['a posted head was abandoned', ['2+ 5', '1+! 25bfrom4'], '5 from seq-0', []],
+    ['a posted head is higher', ['2+ 5', '2+! 9'], 'run on far', []],
+    ['a posted head is lower, and of a later generation', ['1+ 25', '2+! 5bfrom4'], 'run on far', []],
+  ])('%s', (_, stores, outcome, kinds) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    const decision = decideRecovery({ nodes, stores: stores.map(ranked), oldGone: ['r1', 'r2', 'r3'] }, '');
+    if (decision.outcome === 'impossible') return expect(`run on ${decision.outdoneBy?.[0]?.host}`).toBe(outcome);
+    const { top, source, doubts } = (decision as Extract<typeof decision, { outcome: 'plan' }>).plan;
+    expect(`${top.height} from ${source.store}`).toBe(outcome);
+    expect(doubts.map(({ kind }) => kind).filter((kind) => kind !== 'gap')).toEqual(kinds);
+  });
+});
+
+test.each([
+  { retainBlocks: 1000, retainBytes: 4000, maxmemory: '0', floor: 46 },
+  { retainBlocks: 16, retainBytes: 1e9, maxmemory: '0', floor: 34 },
+  { retainBlocks: 1000, retainBytes: 1e9, maxmemory: '10000', floor: 44 },
+  { retainBlocks: 1000, retainBytes: 10, maxmemory: '0', floor: 49 },
+])(
+  'recover: 50 blocks of 1000 bytes, %j → the nodes get those above the floor',
+  ({ maxmemory, floor, ...retention }) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    for (const { view } of nodes) view!.info = { maxmemory, used_memory: '0' };
+    const held = store('50', 0);
+    for (const link of held.chain!.links) link.bytes = 1000;
+    const decision = decideRecovery({ nodes, stores: [held], retention, oldGone: ['r1', 'r2', 'r3'] }, '');
+    expect(decision).toMatchObject({ plan: { chain: { floor }, top: { height: 50 } } });
+  },
+);
+
+test('recover: the clocks are set back → the fences begin above the one that the stores have noted', () => {
+  const roster = { isVouched: false, givenUp: undefined, least: undefined, home: '', others: [], fence: '7000000000' };
+  const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+  expect(decideRecovery({ nodes, stores: [], roster }, 'c.1')).toMatchObject({
+    plan: { configuration: { settings: { fence: '7000000000@0' } } },
+  });
+});

@@ -45,8 +45,11 @@ test.each([
   },
 );
 
-test('npm run sim -- --lanes --auto-recover --seed 702024: no store has joined → an operator is asked for', async () => {
-  const { lanes } = await runFleet(drawAutoFleet(702024));
+test('lanes: the power is cut before any store has joined → an operator is asked for', async () => {
+  const plan = drawAutoFleet(702024);
+  const cut = plan.faults.find(({ kind }) => kind === 'power')!;
+  const at = Math.min(...plan.processes.map(({ startAt }) => startAt)) - 2 * cut.forMs;
+  const { lanes } = await runFleet({ ...plan, faults: [{ ...cut, at }] });
   expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
   expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store had joined the roster yet');
 });

@@ -1,0 +1,39 @@
+// What `seq status` says of a power cut, by the posts of the stores.
+import { expect, test } from 'vitest';
+import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
+import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
+import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
+
+function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
+  const seats = new Map(Object.keys(stores).map((id) => [id, { name: id, host: 'h', dir: '/s' }]));
+  const roster = { ...EMPTY_ROSTER, stores: seats, switched: 1, home: { ...EMPTY_ROSTER.home, config: 'known' } };
+  const usual = { joined: true, round: 1, roster, lost: [], doubts: new Map(), isLive: true, ageMs: 0 };
+  return {
+    roster,
+    trouble,
+    founding: false,
+    posts: Object.entries(stores).map(([id, own]) => ({ id, ...usual, ...own })),
+  };
+}
+
+test.each([
+  ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 stores/],
+  ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /wait for store b/],
+  ['only locks', seenWith({}), false, /no sequencer runs/],
+  ['only newcomers', seenWith({ a: { joined: false } }), false, /is a member/],
+  ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],
+  ['all stores lack it', seenWith({ a: { lacks: ['x'] }, b: { lacks: ['x'] } }), false, /blocks of x/],
+  ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
+  ['the posts were not read', undefined, null, /not read/],
+])('power cut: %s', (_, seen, recovers, why) => {
+  const answer = powerCutOf({ isAgreed: true, isAnswered: true, seen });
+  expect(answer).toEqual({ recovers, why: expect.stringMatching(why) });
+});
+
+test.each([
+  [[], true],
+  [['led'], false],
+  [undefined, null],
+])('power cut: the lanes without automatic recovery are %j → %j', (manual, recovers) => {
+  expect(powerCutOfAll({ recovers: true, why: '' }, manual).recovers).toBe(recovers);
+});
