@@ -6,7 +6,7 @@
 // Every folder of test/ must be named here. test/unit/suites.test.ts checks this, and that LONG names files that exist.
 export const suites = [
   { name: 'model', beside: 'processor', paths: ['test/model'] },
-  { name: 'sim', beside: 'processor', paths: ['test/sim', 'test/scenarios'] },
+  { name: 'sim', beside: 'processor', paths: ['test/sim', 'test/scenarios', 'test/rehearsal'] },
   { name: 'unit', beside: 'processor', paths: ['test/unit'] },
   { name: 'property', beside: 'processor', paths: ['test/property'] },
   { name: 'lua', beside: 'servers', workers: 2, paths: ['test/lua'], secondAttempt: true },

@@ -1,0 +1,155 @@
+// The clients of a story: they submit items, take a lock, and keep what they were given. Conditions 1 and 6.
+import type { Receipt } from '../../src/core/base/ports.js';
+import { keysOf } from '../../src/core/format/items.js';
+import type { Block } from '../../src/core/protocol/types.js';
+import { Failure, NODE_LIMIT_MS, type Service, type Site } from './site.js';
+
+interface Kept extends Receipt {
+  key: string;
+  /** Nothing that could be had held its block when a recovery may have happened. */
+  mayBeLost: boolean;
+}
+
+export const nameOf = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
+
+export class Ledger {
+  /** Stores that a person has done without. While they are away, they hold nothing that counts. */
+  readonly givenUp = new Set<string>();
+  private readonly receipts = new Map<string, Kept[]>();
+  /** The highest fence of each lane, and the process that gave it. */
+  private readonly fences = new Map<string, { fence: bigint; by: unknown }>();
+  private lockFence: bigint | undefined;
+  private keys = 0;
+
+  constructor(private readonly site: Site) {}
+
+  get hasLocked(): boolean {
+    return this.lockFence !== undefined;
+  }
+
+  /** False: the lane gave no receipt within that time. `verifies`: all earlier receipts are checked, too. */
+  async submit(lane: string, patienceMs: number, verifies = false): Promise<boolean> {
+    const key = `k${++this.keys}`;
+    const given = await this.send(lane, key, patienceMs);
+    if (given === undefined) return false;
+    const { receipt, by } = given;
+    const kept = this.receipts.get(lane) ?? [];
+    const before = this.fences.get(lane);
+    const fence = BigInt(receipt.fence!);
+    const isNewTerm = before?.fence !== fence || before.by !== by.running;
+    const standing = verifies || isNewTerm ? await this.verified(lane, kept, by) : kept;
+    standing.push({ ...receipt, key, mayBeLost: false });
+    this.receipts.set(lane, standing);
+    if (isNewTerm && before !== undefined && fence <= before.fence)
+      throw new Failure(6, "a lane's fence does not grow", `${before.fence}, then ${fence} in ${nameOf(lane)}`);
+    this.fences.set(lane, { fence, by: by.running });
+    return true;
+  }
+
+  /** A client that has not heard the answer sends the newest item again. */
+  async repeat(lane: string, patienceMs: number): Promise<void> {
+    const last = this.receipts.get(lane)?.at(-1);
+    if (last === undefined || last.mayBeLost) return;
+    const again = (await this.send(lane, last.key, patienceMs))?.receipt;
+    if (again === undefined || (again.height === last.height && again.index === last.index)) return;
+    const detail = `${last.key} in ${nameOf(lane)} moves from height ${last.height} to ${again.height}`;
+    throw new Failure(1, 'an acknowledged item is lost or doubled', detail);
+  }
+
+  /** False: the lock was not granted. */
+  async lock(wait: string): Promise<boolean> {
+    const { exit, text } = await this.site.type(['lock', 'job', '--wait', wait, '--', 'printenv', 'SEQUENCER_FENCE']);
+    if (exit !== 0) return false;
+    const fence = BigInt(/^\d+$/m.exec(text)![0]);
+    if (this.lockFence !== undefined && fence <= this.lockFence)
+      throw new Failure(6, "a lock's fence does not grow", `${this.lockFence}, then ${fence}`);
+    this.lockFence = fence;
+    return true;
+  }
+
+  /** With the clocks set back, only the stores know how high the fences were. */
+  forgetFences(): void {
+    this.fences.clear();
+    this.lockFence = undefined;
+  }
+
+  /**
+   * The receipts whose blocks no node and no store holds that can be had. Returns the function that notes that they may
+   * be lost. `withoutAway`: no store that is away can be had.
+   */
+  async review(withoutAway = false): Promise<() => void> {
+    const unheld: Kept[] = [];
+    const holders = this.site.services.filter(
+      ({ state, dir }) => state === 'enabled' || (state !== 'lost' && !withoutAway && !this.givenUp.has(dir)),
+    );
+    for (const [lane, kept] of this.receipts) {
+      // A chain that holds a block vouches for those below it, which `--keep` may have removed.
+      let held = kept.length;
+      while (held > 0 && !(await this.isHeld(lane, kept[held - 1]!, holders))) held -= 1;
+      unheld.push(...kept.slice(held));
+    }
+    return () => unheld.forEach((one) => (one.mayBeLost = true));
+  }
+
+  private async send(lane: string, key: string, patienceMs: number) {
+    const { site } = this;
+    const { stage } = site;
+    const data = Buffer.alloc(site.deployment.itemBytes, key);
+    const until = stage.now() + patienceMs * stage.slowness;
+    for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 500)) {
+      for (const service of site.services) {
+        const by = { ...service };
+        // A fleet runs whatever is on the list of lanes, also a name that a printed step has added again.
+        const mayRun = 'lanes' in by.duty ? lane !== '' : by.duty.lane === lane;
+        if (by.running === undefined || !mayRun) continue;
+        const receipt = await stage.submit(by.address, lane, { key, data });
+        if (receipt !== undefined) return { receipt, by };
+      }
+      if (stage.now() >= until) return undefined;
+      await stage.sleep(pauseMs);
+    }
+  }
+
+  /** The receipts that the chain of the leader's store bears out. Throws for one that it should, and does not. */
+  private async verified(lane: string, kept: readonly Kept[], { dir }: Service): Promise<Kept[]> {
+    const folder = this.site.stage.readStore(dir)!;
+    const chain = folder.chainOf(lane)!;
+    try {
+      const places = new Map<string, string>();
+      for (let height = chain.head().height, block; (block = chain.get(height)); height--)
+        for (const { key, index } of keysOf(block.data)) {
+          if (places.has(key)) throw new Failure(1, 'a key is doubled', `${key} in ${nameOf(lane)}`);
+          places.set(key, `${height}.${index}`);
+        }
+      const first = chain.first();
+      const stands = ({ key, height, index }: Kept) => places.get(key) === `${height}.${index}`;
+      const lost = kept.find((one) => !one.mayBeLost && one.height >= first && !stands(one));
+      if (lost !== undefined) {
+        const detail = `${lost.key} was at height ${lost.height} of ${nameOf(lane)}`;
+        throw new Failure(1, 'an acknowledged item is lost or doubled', detail);
+      }
+      return kept.filter(stands).map((one) => ({ ...one, mayBeLost: false }));
+    } finally {
+      await folder.close();
+    }
+  }
+
+  private async isHeld(lane: string, { key, height, index }: Kept, holders: readonly Service[]): Promise<boolean> {
+    const { stage } = this.site;
+    const bears = (block: Pick<Block, 'data'> | undefined) =>
+      block !== undefined && keysOf(block.data).some((one) => one.key === key && one.index === index);
+    for (const { dir } of holders) {
+      const folder = stage.readStore(dir);
+      const holds = bears(folder?.chainOf(lane)?.get(height));
+      await folder?.close();
+      if (holds) return true;
+    }
+    for (const name of this.site.members()) {
+      const node = stage.openNode(name, lane);
+      const reply = await node.read({ from: height, to: height, limit: 1, data: true }, NODE_LIMIT_MS);
+      await node.close();
+      if (reply.outcome === 'accepted' && reply.value.entries.some(({ data }) => data && bears({ data }))) return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,156 @@
+// The stores of a story: the shipped store on LMDB's tables in memory. As in LMDB, the writes of one turn share a
+// transaction, nobody reads them before it is synced, and a process that ends before that has written nothing.
+import { laneFile, type Environment } from '../../../src/core/adapters/store/environment.js';
+import { LaneStores } from '../../../src/core/adapters/store/lane-stores.js';
+import { folderIn } from '../../../src/core/adapters/store/lmdb-reader.js';
+import { readRosterRecord } from '../../../src/core/adapters/store/roster-record.js';
+import { absent, locked } from '../../../src/core/adapters/store/store-errors.js';
+import type { StoreFolder } from '../../../src/core/base/store-folder.js';
+import type { Life } from './time.js';
+
+const SYNC_MS = 2;
+const TABLES = ['meta', 'headers', 'blocks', 'keys'] as const;
+
+interface Range {
+  start?: Buffer;
+  end?: Buffer;
+  reverse?: boolean;
+  exclusiveStart?: boolean;
+  limit?: number;
+}
+
+/** Keys are Latin-1 strings, which sort as their bytes do. */
+class Table {
+  constructor(
+    readonly values = new Map<string, Buffer>(),
+    private readonly sorted: string[] = [],
+  ) {}
+
+  copy(): Table {
+    return new Table(new Map(this.values), [...this.sorted]);
+  }
+
+  put(key: string, value: Buffer): void {
+    if (!this.values.has(key)) this.sorted.splice(this.placeOf(key), 0, key);
+    this.values.set(key, value);
+  }
+
+  remove(key: string): void {
+    if (this.values.delete(key)) this.sorted.splice(this.placeOf(key), 1);
+  }
+
+  range({ start, end, reverse = false, exclusiveStart = false, limit = Infinity }: Range) {
+    const { sorted } = this;
+    const from = start?.toString('latin1');
+    const to = end?.toString('latin1');
+    const step = reverse ? -1 : 1;
+    let at = from === undefined ? (reverse ? sorted.length : 0) : this.placeOf(from);
+    if (from !== undefined && sorted[at] === from) at += exclusiveStart ? step : 0;
+    else if (reverse) at -= 1;
+    const found: { key: Buffer; value: Buffer }[] = [];
+    for (let key = sorted[at]; key !== undefined && found.length < limit; key = sorted[(at += step)]) {
+      if (to !== undefined && (reverse ? key <= to : key >= to)) break;
+      found.push({ key: Buffer.from(key, 'latin1'), value: this.values.get(key)! });
+    }
+    return found;
+  }
+
+  private placeOf(key: string): number {
+    let low = 0;
+    for (let high = this.sorted.length; low < high;) {
+      const middle = (low + high) >> 1;
+      if (this.sorted[middle]! < key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+interface StoreFile {
+  inode: bigint;
+  tables: Table[];
+  writer?: Life | undefined;
+}
+
+export class Disks {
+  private readonly files = new Map<string, StoreFile>();
+  private inodes = 0n;
+
+  has(dir: string): boolean {
+    return this.files.has(dir);
+  }
+
+  async open(dir: string, life: Life): Promise<LaneStores> {
+    const file = this.files.get(dir) ?? { inode: ++this.inodes, tables: TABLES.map(() => new Table()) };
+    this.files.set(dir, file);
+    if (file.writer?.isOver === false) throw locked(dir, `${dir}/lock`, 'another process');
+    file.writer = life;
+    const unlock = () => void (file.writer = undefined);
+    return new LaneStores(dir, environmentOf(file, life), () => undefined, unlock);
+  }
+
+  read(dir: string): StoreFolder {
+    const file = this.files.get(dir);
+    if (file === undefined) throw absent(dir);
+    const environment = environmentOf(file);
+    const roster = readRosterRecord(laneFile(environment, ''))?.text;
+    return { ...folderIn(environment, dir), roster, close: async () => undefined };
+  }
+
+  copy(from: string, to: string): void {
+    const tables = this.files.get(from)?.tables.map((table) => table.copy());
+    if (tables) this.files.set(to, { inode: ++this.inodes, tables });
+  }
+
+  remove(dir: string): void {
+    this.files.delete(dir);
+  }
+}
+
+/** Without a writer it can only be read. */
+function environmentOf({ inode, tables }: StoreFile, writer?: Life): Environment {
+  let open: { writes: (() => void)[]; synced: Promise<boolean> } | undefined;
+  const write = (change: () => void): Promise<boolean> => {
+    if (open === undefined) {
+      const writes: (() => void)[] = [];
+      const synced = new Promise<boolean>((resolve) =>
+        writer!.after(SYNC_MS, () => {
+          open = undefined;
+          for (const one of writes) one();
+          resolve(true);
+        }),
+      );
+      open = { writes, synced };
+    }
+    open.writes.push(change);
+    return open.synced;
+  };
+  const database = (table: Table) => ({
+    get: (key: Buffer) => table.values.get(key.toString('latin1')),
+    put: (key: Buffer, value: Buffer) => write(() => table.put(key.toString('latin1'), value)),
+    remove: (key: Buffer) => write(() => table.remove(key.toString('latin1'))),
+    prefetch: async () => undefined,
+    getRange: (range: Range) => table.range(range),
+    getKeys: (range: Range) => table.range(range).map(({ key }) => key),
+    getStats() {
+      let bytes = 0;
+      for (const value of table.values.values()) bytes += value.length;
+      return { pageSize: 1, treeBranchPageCount: 0, treeLeafPageCount: bytes, overflowPages: 0 };
+    },
+  });
+  const root = {
+    batch(writes: () => void) {
+      writes();
+      return write(() => undefined);
+    },
+    resetReadTxn: () => undefined,
+    close: async () => void (await open?.synced),
+  };
+  return {
+    ...Object.fromEntries(TABLES.map((name, at) => [name, database(tables[at]!)])),
+    root,
+    room: { reserve: () => () => undefined },
+    onDisk: { stat: () => ({ ino: inode, birthtimeNs: 1n, ctimeNs: 2n }), syncName: () => undefined },
+    mapAgain: () => undefined,
+  } as unknown as Environment;
+}

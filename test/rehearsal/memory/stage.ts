@@ -1,0 +1,182 @@
+// A stage in memory and in virtual time. One seed gives one history.
+import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
+import { Interrupted } from '../../../src/cli/support/interrupt.js';
+import { lineOf } from '../../../src/core/adapters/log/lines.js';
+import type { SeqLog } from '../../../src/core/adapters/log/log.js';
+import type { SeqEvent } from '../../../src/core/base/events.js';
+import type { Item, NodePort, Receipt } from '../../../src/core/base/ports.js';
+import { Prng } from '../../sim/random.js';
+import { SimClock } from '../../sim/sim-clock.js';
+import type { Running, Stage } from '../stage.js';
+import type { Story } from '../story.js';
+import { runCommand, type Commands } from './commands.js';
+import { Disks } from './disks.js';
+import { Server, ServerPort } from './servers.js';
+import { Life, useVirtualTime } from './time.js';
+import { Web } from './web.js';
+
+const SUBMIT_LIMIT_MS = 3000;
+const urlOf = (name: string): string => `redis://${name}.test:6379`;
+
+export class MemoryStage implements Stage {
+  readonly slowness = 1;
+  private readonly time = new SimClock();
+  private readonly world = new Life(this.time);
+  private readonly web = new Web(this.world);
+  private readonly disks = new Disks();
+  private readonly servers = new Map<string, Server>();
+  private readonly lives = new Set<Life>();
+  private readonly random: Prng;
+  private ports = 7070;
+  private clockBackMs = 0;
+
+  /** `tell` gets the logs of the sequencers. */
+  constructor(
+    private readonly story: Story,
+    private readonly commands: Commands,
+    private readonly tell?: (line: string) => void,
+  ) {
+    this.random = new Prng(story.seed, 'stage');
+    useVirtualTime(this.world, this.random);
+  }
+
+  /** Lets the time pass until `work` is done. Throws what a timer or a promise of any process has thrown. */
+  async during<T>(work: () => Promise<T>): Promise<T> {
+    let isDone = false;
+    let fail: (error: unknown) => void = () => undefined;
+    const result = new Promise<T>((resolve, reject) => {
+      fail = reject;
+      work().then(resolve, reject);
+    }).finally(() => (isDone = true));
+    result.catch(() => undefined);
+    this.time.onError = fail;
+    process.on('unhandledRejection', fail);
+    await this.time.runUntil(Infinity, () => isDone);
+    for (const life of this.lives) life.end();
+    await new Promise(setImmediate);
+    process.off('unhandledRejection', fail);
+    fail(new Error('the story waits, and no timer is left'));
+    return result;
+  }
+
+  now(): number {
+    return this.time.now();
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.time.after(ms, resolve));
+  }
+
+  seq(words: readonly string[], nodes: string): Running {
+    const life = new Life(this.time);
+    const stop = new AbortController();
+    const own = { life, machine: this.machineOf(life), log: this.logOf(words, life), signal: stop.signal };
+    process.env['SEQ_NODE'] = nodes;
+    this.lives.add(life);
+    return {
+      ended: runCommand(this.commands, words, own).finally(() => {
+        life.end();
+        this.lives.delete(life);
+      }),
+      signal: (name) => (name === 'SIGKILL' ? life.end() : stop.abort(new Interrupted(name, 143))),
+    };
+  }
+
+  submit(address: string, lane: string, item: Item): Promise<Receipt | undefined> {
+    const listener = this.web.at(address);
+    const api = listener?.lanes.get(lane);
+    if (api?.status().role !== 'leader') return Promise.resolve(undefined);
+    const { life } = listener!;
+    return new Promise((resolve) => {
+      const stops = [this.time.after(SUBMIT_LIMIT_MS, () => resolve(undefined)), life.onEnd(() => resolve(undefined))];
+      void api.submit([item]).then(([answer]) => {
+        for (const stop of stops) stop();
+        resolve(answer?.outcome === 'committed' ? answer.receipt : undefined);
+      });
+    });
+  }
+
+  async newAddress(): Promise<string> {
+    return `127.0.0.1:${++this.ports}`;
+  }
+
+  async startServer(name: string): Promise<string> {
+    const url = urlOf(name);
+    const wall = () => this.world.wall() - this.clockBackMs;
+    if (!this.servers.has(url))
+      this.servers.set(url, new Server(name, this.random.between(0.2, 1), wall, this.story.deployment));
+    this.servers.get(url)!.start();
+    return url;
+  }
+
+  async killServer(name: string): Promise<void> {
+    this.servers.get(urlOf(name))!.kill();
+  }
+
+  setClocksBack(ms: number): void {
+    this.clockBackMs = ms;
+  }
+
+  async dump(name: string): Promise<void> {
+    this.servers.get(urlOf(name))!.dump();
+  }
+
+  openNode(name: string, lane: string): NodePort {
+    const options = { id: name, url: urlOf(name), identity: { cluster: '', lane }, guessed: true };
+    return new ServerPort(options, this.servers, this.world);
+  }
+
+  dirOf(name: string): string {
+    return `/rehearsal/${name}`;
+  }
+
+  readStore(dir: string) {
+    return this.disks.has(dir) ? this.disks.read(dir) : undefined;
+  }
+
+  copyStore(from: string, to: string): void {
+    this.disks.copy(from, to);
+  }
+
+  removeStore(dir: string): void {
+    this.disks.remove(dir);
+  }
+
+  private machineOf(life: Life): RunMachine {
+    return {
+      clock: life,
+      random: this.random,
+      nodeOpener: async () => (options) => new ServerPort(options, this.servers, life),
+      storeReader: async () => (dir) => this.disks.read(dir),
+      openStores: (dir) => this.disks.open(dir, life),
+      serve: async ({ listen, lanes }) => {
+        const close = this.web.listen(listen, lanes, life);
+        return {
+          url: `http://${listen.host}:${listen.port}`,
+          port: listen.port,
+          adminUrl: '',
+          useCertificate: () => undefined,
+          observe: () => undefined,
+          callers: () => ({ submissions: 0, readers: 0 }),
+          quietMs: () => Infinity,
+          close: async () => close(),
+        };
+      },
+      utilization: () => 0,
+      onUnexpected: () => () => undefined,
+      onHangup: () => undefined,
+    };
+  }
+
+  private logOf(words: readonly string[], life: Life): SeqLog {
+    const who = words[words.indexOf('--id') + 1];
+    const line = (level: string, message: string) => {
+      if (!life.isOver && level !== 'debug' && level !== 'trace') this.tell?.(`${who}: ${message}`);
+    };
+    const laneEvent = (lane: string, event: SeqEvent) => {
+      const said = this.tell && event.type !== 'committed' && lineOf(event);
+      if (said) line(said.level, `${lane && `${lane}: `}${said.message}`);
+    };
+    return { line, laneEvent, event: (event) => laneEvent('', event), close: async () => true, lost: 0, hangs: false };
+  }
+}

@@ -1,0 +1,74 @@
+// Puts this whole process into virtual time. A sequencer has the clock of its machine, which ends with it. Commands and
+// HTTP routes also read the time of the process, and one real timer or file operation would make a seed unrepeatable.
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import type { Clock, Random } from '../../../src/core/base/ports.js';
+import { systemClock, systemRandom } from '../../../src/core/nodes/system-clock.js';
+import type { SimClock } from '../../sim/sim-clock.js';
+
+const WALL_START = Date.UTC(2030, 0, 1);
+
+/** One process of a story. Nothing of it runs after its end. */
+export class Life implements Clock {
+  isOver = false;
+  private readonly endings = new Set<() => void>();
+
+  constructor(private readonly time: SimClock) {}
+
+  now(): number {
+    return this.time.now();
+  }
+
+  wall(): number {
+    return WALL_START + Math.floor(this.time.now());
+  }
+
+  after(ms: number, run: () => void): () => void {
+    return this.time.after(ms, () => this.isOver || run());
+  }
+
+  /** Returns a function that takes the listener back. */
+  onEnd(listener: () => void): () => void {
+    this.endings.add(listener);
+    return () => this.endings.delete(listener);
+  }
+
+  end(): void {
+    this.isOver = true;
+    for (const listener of this.endings) listener();
+    this.endings.clear();
+  }
+}
+
+export function useVirtualTime(clock: Clock, random: Random): void {
+  const timer = (cancel: () => void) => ({ cancel, unref: () => timer(cancel) });
+  const clear = (handle?: { cancel?: () => void }) => handle?.cancel?.();
+  Object.assign(systemClock, {
+    now: () => clock.now(),
+    wall: () => clock.wall(),
+    after: (ms: number, run: () => void) => clock.after(ms, run),
+    at: undefined,
+  });
+  Object.assign(systemRandom, { hex: (bytes: number) => random.hex(bytes), unit: () => random.unit() });
+  Object.assign(globalThis, {
+    setTimeout: (run: () => void, ms = 0) => timer(clock.after(ms, run)),
+    // Only the free space of a disk is measured so, and that would go on after the end of its process.
+    setInterval: () => timer(() => undefined),
+    clearTimeout: clear,
+    clearInterval: clear,
+  });
+  Date.now = () => clock.wall();
+  performance.now = () => clock.now();
+  AbortSignal.timeout = (ms) => {
+    const late = new AbortController();
+    clock.after(ms, () => late.abort(new DOMException('the time is over', 'TimeoutError')));
+    return late.signal;
+  };
+}
+
+/** A machine in memory has no config file, and no disk to measure. */
+export function useNoFiles(): void {
+  const absent = Object.assign(new Error('there is no such file'), { code: 'ENOENT' });
+  Object.assign(fs.promises, { readFile: () => Promise.reject(absent), statfs: () => Promise.reject(absent) });
+  syncBuiltinESMExports();
+}

@@ -1,0 +1,112 @@
+// HTTP between the machines of a story. The shipped callers ask, and the routes that they read are answered here from
+// the lanes of the shipped host. No request leaves this process.
+import { EventEmitter } from 'node:events';
+import http from 'node:http';
+import { syncBuiltinESMExports } from 'node:module';
+import type { FastifyRequest } from 'fastify';
+import { envelope, failureFrom, unavailable } from '../../../src/core/adapters/serve/envelope.js';
+import { blockLine } from '../../../src/core/adapters/serve/feed.js';
+import { laneNeeded, laneOf, laneUrl } from '../../../src/core/adapters/serve/lanes.js';
+import { listenError, type Listen } from '../../../src/core/adapters/serve/listen.js';
+import type { Clock, SequencerApi } from '../../../src/core/base/ports.js';
+import type { LaneDirectory } from '../../../src/core/host/directory.js';
+import type { Life } from './time.js';
+
+const LATENCY_MS = 1;
+
+interface Listener {
+  life: Life;
+  lanes: LaneDirectory;
+}
+
+export class Web {
+  private readonly listeners = new Map<string, Listener>();
+
+  /** From here on, the requests of this process go to the listeners of this web. */
+  constructor(private readonly clock: Clock) {
+    Object.assign(http, { request: (target: URL) => this.request(target) });
+    syncBuiltinESMExports();
+  }
+
+  /** Returns the function that closes the port. Throws PORT_IN_USE. */
+  listen(listen: Listen, lanes: LaneDirectory, life: Life): () => void {
+    const address = `${listen.host}:${listen.port}`;
+    if (this.at(address)) throw listenError(listen, { code: 'EADDRINUSE' });
+    this.listeners.set(address, { life, lanes });
+    return () => this.listeners.delete(address);
+  }
+
+  at(address: string): Listener | undefined {
+    const listener = this.listeners.get(address);
+    return listener?.life.isOver ? undefined : listener;
+  }
+
+  private request(target: URL) {
+    const request = new EventEmitter();
+    const fail = (error: Error) => request.emit('error', error);
+    const arrive = async () => {
+      const listener = this.at(target.host);
+      if (listener === undefined) return void fail(new Error(`connect ECONNREFUSED ${target.host}`));
+      const forget = listener.life.onEnd(() => fail(new Error('read ECONNRESET')));
+      const { statusCode, body } = await answer(listener.lanes, target);
+      forget();
+      const response = Object.assign(new EventEmitter(), {
+        statusCode,
+        headers: {},
+        async *[Symbol.asyncIterator]() {
+          yield body;
+        },
+      });
+      request.emit('response', response);
+      response.emit('data', body);
+      response.emit('end');
+    };
+    const end = () => this.clock.after(LATENCY_MS, () => void arrive());
+    return Object.assign(request, { end, destroy: (error?: Error) => error && fail(error) });
+  }
+}
+
+async function answer(lanes: LaneDirectory, target: URL): Promise<{ statusCode: number; body: Buffer }> {
+  const [, lane, path] = /^(?:\/v1(?:\/lanes\/([^/]+))?)?(\/.*)$/.exec(laneUrl(target.pathname))!;
+  const route = ROUTES[path!.replace(/\d+$/, 'H')];
+  if (route === undefined) throw new Error(`the rehearsal does not serve ${target.pathname}`);
+  const asked = { method: 'GET', url: target.pathname, headers: {}, params: { lane } } as FastifyRequest;
+  const api = () => (lane === undefined ? (lanes.only ?? laneNeeded()) : laneOf(lanes)(asked));
+  try {
+    const body = await route({ lanes, api, target });
+    return { statusCode: 200, body: Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)) };
+  } catch (error) {
+    const failure = failureFrom(error);
+    return { statusCode: failure.status, body: Buffer.from(JSON.stringify(envelope(failure))) };
+  }
+}
+
+const ROUTES: Record<string, (asked: { lanes: LaneDirectory; api: () => SequencerApi; target: URL }) => unknown> = {
+  '/status': ({ api }) => ({ ...api().status(), limits: { maxItemBytes: 0 } }),
+  '/lanes': ({ lanes }) => ({ lanes: lanes.list().map(({ api }) => api.status()) }),
+  '/leader': ({ lanes }) => {
+    const apis = lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api);
+    return { leader: apis.map((api) => api.status()).some(({ role, leaseMs }) => role === 'leader' && leaseMs > 0) };
+  },
+  '/head': async ({ api }) => {
+    const head = await api().confirmHead();
+    if (head.confirmed) return head;
+    throw unavailable('NOT_CONFIRMED', 'the committed head could not be confirmed', head.why);
+  },
+  '/blocks/H': ({ api, target }) => {
+    const height = Number(target.pathname.split('/').at(-1));
+    if (height > api().status().height) throw unavailable('NO_BLOCK', `there is no block ${height} here`, 'not yet');
+    return feed(api(), height, height);
+  },
+  '/blocks': ({ api, target: { searchParams } }) =>
+    feed(api(), Number(searchParams.get('from')), Number(searchParams.get('to'))),
+};
+
+async function feed(api: SequencerApi, from: number, to: number): Promise<string> {
+  let lines = '';
+  for await (const block of api.follow(from, new AbortController().signal)) {
+    lines += `${blockLine(block)}\n`;
+    if (block.height >= to) break;
+  }
+  return lines;
+}

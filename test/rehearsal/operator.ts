@@ -1,0 +1,167 @@
+// The obedient operator. It runs `seq status`, takes the first step that it can, then the first of that answer, and so
+// on. Besides what is printed it knows only its own machines, and that its cluster is not new. Condition 2.
+import { wordsOf, type Answer, type Step } from './answer.js';
+import type { Changes } from './changes.js';
+import { Failure, lineOf, type Service, type Site } from './site.js';
+import type { Manner } from './story.js';
+
+const MOST_COMMANDS = 10;
+/** Steps of any kind, and the time for which it goes on asking where it can do nothing. */
+const MOST_STEPS = 30;
+const PATIENCE_MS = 70_000;
+const READING_MS = 700;
+/** These change nothing, and name no step that `seq status` does not. */
+const ONLY_SHOWS = /^seq (explain|config show|status(?!.* --lanes? )|status.* --watch)/;
+
+/** Undefined: the step has no answer of its own. */
+type Act = () => Promise<Answer | undefined>;
+
+export const statusOf = (lane: string): string[] => ['status', ...(lane === '' ? [] : ['--lane', lane])];
+
+export class Operator {
+  private commands: string[] = [];
+  private readonly taken = new Set<string>();
+  private haste: number;
+
+  constructor(
+    private readonly site: Site,
+    private readonly changes: Changes,
+    private readonly manner: Manner,
+  ) {
+    this.haste = manner.haste;
+  }
+
+  /** Resolves with the verdict at which it stops. */
+  async work(lane = ''): Promise<'OK' | 'WARN' | 'CLOCK_OFF'> {
+    const { site } = this;
+    const words = statusOf(lane);
+    let pauseMs = READING_MS;
+    let waitedMs = 0;
+    let steps = 0;
+    for (let shown = ''; ;) {
+      const status = await site.ask(words);
+      const verdict = /^verdict\t(\w+)/m.exec(status.text)?.[1];
+      if (shown !== `${status.code} ${steps}`) {
+        site.note(lineOf(words));
+        site.noteAnswer(status);
+      }
+      shown = `${status.code} ${steps}`;
+      if (verdict === 'OK' || (verdict === 'WARN' && this.manner.leavesWarnings)) return verdict;
+      if (status.code === 'CLOCK_OFF') return status.code;
+      // It is true, and only other flags would end it.
+      if (status.code === 'STORE_OVER_BOUND') return 'WARN';
+      const before = steps;
+      // What it has tried is tried again only after it has waited in vain.
+      const isStuck = pauseMs > 8 * READING_MS * site.stage.slowness;
+      for (let act = this.choose(status, isStuck); act !== undefined;) {
+        const answer = await act();
+        if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
+        await site.stage.sleep(READING_MS);
+        act = answer && this.choose(answer, false);
+      }
+      if (steps > before) pauseMs = READING_MS;
+      else if ((waitedMs += pauseMs) > PATIENCE_MS * site.stage.slowness) throw this.failure('lead nowhere', status);
+      await site.stage.sleep(pauseMs);
+      pauseMs = Math.min(2 * pauseMs, 20_000 * site.stage.slowness);
+    }
+  }
+
+  private failure(what: string, { code, says, steps }: Answer): Failure {
+    const printed = steps.map(({ text }) => text).join(' | ');
+    return new Failure(2, `the steps ${what} at ${code}`, `${says} [${printed}]`);
+  }
+
+  private choose({ steps, code, says }: Answer, isStuck: boolean): Act | undefined {
+    const isOld =
+      steps.some(({ text }) => text.startsWith('only if the cluster is new')) &&
+      this.site.services.some((service) => this.hasStore(service));
+    const open = steps.filter(({ text }) => !(isOld && text.startsWith('seq cluster init')));
+    const isHasty = this.haste-- > 0;
+    const ordered = isHasty ? [...open.filter(({ label }) => label === 'next'), ...open] : open;
+    const keyOf = ({ text }: Step) => `${code} ${says.replace(/[\d.]+ ?(ms|s|min)\b/g, '')} ${text}`;
+    const untried = ordered.filter((step) => !this.taken.has(keyOf(step)));
+    const rounds: [Step[], boolean][] = [[untried, this.manner.isPatient]];
+    if (isStuck) rounds.push([untried, true], [ordered, true]);
+    for (const [some, repairs] of rounds)
+      for (const step of some) {
+        const act = step.label === 'next' ? this.command(step.text) : this.advice(step.text, repairs);
+        if (act === undefined) continue;
+        this.taken.add(keyOf(step));
+        return act;
+      }
+    return undefined;
+  }
+
+  private command(line: string): Act | undefined {
+    const { site } = this;
+    const [program, ...words] = wordsOf(line);
+    const server = [...site.down].find((name) => words.includes(site.servers.get(name)!));
+    if (program === 'redis-cli' && server !== undefined)
+      return async () => {
+        site.note(`# ${line} fails, so ${server} is started`);
+        await site.startServer(server);
+        return undefined;
+      };
+    if (program !== 'seq' || ONLY_SHOWS.test(line)) return undefined;
+    if (words[0] !== 'run') return () => this.type(words);
+    const value = (flag: string) => (words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined);
+    const lane = value('--lane') ?? '';
+    const lanes = value('--lanes');
+    // A lane that its owner has a sequencer for is not given another one.
+    const own = site.services.filter((service) => (lanes ? 'lanes' in service.duty : site.runs(service, lane)));
+    if (own.length > 0) return this.starting(own, true);
+    return async () => this.start([await site.add(lanes ? { lanes } : { lane }, `${value('--id') ?? 'seq'}${lane}`)]);
+  }
+
+  /** `repairs`: hosts that are down are repaired or replaced for it. */
+  private advice(text: string, repairs: boolean): Act | undefined {
+    const { site } = this;
+    const { services } = site;
+    const named = (id: string | undefined) => services.filter((service) => service.id === id);
+    const [, started] = /^(?:start|seq run --id) (\S+)/.exec(text) ?? [];
+    if (named(started).length > 0) return this.starting(named(started), repairs);
+    if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) return this.starting(services, repairs);
+    if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
+      const stored = services.filter((service) => this.hasStore(service));
+      const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
+      if (dirs.length === 0) return this.starting(stored, repairs);
+      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1];
+      const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given).filter((one) => one !== '--dry-run');
+      const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
+      return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
+    }
+    const [, anew] = /^only if no store has its chain: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
+    const lane = anew?.split(' ')[3];
+    if (anew !== undefined && !services.some((service) => site.headOf(service, lane!))) return this.command(anew);
+    const refused = services.find(({ running, last }) => !running && last?.steps.some((step) => step.text === text));
+    if (refused !== undefined && /start with an empty one/.test(text))
+      return async () => {
+        refused.dir = site.newDir(refused.id);
+        return this.start([refused]);
+      };
+    return undefined;
+  }
+
+  private hasStore(service: Service): boolean {
+    return ['', ...this.site.lanes].some((lane) => this.site.headOf(service, lane) !== undefined);
+  }
+
+  private starting(services: readonly Service[], repairs: boolean): Act | undefined {
+    const idle = services.filter(
+      ({ running, state }) => running === undefined && (repairs || state === 'enabled' || state === 'stopped'),
+    );
+    return idle.length === 0 ? undefined : () => this.start(idle);
+  }
+
+  /** The answer is that of a sequencer that has ended again. */
+  private async start(services: readonly Service[]): Promise<Answer | undefined> {
+    for (const service of services) this.site.start(service);
+    await this.site.stage.sleep(2 * READING_MS * this.site.stage.slowness);
+    return services.find(({ running, last }) => running === undefined && last !== undefined)?.last;
+  }
+
+  private type(words: string[]): Promise<Answer> {
+    this.commands.push(words.join(' '));
+    return this.changes.type(words);
+  }
+}

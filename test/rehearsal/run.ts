@@ -1,0 +1,111 @@
+// `npm run rehearse`: plays the stories of some seeds, and prints those that fail (docs/PROOF.md).
+import { writeSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { captureOutput, type Commands } from './memory/commands.js';
+import { MemoryStage } from './memory/stage.js';
+import { useNoFiles } from './memory/time.js';
+import { EndsEarly, Play } from './play.js';
+import { shorten } from './shorten.js';
+import { Failure, Site } from './site.js';
+import type { Stage } from './stage.js';
+import { drawStory, type Story } from './story.js';
+
+const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--minutes M] [--real] [--whole] [--trace]
+  --minutes  begins no story after this time
+  --real     the short form of the stories, on real processes (after npm run build)
+  --whole    does not shorten a story that fails
+  --trace    prints each story as it happens, with the logs of the sequencers`;
+
+interface Outcome {
+  failure: Failure | undefined;
+  transcript: string[];
+  endsEarly: boolean;
+}
+
+type Tell = ((line: string) => void) | undefined;
+type StageOf = (story: Story, tell: Tell) => Stage;
+
+function say(line: string): void {
+  for (let rest = Buffer.from(`${line}\n`); rest.length > 0;) {
+    try {
+      rest = rest.subarray(writeSync(1, rest));
+    } catch (error) {
+      // The reader of a pipe is behind.
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
+    }
+  }
+}
+
+async function perform(story: Story, stageOf: StageOf, traces = false): Promise<Outcome> {
+  const tell = traces ? (line: string) => say(`${(stage.now() / 1000).toFixed(3).padStart(9)}  ${line}`) : undefined;
+  const stage = stageOf(story, tell);
+  const site = new Site(stage, story.deployment, tell);
+  const outcome: Outcome = { failure: undefined, transcript: site.transcript, endsEarly: false };
+  try {
+    await stage.during(() => new Play(site).play(story.events));
+  } catch (error) {
+    if (error instanceof EndsEarly) outcome.endsEarly = true;
+    else if (error instanceof Failure) outcome.failure = error;
+    else outcome.failure = new Failure(0, `a process throws ${String(error)}`, (error as Error).stack);
+  }
+  return outcome;
+}
+
+function optionsOf(args: string[]) {
+  const text = { type: 'string' } as const;
+  const on = { type: 'boolean', default: false } as const;
+  try {
+    const options = { from: text, seeds: text, minutes: text, real: on, whole: on, trace: on };
+    const { from = '1', seeds, minutes, ...switches } = parseArgs({ args, options }).values;
+    if (![from, seeds ?? '1', minutes ?? '1'].every((value) => /^\d{1,15}$/.test(value))) return undefined;
+    const most = minutes === undefined ? 200 : Infinity;
+    return { ...switches, from: Number(from), seeds: Number(seeds ?? most), minutes: Number(minutes ?? Infinity) };
+  } catch {
+    return undefined;
+  }
+}
+
+function memoryStages(commands: Commands): StageOf {
+  captureOutput();
+  useNoFiles();
+  return (story, tell) => new MemoryStage(story, commands, tell);
+}
+
+async function realStages(): Promise<StageOf> {
+  const { RealStage } = await import('./real-stage.js');
+  // Only `exit` ends the processes of a story.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  return (story, tell) => new RealStage(story, tell);
+}
+
+/** Returns the exit code. */
+export async function rehearse(args: string[], commands: Commands): Promise<number> {
+  const options = optionsOf(args);
+  if (options === undefined) {
+    say(USAGE);
+    return 64;
+  }
+  const stageOf = options.real ? await realStages() : memoryStages(commands);
+  const kinds = new Map<string, number[]>();
+  const counts = { passed: 0, failed: 0, early: 0 };
+  for (let seed = options.from; seed < options.from + options.seeds; seed++) {
+    if (process.uptime() > 60 * options.minutes) break;
+    const story = drawStory(seed, options.real);
+    const outcome = await perform(story, stageOf, options.trace);
+    const { failure } = outcome;
+    counts[failure ? 'failed' : 'passed'] += 1;
+    counts.early += Number(outcome.endsEarly);
+    if (failure === undefined) continue;
+    const kind = `${failure.condition}: ${failure.kind}`;
+    kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);
+    say(`seed ${seed} fails condition ${failure.message}`);
+    if (kinds.get(kind)!.length > 1 || options.trace) continue;
+    const failsAlike = async (shorter: Story) => (await perform(shorter, stageOf)).failure?.kind === failure.kind;
+    const shown = options.whole || options.real ? outcome : await perform(await shorten(story, failsAlike), stageOf);
+    say(`${shown.transcript.map((line) => `  ${line}\n`).join('')}  # ${shown.failure?.message}\n`);
+  }
+  for (const [kind, seeds] of [...kinds].sort()) say(`${seeds.length} × ${kind} (${seeds.slice(0, 6).join(', ')})`);
+  if (counts.early > 0) say(`${counts.early} stories end early, where no step could help`);
+  say(`${counts.passed} passed, ${counts.failed} failed`);
+  return counts.failed === 0 ? 0 : 1;
+}

@@ -1,0 +1,47 @@
+// Where a story is played: machines in memory and in virtual time (memory/), or real processes (real-stage.ts).
+import type { NodePort, Receipt } from '../../src/core/base/ports.js';
+import type { StoreFolder } from '../../src/core/base/store-folder.js';
+
+/** How a command ended, and what it wrote to stdout and stderr. */
+export interface Ended {
+  /** Undefined: it was killed. */
+  exit: number | undefined;
+  text: string;
+}
+
+export interface Running {
+  ended: Promise<Ended>;
+  signal(name: 'SIGKILL' | 'SIGTERM'): void;
+}
+
+export interface Stage {
+  /** Whatever waits for something gives it this many times as long. */
+  readonly slowness: number;
+  /** Runs the story, and then ends every process of it. */
+  during<T>(work: () => Promise<T>): Promise<T>;
+  now(): number;
+  sleep(ms: number): Promise<void>;
+  /** Starts `seq` with these words. `nodes` is its SEQ_NODE. */
+  seq(words: readonly string[], nodes: string): Running;
+  /** Sends one item to the sequencer at this address. Undefined: it gave no receipt. */
+  submit(address: string, lane: string, item: { key: string; data: Uint8Array }): Promise<Receipt | undefined>;
+  /** A free `HOST:PORT` for `--http`. */
+  newAddress(): Promise<string>;
+
+  /** Starts the server of this name, with what it has on its disk. Returns its URL. */
+  startServer(name: string): Promise<string>;
+  killServer(name: string): Promise<void>;
+  /** The clocks of all servers are this far behind from now on. */
+  setClocksBack(ms: number): void;
+  /** SAVE. */
+  dump(name: string): Promise<void>;
+  /** For the judge: it reads a lane of any cluster. */
+  openNode(name: string, lane: string): NodePort;
+
+  /** The directory of the store of this name. */
+  dirOf(name: string): string;
+  /** Undefined: there is no store. */
+  readStore(dir: string): StoreFolder | undefined;
+  copyStore(from: string, to: string): void;
+  removeStore(dir: string): void;
+}

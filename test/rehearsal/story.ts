@@ -1,0 +1,229 @@
+// What a seed draws: a deployment, and ordinary events. A story is data, so it can be shortened and played again.
+// An event names a sequencer, lane or node by a number that is taken modulo those that exist when it happens.
+import { Prng } from '../sim/random.js';
+
+/** A sequencer runs one lane ('' is the default lane), or the lanes that fit a pattern. */
+export type Duty = { lane: string } | { lanes: string };
+
+export interface Deployment {
+  nodes: number;
+  persistence: 'none' | 'dumps' | 'append-only';
+  autoRecover: boolean;
+  /** Lanes of `seq lane add`. */
+  lanes: string[];
+  /** Lanes of `seq cluster init --lane`. */
+  ownLanes: string[];
+  sequencers: Duty[];
+  /** Flags of `seq cluster init`, and of every sequencer. */
+  initFlags: string[];
+  runFlags: string[];
+  /** The sequencers name the agreed de-duplication window. */
+  namesWindow: boolean;
+  /** How long a fleet serves alone, before the first sequencer of a single lane is added. */
+  fleetAloneMs: number;
+  itemBytes: number;
+  /** Of payloads. */
+  maxmemory?: number;
+}
+
+export interface Manner {
+  /** It has a host repaired when a step asks for its sequencer, although a later step would go on without it. */
+  isPatient: boolean;
+  /** In this many answers it pastes a command although advice stands before it. */
+  haste: number;
+  /** It goes home when every lane commits, although a warning is left. */
+  leavesWarnings: boolean;
+}
+
+export interface PowerCut {
+  is: 'power cut';
+  /** Otherwise only the nodes lose power. */
+  hitsSequencers: boolean;
+  downMs: number;
+  clockBackMs: number;
+  /** This sequencer's host does not boot, or boots without its disk. */
+  casualty?: { at: number; is: 'away' | 'lost' | 'emptied' };
+  /** Hosts that were away boot with the others. */
+  bootsAll: boolean;
+  /** The last node boots this much later, and the sequencers this far apart. */
+  lateNodeMs: number;
+  apartMs: number;
+  /** The power fails once more, this long after it came back. */
+  againAfterMs?: number;
+  manner: Manner;
+}
+
+const CHANGES = [
+  'set window',
+  'switch recovery',
+  'add lane',
+  'remove lane',
+  'hold',
+  'stepdown',
+  'pin',
+  'move',
+  'add node',
+  'remove node',
+  'replace node',
+  'admit',
+  'heal',
+  'upgrade',
+  'forget',
+] as const;
+
+const REFUSALS = ['port', 'id', 'store', 'settings', 'lane'] as const;
+
+export type Event =
+  | PowerCut
+  | { is: 'items'; at: number; count: number }
+  | { is: 'wait'; ms: number }
+  | { is: 'dump'; all: boolean; at: number }
+  | { is: 'node restart'; at: number }
+  /** Clients go on meanwhile, with `count` items in each lane of that sequencer. */
+  | { is: 'away'; at: number; count: number }
+  | { is: 'back' | 'crash' | 'lost' | 'copy' | 'restore' | 'clone' | 'scale up' | 'scale down'; at: number }
+  | { is: 'refused start'; at: number; why: (typeof REFUSALS)[number] }
+  /** `killedAfterMs`: the operator's terminal is closed meanwhile. */
+  | { is: 'change'; what: (typeof CHANGES)[number]; at: number; killedAfterMs?: number }
+  | { is: 'lock' }
+  | { is: 'operator'; manner: Manner };
+
+export interface Story {
+  seed: number;
+  deployment: Deployment;
+  events: Event[];
+}
+
+export const pick = <T>(from: readonly T[], at: number): T | undefined => from[at % from.length];
+
+/** Sizes are those of `--retain-bytes 4MiB` and blocks of 900 kB, divided by 256. */
+const SMALL = { retainBytes: 16_384, maxBlockBytes: 4096, itemBytes: 3500, spareBytes: 256 * 1024 };
+
+/** How often each kind is drawn. A story draws from some of the kinds only, so that those meet more often. */
+const WEIGHTS: Record<Event['is'], number> = {
+  items: 4,
+  'power cut': 3,
+  change: 4,
+  away: 3,
+  back: 2,
+  dump: 3,
+  lock: 2,
+  wait: 1,
+  crash: 1,
+  lost: 1,
+  copy: 1,
+  restore: 1,
+  clone: 1,
+  operator: 1,
+  'node restart': 1,
+  'scale up': 2,
+  'scale down': 1,
+  'refused start': 1,
+};
+
+/** `isShort`: for real processes, whose time is not free. */
+export function drawStory(seed: number, isShort = false): Story {
+  const random = new Prng(seed, 'story');
+  const habits = new Prng(seed, 'habits');
+  const deployment = drawDeployment(random, habits);
+  const kinds = (Object.keys(WEIGHTS) as Event['is'][])
+    .filter((kind) => kind === 'items' || kind === 'power cut' || random.chance(0.4))
+    .filter((kind) => !isShort || kind !== 'wait')
+    .flatMap((kind) => Array<Event['is']>(WEIGHTS[kind]).fill(kind));
+  const drawn = Array.from({ length: random.int(2, isShort ? 4 : 7) }, () => random.pick(kinds));
+  const events = [...drawn, 'power cut' as const].map((kind) => drawEvent(kind, random, deployment));
+  if (isShort)
+    for (const event of events) if (event.is === 'power cut') Object.assign(event, { downMs: 0, clockBackMs: 0 });
+  // From the first day on, servers save dumps and jobs take locks.
+  if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
+  if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
+  return { seed, deployment, events };
+}
+
+function drawDeployment(random: Prng, habits: Prng): Deployment {
+  const shape = random.pick(['lone', 'lone', 'fleet', 'fleet', 'mixed', 'mixed'] as const);
+  const lanes = shape === 'lone' ? [] : ['x', 'y'].slice(0, random.int(1, 2));
+  const ownLanes = random.chance(0.15) ? ['own'] : [];
+  const some = (duty: Duty, most: number): Duty[] => Array<Duty>(random.int(1, most)).fill(duty);
+  const fleet = (): Duty[] =>
+    random.chance(0.6)
+      ? some({ lanes: '*' }, 2)
+      : lanes.map((lane, at) => (at === 0 || random.chance(0.7) ? { lanes: lane } : { lane }));
+  const sequencers = [
+    ...(shape === 'lone' ? some({ lane: '' }, 3) : fleet()),
+    ...(shape === 'mixed' ? some({ lane: '' }, 2) : []),
+    ...ownLanes.flatMap((lane) => some({ lane }, 2)),
+  ];
+  const keeps = random.chance(0.4);
+  const isTight = random.chance(0.15);
+  const needed = (1.25 * SMALL.retainBytes + 2 * SMALL.maxBlockBytes) * (1 + lanes.length + ownLanes.length);
+  return {
+    nodes: random.pick([3, 3, 3, 3, 3, 5, 1]),
+    persistence: random.pick(['none', 'none', 'dumps', 'dumps', 'append-only'] as const),
+    autoRecover: random.chance(0.8),
+    lanes,
+    ownLanes,
+    sequencers,
+    initFlags: [
+      ...(keeps ? ['--dedup-items', '4'] : []),
+      ...(isTight ? ['--max-block-bytes', String(SMALL.maxBlockBytes)] : []),
+    ],
+    runFlags: [
+      '--eager',
+      ...(keeps || random.chance(0.6) ? ['--rest'] : []),
+      ...(keeps ? ['--keep', '10'] : []),
+      ...(keeps || random.chance(0.2) ? ['--retain-blocks', '6'] : []),
+      ...(isTight ? ['--retain-bytes', String(SMALL.retainBytes)] : []),
+    ],
+    namesWindow: random.chance(0.5),
+    fleetAloneMs: habits.pick([0, 8000]),
+    itemBytes: isTight ? SMALL.itemBytes : 8,
+    ...(isTight && { maxmemory: needed + SMALL.spareBytes }),
+  };
+}
+
+function drawEvent(is: Event['is'], random: Prng, { maxmemory }: Deployment): Event {
+  const at = random.int(0, 59);
+  switch (is) {
+    case 'items':
+      return { is, at, count: random.pick([1, 3, 25, maxmemory === undefined ? 25 : 110]) };
+    case 'away':
+      return { is, at, count: random.pick([0, 8, 25, 25]) };
+    case 'wait':
+      return { is, ms: random.pick([1000, 6000, 15_000]) };
+    case 'dump':
+      return { is, at, all: random.chance(0.7) };
+    case 'refused start':
+      return { is, at, why: random.pick(REFUSALS) };
+    case 'change': {
+      const what = random.chance(0.25) ? 'set window' : random.pick(CHANGES);
+      return { is, at, what, ...(random.chance(0.1) && { killedAfterMs: random.int(2, 60) }) };
+    }
+    case 'lock':
+      return { is };
+    case 'operator':
+      return { is, manner: drawManner(random) };
+    case 'power cut':
+      return {
+        is,
+        hitsSequencers: random.chance(0.85),
+        downMs: random.pick([0, 2000, 120_000, 7_200_000]),
+        // Far less than the de-duplication window, which keys would leave when the clocks are set right.
+        clockBackMs: random.pick([0, 0, 0, 0, 0, 0, 600_000, 3_600_000]),
+        ...(random.chance(0.35) && {
+          casualty: { at, is: random.pick(['away', 'away', 'away', 'lost', 'emptied'] as const) },
+        }),
+        bootsAll: random.chance(0.8),
+        lateNodeMs: random.pick([0, 0, 0, 500, 3000]),
+        apartMs: random.pick([0, 0, 30, 1500]),
+        ...(random.chance(0.15) && { againAfterMs: random.pick([50, 300, 1000]) * random.unit() }),
+        manner: drawManner(random),
+      };
+    default:
+      return { is, at };
+  }
+}
+
+function drawManner(random: Prng): Manner {
+  return { isPatient: random.chance(0.3), haste: random.pick([0, 0, 3]), leavesWarnings: random.chance(0.3) };
+}
