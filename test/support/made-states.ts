@@ -142,7 +142,9 @@ export function portOf(made: MadeNode, at: number, all: Made): NodePort {
             lastId: '',
           },
         };
-  return { id, url, call: async () => reply, read, onHint: () => () => undefined } as unknown as NodePort;
+  const call = async ({ script }: { script: string }) =>
+    script === 'post_roster' && reply.outcome === 'accepted' ? { ...reply, value: { founding: '', posts: [] } } : reply;
+  return { id, url, call, read, onHint: () => () => undefined } as unknown as NodePort;
 }
 
 /** Time stands still, and a pause ends at once. A call that has its answer is never cut off. */

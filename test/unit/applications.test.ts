@@ -34,7 +34,10 @@ test('results: the memory is full → the busy lane forgets its oldest, and neve
   busy.keep(1, { line: '{"results":["another"]}' });
   expect(memory.bytes).toBeLessThanOrEqual(6400);
   expect([quiet.at(1, 0), busy.at(1000, 0)]).toEqual([{ json: '"q"' }, { json: '1000' }]);
-  expect(busy.at(1, 0)).toEqual({ unknown: expect.stringContaining('remembers results from block') as string });
+  expect(busy.at(1, 0)).toEqual({
+    code: 'RESULT_NOT_KEPT',
+    unknown: expect.stringContaining('remembers results from block') as string,
+  });
 });
 
 test.each([

@@ -19,6 +19,8 @@ function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
 test.each([
   ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 stores/],
   ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /wait for store b/],
+  ['a store has just stopped', seenWith({ a: {}, b: { hasStopped: true } }), false, /wait for store b/],
+  ['a store may just have been killed', seenWith({ a: {}, b: { ageMs: 2000 } }), null, /late/],
   ['only locks', seenWith({}), false, /no sequencer runs/],
   ['only newcomers', seenWith({ a: { joined: false } }), false, /is a member/],
   ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],

@@ -28,6 +28,7 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
       doubts: mapOf(doubts, word),
       call: call === undefined ? undefined : shaped(call, { id: word, round: whole, lanes: words, stores: words }),
       answer: answer === undefined ? undefined : answerOf(answer),
+      hasStopped: said?.['hasStopped'] === true || undefined,
       failure: optional(word)(failure),
       heads: optional(headsOf)(heads),
       lacks: optional(words)(lacks),

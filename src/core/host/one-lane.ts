@@ -75,7 +75,10 @@ export class OneLane implements LaneSource {
     const { nodes, identity: before } = this.now;
     const found = await findLane({ nodes, openLaneNode, limitMs, clock }, this.only);
     const isLater = generationOf(found.cluster) > generationOf(before.cluster);
-    if (isLater && !continues({ ...found, lossless: found.configuration?.settings.lossless }, before.cluster)) {
+    // It may have started on nodes that came back from a dump, in an earlier generation than its store had reached.
+    const stored = this.host.ports.roster?.folder().chainOf(this.only)?.cluster ?? '';
+    const last = generationOf(stored) > generationOf(before.cluster) ? stored : before.cluster;
+    if (isLater && !continues({ ...found, lossless: found.configuration?.settings.lossless }, last)) {
       const reason = `this cluster was recovered: it is ${found.cluster} now, this sequencer ran in ${before.cluster}`;
       throw fatalError('CLUSTER_RECOVERED', reason, undefined);
     }

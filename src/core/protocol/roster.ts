@@ -107,6 +107,8 @@ export interface Post extends Membership {
   heads?: ReadonlyMap<string, Head> | undefined;
   /** The lanes in which it lacks blocks that a store that is gone may have acknowledged. */
   lacks?: readonly string[] | undefined;
+  /** Its process has ended in order. The post stays young for a moment longer. */
+  hasStopped?: boolean | undefined;
   /** Its sequencer's address, and what that lets the nodes retain. */
   runs?: { url: string; retainBlocks: number; retainBytes: number } | undefined;
 }

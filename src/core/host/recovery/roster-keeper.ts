@@ -110,7 +110,16 @@ export class RosterKeeper {
     return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
   }
 
+  /** Tells the nodes, too: `seq status` must not count on this store for a power cut. */
   async stop(): Promise<void> {
+    await this.endTurns();
+    if (this.seen?.trouble !== '' || this.own.isOutside) return;
+    const last = { ...this.own.now, ...this.rounds.post, hasStopped: true };
+    // Without it the post merely grows old.
+    await this.home.withNodes((nodes) => this.posts.exchange(nodes, last)).catch(() => undefined);
+  }
+
+  private async endTurns(): Promise<void> {
     this.over.abort();
     await this.turning;
     await this.rounds.ended();
@@ -217,7 +226,7 @@ export class RosterKeeper {
    * roster: no recovery passes for lossless that lacks its blocks.
    */
   async leave(): Promise<void> {
-    await this.stop();
+    await this.endTurns();
     const { clock, log } = this.host.ports;
     const { id } = this.own.now;
     const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);

@@ -1,6 +1,7 @@
 // Would the cluster come back by itself if everything lost power now, and all that runs now came back? It is judged by
 // the posts of the stores (docs/PROTOCOL.md section 8). Pure. What was not read is unknown, never a yes.
 import { namesText } from '../../base/names-text.js';
+import { HOST_TIMES } from '../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import { isMember, isOn } from '../../protocol/roster.js';
 
@@ -18,6 +19,9 @@ export interface PowerCutFacts {
   seen: Posts | undefined;
 }
 
+/** A store that runs posts twice in this time. */
+const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
+
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
@@ -28,7 +32,7 @@ export function powerCutOf({ isAgreed, isAnswered, seen }: PowerCutFacts): Power
   if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);
   const { roster } = seen;
   const running = seen.posts.filter(({ id, isLive }) => isLive && roster.stores.has(id));
-  const absent = absentStores(seen);
+  const absent = absentStores({ roster, posts: running.filter(({ hasStopped }) => !hasStopped) });
   if (absent.length > 0) return no(`it would wait for ${namesText(absent.map(seatText))}`);
   if (running.length === 0) return no('no sequencer runs, and only sequencers recover the nodes');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
@@ -41,6 +45,8 @@ export function powerCutOf({ isAgreed, isAnswered, seen }: PowerCutFacts): Power
     const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
     return no(`a store that has left the roster may hold blocks of ${lanes} that no running store has`);
   }
+  if (running.some(({ ageMs }) => ageMs > LATE_MS))
+    return unknown('a store is late with its post: it may have stopped');
   const stores =
     running.length === 1 ? 'the one store of the roster runs' : `all ${running.length} stores of the roster run`;
   return { recovers: true, why: stores };

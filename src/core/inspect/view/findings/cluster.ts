@@ -127,6 +127,10 @@ const HAD_A_CHAIN: NextStep = advice(
   "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
 );
 
+const LANE_HAD_A_CHAIN: NextStep = advice(
+  "if the lane had a chain, the nodes have lost it: give a sequencer's --store to seq cluster recover, and add no lane",
+);
+
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
   const { answered, configured, quorum, lane } = facts;
   const nodes = members(facts);
@@ -155,7 +159,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
           ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
           ...(configured === 1 ? [ONE_OF_MANY] : []),
         ]
-      : [seq('lane ls'), seq('lane add', lane)],
+      : [seq('lane ls'), LANE_HAD_A_CHAIN, seq('lane add', lane)],
   );
 }
 
