@@ -223,7 +223,7 @@ describe('a cluster that cannot be asked', () => {
   /** The commands that ask nodes, with the values that they require. */
   const ASKING = ids.filter(
     (id) =>
-      !/^(alerts|backup|config|context|completion|dashboard|explain|lab|chaos|service|store)/.test(id) &&
+      !/^(alerts|backup|config|context|completion|dashboard|explain|lab|chaos|replay|service|store)/.test(id) &&
       id !== 'run' &&
       id !== 'lock',
   );
