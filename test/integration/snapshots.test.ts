@@ -107,7 +107,9 @@ test('snapshots: a producing child that writes for longer than the lease → it 
   await replicas.submit(a, 'after');
   expect(await replicas.state(a)).toMatchObject({ items: items + 1, openedAt: 0 });
   // Whether the term misses the child's answer or its own lease first depends on where the snapshot strikes.
-  expect(a.log.join('\n')).toMatch(/leader → follower.*"taken".*promoting → leader/s);
+  expect(a.log.join('\n')).toMatch(/leader → follower.*"taken"/s);
+  // A snapshot is logged once its file is synced. The child has answered before, so the next term may come first.
+  expect(a.log.join('\n')).toMatch(/leader → follower.*promoting → leader/s);
 });
 
 test('snapshots: a block is due while the child writes one → the log names the snapshot as why the term ended', async () => {
