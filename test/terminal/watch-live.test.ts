@@ -86,7 +86,8 @@ async function anew(): Promise<void> {
     const redis = new Redis(port, '127.0.0.1');
     await redis.flushall().finally(() => redis.disconnect());
   }
-  writer = new ChainWriter(nodes, CLUSTER);
+  // A lease of more than a minute counts as a stuck lock.
+  writer = new ChainWriter(nodes, CLUSTER, undefined, undefined, 60_000);
   await writer.bootstrap();
   await writer.lead();
   for (let height = 1; height <= 3; height += 1) await writer.write();
