@@ -33,7 +33,7 @@ export default tseslint.config(
     // A recording of a release is never edited.
     ignores: ['test/released/*/**'],
     plugins: { seq: { rules: { 'no-packed-assignment': noPackedAssignment, 'no-literal-spread': noLiteralSpread } } },
-    rules: { 'seq/no-packed-assignment': 'off', 'seq/no-literal-spread': 'off' },
+    rules: { 'seq/no-packed-assignment': 'error', 'seq/no-literal-spread': 'error' },
   },
   // The compiler finds these in TypeScript.
   { files: ['**/*.{js,mjs}'], rules: { 'no-unused-vars': 'error', 'no-dupe-keys': 'error' } },

@@ -14,7 +14,8 @@ import { quantile, ratioOfTails, rowOf } from './harness/statistics.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, submitClient } from './support/load.js';
 
-const [IDLE, SLOW] = [10_000, 300];
+const IDLE = 10_000;
+const SLOW = 300;
 const WINDOW_MS = 3000;
 const LIVEZ_EVERY_MS = 50;
 const SIDES = ['quiet', 'the crowd arrives', 'the crowd is there'] as const;

@@ -22,7 +22,8 @@ const shell = (line: string, cwd: string): Promise<number> =>
 
 /** Blocks of 64 items of 1,000 hex digits, which compress to about a half. One item of each block has a key. */
 async function fillStore(dir: string, megabytes: number): Promise<void> {
-  const [store, maker] = [await openStore({ dir, cluster: 'c1', lane: '' }), new ChainMaker()];
+  const store = await openStore({ dir, cluster: 'c1', lane: '' });
+  const maker = new ChainMaker();
   const item = (_: unknown, at: number) => ({
     data: Buffer.from(randomBytes(500).toString('hex')),
     ...(at === 0 && { key: `k${maker.height}` }),
@@ -86,7 +87,8 @@ async function tenTimes(on: Measuring, boundMib: number): Promise<void> {
   const runArgs = ['--keep', `${boundMib}MiB`, '--retain-bytes', `${boundMib / 8}MiB`, '--dedup-items', '2000'];
   await withClusters([{ runArgs }], async ([cluster]) => {
     const file = join(cluster!.dataDirectory(ONLY), 'lanes.mdb');
-    let [written, count] = [0, 0];
+    let written = 0;
+    let count = 0;
     const caller = async (): Promise<void> => {
       while (written < 10 * boundMib * MIB) {
         const bytes = 2 ** (5 + 8 * Math.random());

@@ -69,7 +69,8 @@ export async function runs(
     watch.forget();
     await new Promise((resolve) => setTimeout(resolve, SETTLE_MS + Math.random() * 200));
     const successor = cluster.sequencers.find(({ name }) => name !== leader)!.name;
-    const [logged, loggedBefore] = [cluster.logEnd(successor), cluster.logEnd(leader)];
+    const logged = cluster.logEnd(successor);
+    const loggedBefore = cluster.logEnd(leader);
     const { epoch } = await cluster.waitFor('a commit', LIMIT_MS, () => watch.last());
     const signalAt = Date.now();
     process.kill(cluster.pid(leader), signal);

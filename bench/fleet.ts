@@ -67,10 +67,12 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
   });
   // The log says how often a line of the start was repeated up to 15 s later.
   await setTimeout(on.pick(30_000, 8000));
-  const [before, at] = [read(), Date.now()];
+  const before = read();
+  const at = Date.now();
   // Long enough for the probes and presence records that quiet lanes repeat every few minutes.
   await setTimeout(on.pick(180_000, 3000));
-  const [after, ms] = [read(), Date.now() - at];
+  const after = read();
+  const ms = Date.now() - at;
   const most = (part: keyof typeof after): number => Math.max(...after[part].map((one, i) => one - before[part][i]!));
   const sockets =
     String(await fleet.clients[0]!.client('LIST'))

@@ -40,7 +40,8 @@ export const bench: Bench = {
   fullLimitS: 400,
   async run(on) {
     const counts = on.pick([1, 10, 100, 1000], [1, 10, 100]);
-    const [rounds, perRound] = [on.pick(20, 8), on.pick(500, 200)];
+    const rounds = on.pick(20, 8);
+    const perRound = on.pick(500, 200);
     const data = Buffer.alloc(KB, 7);
     const lanes: Lane[] = [];
     const alone: { servers: Servers; lane: Lane }[] = [];
@@ -212,7 +213,9 @@ async function inTurns(
       const operations = Math.max(perRound, round < 0 ? count * 2 : 0);
       const ms: number[] = [];
       // Asking has a cost too. So the same question is asked twice before and once after.
-      const [first, second, startedAt] = [await processorUs(servers), await processorUs(servers), performance.now()];
+      const first = await processorUs(servers);
+      const second = await processorUs(servers);
+      const startedAt = performance.now();
       for (let i = 0; i < operations; i += 1) {
         // Spreads evenly over the whole set, wherever the last round stopped.
         const which = Math.floor(((round + 1) * operations + i) / stay) % count;
@@ -248,7 +251,8 @@ async function processorUs(servers: readonly Servers[]): Promise<number> {
 }
 
 async function idleUsPerMs(servers: readonly Servers[]): Promise<number> {
-  const [first, second] = [await processorUs(servers), await processorUs(servers)];
+  const first = await processorUs(servers);
+  const second = await processorUs(servers);
   const startedAt = performance.now();
   await new Promise((done) => setTimeout(done, IDLE_MS));
   const us = (await processorUs(servers)) - second - (second - first);

@@ -33,7 +33,8 @@ export const bench: Bench = {
       for (const after of ['a clean end', 'the lease of a killed holder']) {
         const gaps: number[] = [];
         for (let round = 0; round < on.pick(100, 20); round += 1) {
-          const [holder, next] = [runs.at(-1)!, contender()];
+          const holder = runs.at(-1)!;
+          const next = contender();
           runs.push(next);
           await next.says(/waiting/, 'stderr');
           if (after === 'a clean end') holder.child.stdin.end('\n');

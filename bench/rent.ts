@@ -45,7 +45,8 @@ async function commits(on: Measuring): Promise<void> {
       sides.map(([name, lane]) => ({
         name,
         work: async () => {
-          const [before, serversBefore] = [process.cpuUsage(), await servers.processorSeconds()];
+          const before = process.cpuUsage();
+          const serversBefore = await servers.processorSeconds();
           for (let at = 0; at < BATCH; at += 1) await lane.commit();
           const { user, system } = process.cpuUsage(before);
           (ofServers[name] ??= []).push([((await servers.processorSeconds()) - serversBefore) / BATCH]);

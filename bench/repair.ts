@@ -55,14 +55,19 @@ export const bench: Bench = {
         ) as Plan;
         if (plan.by !== by) throw new Error(`the plan is by ${plan.by}, not by ${by}`);
         const from = await head();
-        let [startedAt, endedAt, to] = [0, 0, from];
+        let startedAt = 0;
+        let endedAt = 0;
+        let to = from;
         let watching = true;
         begin();
         const watch = (async () => {
           while (watching) {
             const now = await head();
             if (now > from && startedAt === 0) startedAt = performance.now();
-            if (now > to && now - from <= BEHIND) [to, endedAt] = [now, performance.now()];
+            if (now > to && now - from <= BEHIND) {
+              to = now;
+              endedAt = performance.now();
+            }
           }
         })();
         const { data } = JSON.parse(

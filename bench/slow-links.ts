@@ -91,7 +91,9 @@ async function catchUp(on: Measuring, pair: Pair): Promise<void> {
   const mbPerS = blocks / ((performance.now() - from) / 1000);
   on.figure({
     what: `catching up ${blocks} MB over ${CATCH_UP_MB_PER_S} MB/s: share of the link that is payload`,
-    ...{ value: (100 * mbPerS) / CATCH_UP_MB_PER_S, unit: '%', goal: atLeast(90) },
+    value: (100 * mbPerS) / CATCH_UP_MB_PER_S,
+    unit: '%',
+    goal: atLeast(90),
   });
 }
 

@@ -43,7 +43,8 @@ async function receipt(cluster: PrivateCluster, to: string, key: string): Promis
 
 async function hugeStore(on: Measuring, cluster: PrivateCluster): Promise<void> {
   for (const name of ['a small store', 'a sparse store of 100 GiB']) {
-    const [took, peaks]: [number[], number[]] = [[], []];
+    const took: number[] = [];
+    const peaks: number[] = [];
     while (took.length < on.pick(5, 2)) {
       await cluster.kill(ONLY, 'SIGTERM');
       if (name.includes('GiB') && took.length === 0)
@@ -68,7 +69,9 @@ async function hungDisk(on: Measuring, cluster: PrivateCluster): Promise<void> {
   }
   on.figure({
     what: "the leader's disk hangs → a receipt from its successor, at worst",
-    ...{ value: Math.max(...took) / cluster.settings.ttlMs, unit: 'leases', goal: atMost(2) },
+    value: Math.max(...took) / cluster.settings.ttlMs,
+    unit: 'leases',
+    goal: atMost(2),
   });
 }
 
@@ -105,7 +108,8 @@ async function hashCheck(on: Measuring, cluster: PrivateCluster): Promise<void> 
   const works = { feed: () => feedMs(cluster, blocks), backfill: () => backfillMs(cluster, blocks) };
   for (const [name, work] of Object.entries(works)) {
     await work();
-    const [plain, doubled]: [number[][], number[][]] = [[], []];
+    const plain: number[][] = [];
+    const doubled: number[][] = [];
     while (plain.length < on.pick(15, 3))
       for (const side of [plain, doubled]) {
         side.push([await work()]);

@@ -52,7 +52,12 @@ async function submissions(cluster: PrivateCluster, roundTripMs: number, count: 
 
 async function overLinks(on: Measuring, roundTripMs: number): Promise<void> {
   const cluster = await PrivateCluster.start({
-    ...{ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: BLOCK_MS, eager: true, proxies: true },
+    nodes: 3,
+    sequencers: 2,
+    ttlMs: TTL_MS,
+    blockTimeMs: BLOCK_MS,
+    eager: true,
+    proxies: true,
     runArgs: ['--node-timeout', '600ms'],
   });
   const ports = cluster.nodes.map((node) => node.port);
@@ -70,7 +75,8 @@ async function overLinks(on: Measuring, roundTripMs: number): Promise<void> {
       const planned = await runs(on, cluster, watch, clients, 'SIGTERM', count);
       const asked = await stepdowns(on, cluster, count);
       const killed = await runs(on, cluster, watch, clients, 'SIGKILL', count);
-      const [gap, takeover] = [quantile(planned.gaps, 0.5), quantile(killed.beyondLease, 0.5)];
+      const gap = quantile(planned.gaps, 0.5);
+      const takeover = quantile(killed.beyondLease, 0.5);
       on.table({
         title: `links of ${roundTripMs} ms a round trip`,
         unit: 'ms',
@@ -87,19 +93,27 @@ async function overLinks(on: Measuring, roundTripMs: number): Promise<void> {
       const of = (what: string) => `${roundTripMs} ms: ${what}, p50`;
       on.figure({
         what: of('a submission (goal: 1 measured round trip and what loopback takes)'),
-        ...{ value: far, unit: 'ms', goal: atMost(Number((roundTrip + near).toFixed(1))) },
+        value: far,
+        unit: 'ms',
+        goal: atMost(Number((roundTrip + near).toFixed(1))),
       });
       on.figure({
         what: of('hand-over (goal: 5 round trips and 15 ms)'),
-        ...{ value: gap, unit: 'ms', goal: atMost(5 * roundTripMs + LOOPBACK_MS) },
+        value: gap,
+        unit: 'ms',
+        goal: atMost(5 * roundTripMs + LOOPBACK_MS),
       });
       on.figure({
         what: of('seq stepdown (the same goal)'),
-        ...{ value: quantile(asked, 0.5), unit: 'ms', goal: atMost(5 * roundTripMs + LOOPBACK_MS) },
+        value: quantile(asked, 0.5),
+        unit: 'ms',
+        goal: atMost(5 * roundTripMs + LOOPBACK_MS),
       });
       on.figure({
         what: of('end of the lease → first commit (goal: 6 round trips and 15 ms)'),
-        ...{ value: takeover, unit: 'ms', goal: atMost(6 * roundTripMs + LOOPBACK_MS) },
+        value: takeover,
+        unit: 'ms',
+        goal: atMost(6 * roundTripMs + LOOPBACK_MS),
       });
     } finally {
       await stopSubmitters();

@@ -139,10 +139,12 @@ async function live(seconds: number): Promise<void> {
       while (firstMs === 0) await wait(10);
       await wait(4000);
       const pid = Number(readFileSync(pidFile, 'utf8'));
-      const [before, bytesBefore] = [usage(pid), bytes];
+      const before = usage(pid);
+      const bytesBefore = bytes;
       await wait(seconds * 1000);
       const after = usage(pid);
-      const [sent, bytesNow] = [(bytes - bytesBefore) / seconds / 1024, bytes];
+      const sent = (bytes - bytesBefore) / seconds / 1024;
+      const bytesNow = bytes;
       process.kill(pid, 'SIGTERM');
       await new Promise((done) => {
         child.on('close', done);

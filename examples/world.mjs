@@ -18,7 +18,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { childDataOf, SequencerClient } from 'seqctl';
 
-const [WIDTH, HEIGHT, COINS, PLAYERS] = [6, 4, 9, [...'ABCDEFGH']];
+const WIDTH = 6;
+const HEIGHT = 4;
+const COINS = 9;
+const PLAYERS = [...'ABCDEFGH'];
 const STEP_MS = 500;
 /** Every player takes this many steps between two events of the story. */
 const SCENE_STEPS = 6;

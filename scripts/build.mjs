@@ -306,7 +306,8 @@ try {
 
 const text = bundleOnly && existsSync(manifestPath) ? '' : await manifest();
 if (text !== '') {
-  const [reference, list] = [join(root, 'docs', 'COMMANDS.md'), join(root, 'test', 'cli', 'interface.txt')];
+  const reference = join(root, 'docs', 'COMMANDS.md');
+  const list = join(root, 'test', 'cli', 'interface.txt');
   const made = [[manifestPath, text], ...(dev ? [] : [[reference, commandReference(JSON.parse(text), oclif.topics)]])];
   // npm installs the manual pages that package.json names.
   if (!dev) made.push([aboutPath, `${JSON.stringify({ ...about, man: manPaths(JSON.parse(text)) }, null, 2)}\n`]);

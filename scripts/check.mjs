@@ -19,7 +19,11 @@ const KNIP = 'node_modules/knip/bin/knip.js';
 /** Not in node_modules: several work trees may share that folder. */
 const cache = join(root, '.cache');
 const types = (project) => [
-  ...['-p', project, '--noEmit', '--incremental', '--tsBuildInfoFile'],
+  '-p',
+  project,
+  '--noEmit',
+  '--incremental',
+  '--tsBuildInfoFile',
   join(cache, `types-${project === '.' ? 'src' : project}.tsbuildinfo`),
 ];
 

@@ -48,7 +48,8 @@ export function flagNotes(flag) {
 }
 
 function flagRow(flag) {
-  const [value, notes] = [flagValue(flag), flagNotes(flag)];
+  const value = flagValue(flag);
+  const notes = flagNotes(flag);
   return (
     '| ' +
     `\`${flag.char ? `-${flag.char}, ` : ''}${flagName(flag)}${cell(value) === '' ? '' : ` ${cell(value).replaceAll('&lt;', '<')}`}\` ` +

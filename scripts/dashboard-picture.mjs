@@ -13,7 +13,8 @@ import { root } from './paths.mjs';
 
 const COLOURS = ['#3fb950', '#58a6ff', '#d29922', '#bc8cff', '#ff7b72', '#39c5cf'];
 /** Pixels for one unit of Grafana's grid. */
-const [COLUMN, ROW] = [50, 22];
+const COLUMN = 50;
+const ROW = 22;
 
 bootstrapOrEnd();
 ensureTestTools({ long: true });
@@ -83,7 +84,8 @@ const DRAW = {
     }),
   timeseries(series, { fieldConfig }, width) {
     const values = series.flatMap(({ points }) => points.map(([, value]) => value));
-    const [low, high] = [Math.min(0, ...values), Math.max(0, ...values) || 1];
+    const low = Math.min(0, ...values);
+    const high = Math.max(0, ...values) || 1;
     const place = ([time, value]) =>
       `${Math.round(55 + time * (width - 65))} ${Math.round(106 - (74 * (value - low)) / (high - low))}`;
     const lines = series.slice(0, COLOURS.length).flatMap(({ name, points }, at) => {

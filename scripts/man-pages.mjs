@@ -47,7 +47,8 @@ function prose(text) {
 }
 
 function flagEntry(flag) {
-  const [value, notes] = [flagValue(flag), flagNotes(flag)];
+  const value = flagValue(flag);
+  const notes = flagNotes(flag);
   const names = [...(flag.char ? [`-${flag.char}`] : []), flagName(flag)].map(bold).join(', ');
   const meaning = `${flag.description ?? ''}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`.trim();
   return ['.TP', `${names}${value === '' ? '' : ` ${italic(value)}`}`, plain(filled(meaning).replaceAll('\n', ' '))];

@@ -19,7 +19,8 @@ const noLeap = {
   name: 'no-leap',
   setup({ onLoad }) {
     onLoad({ filter: /protocol.types\.ts$/ }, ({ path }) => {
-      const [text, bound] = [readFileSync(path, 'utf8'), 'MAX_EPOCH_LEAP: number = 2 ** 32'];
+      const text = readFileSync(path, 'utf8');
+      const bound = 'MAX_EPOCH_LEAP: number = 2 ** 32';
       if (!text.includes(bound)) throw new Error(`${path} has no ${bound}`);
       return { contents: text.replace(bound, 'MAX_EPOCH_LEAP = 0'), loader: 'ts' };
     });

@@ -7,9 +7,18 @@ import { root } from './paths.mjs';
 /** @typedef {{ side: string, p50: number, perSecond: number | null }} Row */
 /** @typedef {{ title: string, rows: Row[] }} Table */
 
-const [WIDTH, MARGIN, NAME_WIDTH, VALUE_WIDTH, LINE, COLUMNS] = [880, 20, 104, 120, 20, 2];
+const WIDTH = 880;
+const MARGIN = 20;
+const NAME_WIDTH = 104;
+const VALUE_WIDTH = 120;
+const LINE = 20;
+const COLUMNS = 2;
 const COLUMN_WIDTH = (WIDTH - MARGIN) / COLUMNS;
-const [BACKGROUND, TEXT, QUIET, OURS, THEIRS] = ['#0d1117', '#e6edf3', '#9da7b3', '#58a6ff', '#6e7681'];
+const BACKGROUND = '#0d1117';
+const TEXT = '#e6edf3';
+const QUIET = '#9da7b3';
+const OURS = '#58a6ff';
+const THEIRS = '#6e7681';
 
 const { machine, outcomes } = JSON.parse(readFileSync(join(root, 'bench/latest.json'), 'utf8'));
 /** @type {{ tables: Table[], at: string, form: string, loadBefore: number } | undefined} */
@@ -29,7 +38,8 @@ function panel({ title, rows }, x, y) {
   const parts = [text(x, y, title.split(':')[0] ?? '', `fill="${TEXT}" font-weight="600"`)];
   for (const [at, { side }] of rows.entries()) {
     const value = values[at] ?? 0;
-    const [top, width] = [y + at * LINE + 8, Math.max(1, Math.round(value * scale))];
+    const top = y + at * LINE + 8;
+    const width = Math.max(1, Math.round(value * scale));
     const figure = Number(value.toPrecision(3)).toLocaleString('en-US');
     parts.push(
       text(x, top + 12, side, `fill="${QUIET}"`),

@@ -18,8 +18,12 @@ const ATTEMPTS = 4;
 /** tmux prints its 16 colours as SGR 30–37 and 90–97. These are the colours that the pictures use for them. */
 const PALETTE = ['#484f58', '#ff7b72', '#3fb950', '#d29922', '#58a6ff', '#bc8cff', '#39c5cf', '#b1bac4'];
 const BRIGHT = ['#6e7681', '#ffa198', '#56d364', '#e3b341', '#79c0ff', '#d2a8ff', '#56d4dd', '#ffffff'];
-const [BACKGROUND, FOREGROUND] = ['#0d1117', '#e6edf3'];
-const [CELL_WIDTH, CELL_HEIGHT, MARGIN, FONT_SIZE] = [8.4, 18, 12, 14];
+const BACKGROUND = '#0d1117';
+const FOREGROUND = '#e6edf3';
+const CELL_WIDTH = 8.4;
+const CELL_HEIGHT = 18;
+const MARGIN = 12;
+const FONT_SIZE = 14;
 
 bootstrapOrEnd();
 ensureTestTools();

@@ -95,11 +95,17 @@ async function runTests(suite, files, workers) {
   child.stdout.on('data', keep);
   child.stderr.on('data', keep);
   const still = suite.ci === false ? STILL_MINUTES_LONG : STILL_MINUTES;
-  let [size, movedAt, saidAt, hung] = [0, performance.now(), performance.now(), false];
+  let size = 0;
+  let movedAt = performance.now();
+  let saidAt = performance.now();
+  let hung = false;
   const beat = setInterval(() => {
     const now = performance.now();
     const grown = statSync(report).size;
-    if (grown !== size) [size, movedAt] = [grown, now];
+    if (grown !== size) {
+      size = grown;
+      movedAt = now;
+    }
     if (now - saidAt > 20_000) {
       saidAt = now;
       const lines = readLines(report);

@@ -16,15 +16,24 @@ export async function startJetStream(program: string): Promise<Log> {
   const { ready: leader, stop } = await startMembers({
     program,
     argsOf: (member, all) => [
-      ...['--name', member.name, '--addr', '127.0.0.1', '--port', String(member.clientPort)],
-      ...['--jetstream', '--store_dir', member.directory, '--cluster_name', 'bench', '--cluster', route(member)],
-      ...[
-        '--routes',
-        all
-          .filter((one) => one !== member)
-          .map(route)
-          .join(','),
-      ],
+      '--name',
+      member.name,
+      '--addr',
+      '127.0.0.1',
+      '--port',
+      String(member.clientPort),
+      '--jetstream',
+      '--store_dir',
+      member.directory,
+      '--cluster_name',
+      'bench',
+      '--cluster',
+      route(member),
+      '--routes',
+      all
+        .filter((one) => one !== member)
+        .map(route)
+        .join(','),
     ],
     async ready(all) {
       const connection = await open(all[0]!);

@@ -65,7 +65,8 @@ export async function reading(on: Measuring, seq: Log, peer: Log): Promise<void>
   const sides = [seq, peer].map((product) => ({
     name: product.name,
     async work() {
-      let [seen, bytes] = [0, 0];
+      let seen = 0;
+      let bytes = 0;
       const { done } = await product.read('start', (_key, data) => {
         bytes += data.length;
         return (seen += 1) === items;
@@ -90,7 +91,9 @@ export async function reading(on: Measuring, seq: Log, peer: Log): Promise<void>
 }
 
 export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
-  const [warm, rounds, seconds] = [2, on.pick(8, 4), on.pick(3, 1)];
+  const warm = 2;
+  const rounds = on.pick(8, 4);
+  const seconds = on.pick(3, 1);
   await warmAll(on, [seq, peer]);
   const samples = new Map<Log, number[][]>([seq, peer].map((product) => [product, []]));
   for (let round = 0; round < warm + rounds; round += 1)
@@ -101,7 +104,8 @@ export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
   const what = `from submit to a live consumer at ${count(LIVE_ITEMS_PER_S)} items/s`;
   const rows = [...samples].map(([{ name }, own]) => rowOf(name, own, 0));
   on.table({ title: what, unit: 'ms', rows });
-  const [ours, theirs] = [samples.get(seq)!, samples.get(peer)!];
+  const ours = samples.get(seq)!;
+  const theirs = samples.get(peer)!;
   for (const [name, ratio, tolerance] of [
     ['p50', ratioOfRounds(theirs, ours, 0.5), TOLERANCE],
     ['p99', ratioOfTails(theirs, ours, 0.99), 3],
@@ -143,7 +147,8 @@ export async function crowd(on: Measuring, { cluster, urls }: Seq): Promise<void
   const leader = await cluster.waitForLeader();
   const child = spawn(process.execPath, ['bench/client/crowd.mjs', String(calls), ...urls]);
   process.once('exit', () => child.kill('SIGKILL'));
-  let [output, errors] = ['', ''];
+  let output = '';
+  let errors = '';
   child.stdout.once('data', () => void cluster.kill(leader));
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
   child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));

@@ -443,7 +443,11 @@ export class PrivateCluster {
     const agreed = this.nodes.map((node) => `${node.name}=${this.wayTo(node.name, AGREED)}`);
     await askSelf(
       [
-        ...['cluster', 'init', '--node-timeout', '2s', ...agreedArgs(this.options.runArgs ?? [])],
+        'cluster',
+        'init',
+        '--node-timeout',
+        '2s',
+        ...agreedArgs(this.options.runArgs ?? []),
         ...(this.options.autoRecover ? ['--auto-recover'] : []),
         ...agreed.flatMap((node) => ['--node', node]),
       ],

@@ -85,7 +85,8 @@ function nodeChanges(before: readonly NodeShare[], after: readonly NodeShare[]):
       .sort()
       .join(' or ');
   return [...new Set([...before, ...after].map(({ id }) => id))].flatMap((id): Change[] => {
-    const [was, is] = [statesOf(before, id), statesOf(after, id)];
+    const was = statesOf(before, id);
+    const is = statesOf(after, id);
     if (was === is) return [];
     if (was === '' || is === '')
       return [{ kind: 'membership', level: 'info', subject: id, text: `${id} is ${is ? 'a' : 'no longer a'} member` }];

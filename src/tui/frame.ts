@@ -52,7 +52,8 @@ function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
       return plainNodeRows(state, theme, width, height);
     case 'bottom': {
       const below = agreementHeight(state, height);
-      const [wide, above] = [sequencersWide, height - below];
+      const wide = sequencersWide;
+      const above = height - below;
       return beside(
         [
           ...boxed('SEQUENCERS', panel === 'sequencers', wide, (w, h) => sequencerRows(state, theme, w, h), above),

@@ -60,7 +60,8 @@ function opening(view: ClusterView): Change[] {
 }
 
 function leadership(before: ClusterView, after: ClusterView): Change[] {
-  const [was, is] = [before.leader, after.leader];
+  const was = before.leader;
+  const is = after.leader;
   if (was?.owner === is?.owner) return [];
   if (is === null) {
     return [
@@ -119,7 +120,8 @@ function nodeChanges(old: NodeRow, node: NodeRow, now: number, downSince: number
     say('warn', 'admission', `not admitted: ${node.note}`);
   }
   if (old.state !== 'FOREIGN' && node.state === 'FOREIGN') say('crit', 'admission', `is foreign: ${node.note}`);
-  const [wasBehind, isBehind] = [(old.lag ?? 0) > 0, (node.lag ?? 0) > 0];
+  const wasBehind = (old.lag ?? 0) > 0;
+  const isBehind = (node.lag ?? 0) > 0;
   if (isBehind && !wasBehind) say('warn', 'chain', `${node.lag} behind`);
   if (wasBehind && !isBehind && node.lag !== null) say('ok', 'chain', 'caught up');
   return found;
@@ -176,7 +178,8 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
   }
   const orphaned = (view: ClusterView) =>
     new Set(view.findings.filter((one) => one.code === 'NODE_ORPHAN').flatMap((one) => one.nodes));
-  const [were, are] = [orphaned(before), orphaned(after)];
+  const were = orphaned(before);
+  const are = orphaned(after);
   for (const id of are)
     if (!were.has(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: `${id} holds an orphan` });
   const answering = new Set(after.nodes.filter((node) => node.admitted).map((node) => node.id));

@@ -23,12 +23,14 @@ interface Since {
 export function since(mark: Data, now: Data): Since {
   const last = mark.events[0]?.seq ?? 0;
   const events = now.events.filter((event) => event.seq > last);
-  const [were, are] = [factsOf(mark), factsOf(now)];
+  const were = factsOf(mark);
+  const are = factsOf(now);
   const names = [...new Set([...were.keys(), ...are.keys()])];
   return {
     forMs: now.at - mark.at,
     facts: names.flatMap((what) => {
-      const [was, is] = [were.get(what) ?? 'not there', are.get(what) ?? 'not there'];
+      const was = were.get(what) ?? 'not there';
+      const is = are.get(what) ?? 'not there';
       return was === is ? [] : [{ what, was, is }];
     }),
     events,
@@ -64,6 +66,7 @@ const SEVERITY = ['OK', 'WARN', 'UNKNOWN', 'CRIT'];
 
 /** False while one of them is not known yet: a watch that begins rings nothing. */
 export function isWorse(before: string, after: string): boolean {
-  const [was, is] = [SEVERITY.indexOf(before), SEVERITY.indexOf(after)];
+  const was = SEVERITY.indexOf(before);
+  const is = SEVERITY.indexOf(after);
   return was >= 0 && is > was;
 }

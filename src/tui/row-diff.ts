@@ -51,7 +51,8 @@ export function rowUpdate(line: number, before: string, after: string): string {
   // The row is cleared first. After a full row the cursor is still on the last cell, and clearing then would erase that
   // cell.
   const whole = `\u001b[${line};1H\u001b[K${after}`;
-  const [was, is] = [cellsOf(before), cellsOf(after)];
+  const was = cellsOf(before);
+  const is = cellsOf(after);
   if (was === null || is === null || was.chars.length !== is.chars.length) return whole;
   let out = '';
   let from = -1;

@@ -113,7 +113,9 @@ describe('a project that uses the package', () => {
   });
 
   test('client: the example on a real cluster, twice → the same receipts, each item once; then a leader dies', async () => {
-    const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+    const r1 = await redis();
+    const r2 = await redis();
+    const r3 = await redis();
     const nodes = { r1, r2, r3 };
     await initialise(nodes);
     const sequencers = [await start('seq-a', nodes), await start('seq-b', nodes)];

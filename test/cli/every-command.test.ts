@@ -132,7 +132,8 @@ describe('usage', () => {
     ],
   ];
   const tried = (name: string) => ids.filter((id) => name !== 'a word too much' || command(id).strict !== false);
-  let [text, json]: [Answer[][], Answer[][]] = [[], []];
+  let text: Answer[][] = [];
+  let json: Answer[][] = [];
   /** Two processes run them all, side by side, because starting a process is the expensive part. */
   beforeAll(async () => {
     const cases = (more: string[]) =>
@@ -469,7 +470,8 @@ describe('a lab', () => {
         env: environment(home, env),
         stdio: ['ignore', 'pipe', 'pipe'],
       });
-      let [stdout, stderr] = ['', ''];
+      let stdout = '';
+      let stderr = '';
       child.stdout.on('data', (chunk: Buffer) => {
         stdout += chunk.toString();
       });

@@ -40,15 +40,13 @@ function expectContents(paths: string[], size: number): void {
     ...Object.values(exports['.']),
     ...SCRIPTS.map((name) => `dist/lua/${name}.lua`),
     ...readdirSync(join(root, 'schemas')).map((name) => `schemas/${name}`),
-    ...[
-      'oclif.manifest.json',
-      'package.json',
-      'LICENSE',
-      'dist/THIRD-PARTY-LICENSES.txt',
-      'CHANGELOG.md',
-      'examples/ledger.mjs',
-      'dist/commands.json',
-    ],
+    'oclif.manifest.json',
+    'package.json',
+    'LICENSE',
+    'dist/THIRD-PARTY-LICENSES.txt',
+    'CHANGELOG.md',
+    'examples/ledger.mjs',
+    'dist/commands.json',
   ].map((path) => path.replace(/^\.\//, ''));
   const has = (path: string) => paths.some((one) => one === path || one.startsWith(`${path.replace(/\/$/, '')}/`));
   expect(wanted.filter((path) => !has(path))).toEqual([]);

@@ -6,7 +6,9 @@ import type { LocksView, LockStep, NodeCall, NodeReply } from '../../src/core/pr
 import { LIMIT_MS } from './plain.js';
 import { memorySubject, redisSubject, type Subject } from './subject.js';
 
-const [A, B, LEADER] = ['a/1', 'b/1', 'seq/1'];
+const A = 'a/1';
+const B = 'b/1';
+const LEADER = 'seq/1';
 const BIG = '9000000000000000001';
 const GENESIS = genesisHash('c1', '');
 const term = { owner: LEADER, epoch: 1 };

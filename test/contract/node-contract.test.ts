@@ -233,7 +233,8 @@ describe.each(KINDS)('contract on %s', (kind) => {
         `${version} dedup-ms=1 dedup-items=1 max-block=4096 | ${NODE_ID}=${memory}@redis://x:1 r9=z@redis://y:1`;
       const counting = (text: string, epoch = 1): NodeCall => ({ ...claim(A, epoch), config: text }) as NodeCall;
       const renewed = (text: string, by: NodeCall): NodeCall => ({ ...by, config: text }) as NodeCall;
-      const [first, later] = [config('1.0', 'n0'), config('1.10', 'n0')];
+      const first = config('1.0', 'n0');
+      const later = config('1.10', 'n0');
       const stale = (actual: string): string => `CONFIG_STALE ${JSON.stringify({ actual })}`;
       const rival = (actual: string): string => `CONFIG_STALE ${JSON.stringify({ why: 'other', actual })}`;
       const other = (actual: string): string => `NOT_MEMBER ${JSON.stringify({ actual })}`;
@@ -657,7 +658,10 @@ describe.each(KINDS)('contract on %s', (kind) => {
     const texts = (entries: Pair[]) => entries.map(([name, text]) => ({ name, text }));
     const note = (...entries: Pair[]): NodeCall => ({ script: 'note_lanes', version: '', entries: texts(entries) });
     const refill = (incarnation: string, marks: boolean, ...entries: Pair[]): NodeCall => ({
-      ...{ script: 'note_lanes', version: '', entries: texts(entries), fills: { incarnation, marks } },
+      script: 'note_lanes',
+      version: '',
+      entries: texts(entries),
+      fills: { incarnation, marks },
     });
     const read = (): NodeCall => ({ script: 'read_lanes' });
     const told = (mark: string, ...entries: Pair[]): string =>

@@ -58,7 +58,10 @@ export function randomActs(seed: number, length: number): Act[] {
   const acts: Act[] = [];
   const shadow = emptyNodeState('run-shadow');
   const identity = memoryIdentity(IDENTITY);
-  let [epoch, height, owner, nonce] = [0, 0, OWNERS[0] as string, 'n0'];
+  let epoch = 0;
+  let height = 0;
+  let owner = OWNERS[0] as string;
+  let nonce = 'n0';
   const perform = (act: Act): void => {
     acts.push(act);
     if ('mishap' in act) afflict(shadow, act.mishap);

@@ -9,7 +9,10 @@ type PostRoster = Extract<NodeCall, { script: 'post_roster' }>;
 
 const READ: PostRoster = { script: 'post_roster', id: '', digest: '', text: '', known: [], drop: [], founds: '' };
 const post = (id: string, digest: string, text: string, more: Partial<PostRoster> = {}): PostRoster => ({
-  ...{ ...READ, id, digest, text },
+  ...READ,
+  id,
+  digest,
+  text,
   ...more,
 });
 

@@ -51,7 +51,8 @@ async function leads(sequencer: LiveSequencer): Promise<void> {
 /** The server has every block of the leader, under the memory that the configuration names. */
 async function counts(server: RedisServer, id: string, like: RedisServer): Promise<void> {
   await until(`${id} to count at ${server.url}`, async () => {
-    const [one, other] = [await view(server), await view(like)];
+    const one = await view(server);
+    const other = await view(like);
     const named = other.config.includes(` ${id}=${one.incarnation}@`);
     return one.admission === 'admitted' && named && one.head >= other.head && one.config === other.config
       ? true
@@ -65,7 +66,9 @@ async function end(sequencer: LiveSequencer): Promise<void> {
 }
 
 test('a list names an address where nobody is, and the node answers at the agreed one only later → it counts', async () => {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
   const agreed = await Link.to(r3);
   await initialise({ r1, r2, r3: agreed });
   agreed.cut();
@@ -76,7 +79,9 @@ test('a list names an address where nobody is, and the node answers at the agree
 }, 180_000);
 
 test('… and has lost its memory → an empty server is taken at the address of the list alone, and that is said', async () => {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
   const agreed = await Link.to(r3);
   await initialise({ r1, r2, r3: agreed });
   await client(r3).flushall();
@@ -93,7 +98,10 @@ test('… and has lost its memory → an empty server is taken at the address of
 }, 180_000);
 
 test('a replaced node is reached at the address of the list alone → it counts there', async () => {
-  const [r1, r2, r3, fresh] = [await redis(), await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
+  const fresh = await redis();
   await initialise({ r1, r2, r3 });
   const a = await start('a', { r1, r2, r3 });
   await leads(a);
@@ -180,7 +188,8 @@ test('a server was started with a copy of another node’s data → a sequencer 
   const a = await start('a', nodes);
   await leads(a);
   await end(a);
-  const [from, to] = [client(nodes.r3), client(nodes.r2)];
+  const from = client(nodes.r3);
+  const to = client(nodes.r2);
   await to.flushall();
   for (const key of await from.keys('*')) await to.restore(key, 0, (await from.dumpBuffer(key))!);
   const b = await start('b', nodes);
@@ -189,7 +198,9 @@ test('a server was started with a copy of another node’s data → a sequencer 
 }, 180_000);
 
 test('two names are swapped for everybody → a sequencer starts, and goes on when they are swapped back', async () => {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
   const nodes = { r1: await Link.to(r1), r2: await Link.to(r2), r3 };
   await initialise(nodes);
   nodes.r1.leadTo(r2);
@@ -210,7 +221,9 @@ async function recoveryOf(nodes: Nodes, ...more: string[]): Promise<string> {
 }
 
 test('two servers are cut off, and empty ones or copies are listed in their place → no recovery without a word', async () => {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
   const agreed = { r1, r2: await Link.to(r2), r3: await Link.to(r3) };
   await initialise(agreed);
   for (const link of [agreed.r2, agreed.r3]) link.cut();

@@ -268,7 +268,8 @@ test(
       const halfFilled = async (name: string, node: string, of: string): Promise<string> => {
         const port = await lab.startSpare(name);
         const redis = new Redis(port, '127.0.0.1', { protocol: 2 });
-        const [head_hash, floor_hash] = ['a'.repeat(64), 'a'.repeat(64)];
+        const head_hash = 'a'.repeat(64);
+        const floor_hash = 'a'.repeat(64);
         const filling = { pending: 'a-1', pending_owner: 'seq-a/a', pending_epoch: 1, run: 'before+the-cut' };
         const heads = { head: 0, head_epoch: 0, head_hash, floor: 0, floor_hash };
         await redis.hset('seq:node:admission', { cluster: of, node, ...filling, ...heads });

@@ -23,8 +23,10 @@ const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o'
 const submit = (to: LiveSequencer, key: string) => until(`a receipt for ${key}`, () => to.submit(key));
 
 test('backup: two writers, a failover, the loss of everything → the restored cluster knows every key', async () => {
-  const [home, nodes] = [newHome(), await threeServers()];
-  const [target, store] = [join(home, 'backup'), join(home, 'restored')];
+  const home = newHome();
+  const nodes = await threeServers();
+  const target = join(home, 'backup');
+  const store = join(home, 'restored');
   const flags = ['--backup', target, '--backup-every', '1s', '--rest'];
   const backedUp = (height: number) =>
     until(`block ${height} in the backup`, async () => {
@@ -74,7 +76,8 @@ test('backup: --backup-keep without a child → old blocks are given up, and the
 });
 
 test('backup: the target cannot be written → commits go on, status says why, and it recovers by itself', async () => {
-  const [target, nodes] = [join(newHome(), 'backup'), await threeServers()];
+  const target = join(newHome(), 'backup');
+  const nodes = await threeServers();
   writeFileSync(target, 'a file is in the way');
   await initialise(nodes);
   const a = await start('a', nodes, ['--backup', target, '--backup-every', '1s', '--rest']);

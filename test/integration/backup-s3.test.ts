@@ -52,7 +52,9 @@ test.skipIf(weed === null)('backup: s3:// (needs micromamba) → saved twice, ve
     expect(stdout).not.toContain(credentials.secretAccessKey);
     return { code, stderr, ...JSON.parse(stdout) };
   };
-  const [target, dir, maker] = ['s3://chains/prod/seq', join(base, 'store'), new ChainMaker()];
+  const target = 's3://chains/prod/seq';
+  const dir = join(base, 'store');
+  const maker = new ChainMaker();
   const store = await openStore({ dir, cluster: 'c1', lane: '' });
   for (const keys of [['a', 'b'], ['c']]) {
     for (const key of keys) await store.append(maker.block(keyed(key)));

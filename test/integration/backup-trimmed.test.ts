@@ -36,7 +36,8 @@ const FIVE_KEYS: Configuration = {
 
 /** The store holds first…head. Block H has the key `kH`, or `otherH` from `forksAt` on. */
 async function hold(first: number, head: number, { dir = 'a', forksAt = Infinity } = {}): Promise<void> {
-  const [store, maker] = [await openStore({ dir: at(dir), cluster: 'c1', lane: '', keepItems: 5 }), new ChainMaker()];
+  const store = await openStore({ dir: at(dir), cluster: 'c1', lane: '', keepItems: 5 });
+  const maker = new ChainMaker();
   store.keepSettings(FIVE_KEYS);
   for (let height = 1; height <= head; height++) {
     const block = maker.block(keyed(`${height >= forksAt ? 'other' : 'k'}${height}`));
@@ -199,7 +200,8 @@ test('restore: the store was trimmed for a later head while it was saved → KEY
 });
 
 test('restore: a trimmed store has fewer keys than its window allows → it is restored without a warning', async () => {
-  const [store, maker] = [await openStore({ dir: at('a'), cluster: 'c1', lane: '' }), new ChainMaker()];
+  const store = await openStore({ dir: at('a'), cluster: 'c1', lane: '' });
+  const maker = new ChainMaker();
   store.keepSettings(FIVE_KEYS);
   for (let height = 1; height <= 6; height++) await store.append(maker.block(height > 4 ? keyed(`k${height}`) : []));
   await store.trim(5);

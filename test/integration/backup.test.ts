@@ -48,7 +48,8 @@ const watcher = { signal: new AbortController().signal, progress: () => {} };
 async function grow(store: string, heights: Record<string, number>, { cluster = 'c1', forksAt = Infinity } = {}) {
   const stores = await LaneStores.open(at(store));
   for (const [lane, height] of Object.entries(heights)) {
-    const [chain, maker] = [await stores.lane({ cluster, lane, generation: 2 }), new ChainMaker(cluster, lane)];
+    const chain = await stores.lane({ cluster, lane, generation: 2 });
+    const maker = new ChainMaker(cluster, lane);
     const blocks = Array.from({ length: height }, (_, index) =>
       maker.block(keyed(`${index + 1 >= forksAt ? 'other' : 'k'}${index + 1}`), { epoch: 4 }),
     );
@@ -141,7 +142,8 @@ test('backup: many lanes, saved again and again → only what is new is added, a
 });
 
 test('backup: two writers in turns, one of them behind → each adds only what the other has not', async () => {
-  const [a, b] = [new BackupWriter({ wall: Date.now }), new BackupWriter({ wall: Date.now })];
+  const a = new BackupWriter({ wall: Date.now });
+  const b = new BackupWriter({ wall: Date.now });
   const added: number[] = [];
   for (const [store, writer, height] of [
     ['a', a, 10],
@@ -354,7 +356,8 @@ test('run --backup: one lane is damaged → only the others may be trimmed, and 
 test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {
   await grow('a', { t: 5, 't-1': 5 });
   await save('a');
-  const [plain, listed] = [folderTarget(at('backup')), [] as string[]];
+  const plain = folderTarget(at('backup'));
+  const listed = [] as string[];
   const target: BackupTarget = {
     ...plain,
     async *list(prefix, after) {
@@ -387,7 +390,9 @@ test('backup: one lane is asked for → no file of another is listed, and a list
 });
 
 const entry = (name: string, change: string, hour = 1) => ({ name, text: `${change} ab at=${hour * 3_600_000} by=me` });
-const [OPEN, REMOVED, ANEW] = [entry('x', '1 open'), entry('x', '2 removed'), entry('x', '1 open', 2)];
+const OPEN = entry('x', '1 open');
+const REMOVED = entry('x', '2 removed');
+const ANEW = entry('x', '1 open', 2);
 const OTHER = entry('y', '1 open');
 
 test.each([

@@ -27,7 +27,8 @@ async function start(id: string) {
 }
 
 async function fleet(giveUpMs = 60_000) {
-  const [a, b] = [await start('a'), await start('b')];
+  const a = await start('a');
+  const b = await start('b');
   const client = new SequencerClient({ urls: [a.server.url], lane: 'x', giveUpMs });
   closers.push(() => client.close());
   const move = (): void => {

@@ -73,7 +73,8 @@ test('probes: an answer comes late → the limit grows; none comes → it stays;
 });
 
 test('network: a leader falls silent under a large batch → it is left for one that answers', async () => {
-  const [old, next] = [new FakeSequencer(), followerOf('seq-b')];
+  const old = new FakeSequencer();
+  const next = followerOf('seq-b');
   const line = lineOf();
   const client = clientOf([await line.to(await serve(old)), await serve(next)], { giveUpMs: Infinity });
   old.intercept = () => {
@@ -119,7 +120,8 @@ test.each(['ab', 'ba', 'bca', 'bbba', 'abbb'])('balancer: turns %s, the leader i
 });
 
 test('balancer: a follower answers the probes while the leader has the batch → it is not sent again', async () => {
-  const [leader, follower] = [new FakeSequencer(), followerOf('seq-b')];
+  const leader = new FakeSequencer();
+  const follower = followerOf('seq-b');
   const url = await lineOf().to(await serve(leader), await serve(follower));
   const status = follower.status.bind(follower);
   let asked = 0;

@@ -163,7 +163,8 @@ describe('follow', () => {
   const heights = (blocks: CommittedBlock[]) => blocks.map(({ height }) => height);
   /** Two sequencers with the same first blocks. */
   function pair(blocks: number): [FakeSequencer, FakeSequencer] {
-    const [one, other] = [new FakeSequencer('seq-a'), new FakeSequencer('seq-b')];
+    const one = new FakeSequencer('seq-a');
+    const other = new FakeSequencer('seq-b');
     for (let at = 1; at <= blocks; at += 1) other.blocks.push(one.push(Buffer.from(`block ${at}`)));
     return [one, other];
   }
@@ -245,7 +246,8 @@ describe('follow', () => {
     const [one, other] = pair(4);
     one.floor = 2;
     one.blocks.splice(0, 2);
-    const [first, second] = [await serve(one), await serve(other)];
+    const first = await serve(one);
+    const second = await serve(other);
     expect(heights(await all(clientOf([first.url, second.url]).follow({ to: 4 })))).toEqual([1, 2, 3, 4]);
     const error = await failure(all(clientOf([first.url]).follow({ to: 4 })));
     expect(error).toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 3, changed: 'nothing' });

@@ -47,7 +47,8 @@ test('r1 is made a replica of r2 → every verb warns, and the commands of statu
     expect(spawnSync(command, args, { encoding: 'utf8' })).toMatchObject({ status: 0 });
   }
   await until('r1 to count again', async () => {
-    const [one, three] = [await view(nodes.r1), await view(nodes.r3)];
+    const one = await view(nodes.r1);
+    const three = await view(nodes.r3);
     return one.admission === 'admitted' && one.node === 'r1' && one.head >= three.head - 1 ? true : undefined;
   });
   await until('all to be well but for the missing standby', async () =>

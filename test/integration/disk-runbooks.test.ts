@@ -15,7 +15,8 @@ const threeServers = async (): Promise<Nodes> => ({ r1: await redis(), r2: await
 
 /** A cluster whose sequencer seq-a has committed the item `order-1`. */
 async function running() {
-  const [home, nodes] = [newHome(), await threeServers()];
+  const home = newHome();
+  const nodes = await threeServers();
   await initialise(nodes);
   const a = await start('seq-a', nodes, [], join(home, 'stores/a'));
   const receipt = await until('a receipt', () => a.submit('order-1'));

@@ -11,7 +11,9 @@ import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
 
 const CHILD = fileURLToPath(new URL('../support/exec-lanes-child.mjs', import.meta.url));
-const [RESTART_MS, DEADLINE_MS, HELLO_MS] = [5000, 60_000, 600_000];
+const RESTART_MS = 5000;
+const DEADLINE_MS = 60_000;
+const HELLO_MS = 600_000;
 const producers: Producer[] = [];
 afterEach(() => Promise.all(producers.splice(0).map((producer) => producer.close())));
 
@@ -21,7 +23,11 @@ const itemOf = (text: string) => ({ data: Buffer.from(text) });
 function twoLanes(...args: string[]) {
   const lines: string[] = [];
   const host = new ChildHost({
-    ...{ command: process.execPath, args: [CHILD, ...args], id: 'seq-a', manyLanes: true, maxBlockBytes: 4096 },
+    command: process.execPath,
+    args: [CHILD, ...args],
+    id: 'seq-a',
+    manyLanes: true,
+    maxBlockBytes: 4096,
     clock: systemClock,
     log: (line) => lines.push(line),
   });
@@ -48,7 +54,8 @@ function twoLanes(...args: string[]) {
     const heard = () => lines.map((line) => JSON.parse(line.replace(/^\d+/, ''))).filter((one) => one.lane === lane);
     return { producer, chain, clock, failures, ask, heard };
   };
-  const [a, b] = [open('a'), open('b')];
+  const a = open('a');
+  const b = open('b');
   const ready = () => until(() => a.producer.ready().ready && b.producer.ready().ready);
   return { a, b, ready, pids: () => [...new Set(lines.map((line) => parseInt(line)))] };
 }
@@ -86,7 +93,8 @@ test('one child → each lane is greeted, told its blocks and terms, and closed;
 });
 
 test('a child of a later version → is told that 2 is spoken; of version 1 → refused, with the reason', async () => {
-  const [later, older] = [twoLanes('7'), twoLanes('1')];
+  const later = twoLanes('7');
+  const older = twoLanes('1');
   await until(() => later.a.heard().length > 0 && older.b.failures.length > 0);
   expect(later.a.heard()).toMatchObject([{ type: 'open', protocol: 2 }]);
   expect(older.b.failures[0]).toContain('--lanes needs protocol 2');

@@ -117,7 +117,8 @@ describe('exec: an item that makes the child fail', () => {
   ])('exec: %s → set aside with the reason, the others are taken in order', async (_, keys) => {
     const producer = start({ mode: 'poison' });
     const { taken, aside } = await sequence(producer, keyed(...keys), 25);
-    const [poisons, good] = [keys.filter((key) => /poison/.test(key)), keys.filter((key) => !/poison/.test(key))];
+    const poisons = keys.filter((key) => /poison/.test(key));
+    const good = keys.filter((key) => !/poison/.test(key));
     expect(taken).toEqual(good);
     expect(aside).toEqual(poisons.map((key) => `${key}: it ended with exit code 7`));
     expect(failures.length).toBe(2 + poisons.length);

@@ -40,7 +40,8 @@ test('fence: one store is restored twice, then above a given fence → epochs re
   };
 
   const before = await lead(join(home, 'backup'));
-  const [first, second] = [await restore('first'), await restore('second')];
+  const first = await restore('first');
+  const second = await restore('second');
   expect(second.epoch).toBe(first.epoch);
   expect(first.fence).toBeGreaterThan(before.fence);
   expect(second.fence).toBeGreaterThan(first.fence);

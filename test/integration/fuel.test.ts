@@ -427,7 +427,9 @@ describe('foreign streams', { timeout: 120_000 }, () => {
         );
       return found;
     };
-    const [whole, pieces, top] = [await all(1_000_000), await all(300), await all(300, { limit: 5 })];
+    const whole = await all(1_000_000);
+    const pieces = await all(300);
+    const top = await all(300, { limit: 5 });
     await Promise.all(nodes.map((node) => node.close()));
     expect(whole.length).toBeGreaterThan(1000);
     expect(whole.map((line) => Number(line.split(' ')[0]))).toEqual(

@@ -87,7 +87,8 @@ test('items: a block that is trimmed, and one of an unknown format → each by i
 });
 
 test('items: a cursor above a store that lags, or whose head is not confirmed → never CURSOR_LOST', async () => {
-  const [ahead, behind] = [chain().api, new FakeSequencer()];
+  const ahead = chain().api;
+  const behind = new FakeSequencer();
   pushItems(behind, 'a', 'b');
   const { url } = await serveLanes(behind, { bounds: { headMs: 50 } });
   const asked = async (headers = {}) => {
@@ -153,7 +154,8 @@ test('items: an EventSource meets a full server, a stop and the last height → 
   await openFeed(`${first.url}/v1/blocks?from=1`);
   const source = new EventSource(`${first.url}/v1/items?from=1&to=4`);
   onTestFinished(() => source.close());
-  const [got, errors]: [string[], string[]] = [[], []];
+  const got: string[] = [];
+  const errors: string[] = [];
   source.addEventListener('message', ({ data }) => got.push(JSON.parse(data).data));
   source.addEventListener('error', (event) => errors.push(String((event as { data?: string }).data)));
   await until(() => errors.join().includes('TOO_MANY_FEEDS'), 'the refusal');

@@ -143,7 +143,8 @@ test.each([
 });
 
 test('slow: forwarding takes longer than a submission may wait, and bytes move → the receipts', async () => {
-  const [api, follower] = [new FakeSequencer(), new FakeSequencer('seq-b')];
+  const api = new FakeSequencer();
+  const follower = new FakeSequencer('seq-b');
   const line = await startTcpProxy((await serveLanes(api)).port);
   onTestFinished(() => line.close());
   line.set('up', { link: new SlowLink(100_000) });

@@ -93,7 +93,8 @@ test.each([
   const { tokens } = tokenFile();
   const api = laneNamed(lane);
   pushItems(api, 'a');
-  const [alone, fleet] = [await serveLanes(api, { tokens }), await serveLanes([api], { tokens })];
+  const alone = await serveLanes(api, { tokens });
+  const fleet = await serveLanes([api], { tokens });
   const name = lane || '_default';
   const escaped = `%${name.charCodeAt(0).toString(16)}${name.slice(1)}`;
   const bases = [`${alone.url}/v1`, `${alone.url}/v1/lanes/${name}`];
@@ -124,8 +125,10 @@ test('tokens: a tenant → learns neither the names of other lanes, nor their nu
 
 test("tokens: through a follower → the tenant's lane alone, also when another lane has taken the leader's address", async () => {
   const file = tokenFile();
-  const [own, other] = [laneNamed('t-1'), laneNamed('u-1')];
-  const [leader, usurper] = [await serveLanes([own, other], file), await serveLanes(other, file)];
+  const own = laneNamed('t-1');
+  const other = laneNamed('u-1');
+  const leader = await serveLanes([own, other], file);
+  const usurper = await serveLanes(other, file);
   const following = (lane: string, url: string) =>
     Object.assign(laneNamed(lane, 'seq-b'), {
       state: { lane, role: 'follower', leader: { id: 'seq-a', epoch: 7, url } },

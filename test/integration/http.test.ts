@@ -60,7 +60,8 @@ const get = async (server: HttpServer, path: string, headers: Record<string, str
 describe('submit', () => {
   const LINES = '{"data":"a"}\n{"key":"own","data":"b"}\n {"data":"a"}\n';
   test.each(['leader', 'follower'])('http: a batch with an Idempotency-Key, twice to the %s → once', async (role) => {
-    const [api, following] = [new FakeSequencer(), new FakeSequencer('seq-b')];
+    const api = new FakeSequencer();
+    const following = new FakeSequencer('seq-b');
     const leader = await serve(api);
     following.state = { role: 'follower', leader: { id: api.id, epoch: 7, url: leader.url } };
     const server = role === 'leader' ? leader : await serve(following);
@@ -840,9 +841,11 @@ describe('guarding', () => {
   test('http: tokens are replaced while two sequencers run → a follower forwards all the time, and the old one ends', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'seq-http-'));
     try {
-      const [one, two] = [join(folder, 'one'), join(folder, 'two')];
+      const one = join(folder, 'one');
+      const two = join(folder, 'two');
       for (const path of [one, two]) writeFileSync(path, 'token-of-old\n');
-      const [ofLeader, ofFollower] = [new TokenFile(one), new TokenFile(two)];
+      const ofLeader = new TokenFile(one);
+      const ofFollower = new TokenFile(two);
       const api = new FakeSequencer();
       const leader = await serve(api, { tokens: () => ofLeader.current() });
       const follower = new FakeSequencer('seq-b');

@@ -12,7 +12,8 @@ test.each([
   ['cluster init --lane a', 1],
   ['run --id a --bootstrap', 1],
 ])('%s: the context names generation %i → 76, the nodes stay empty, and recovery is advised', async (line, number) => {
-  const [home, nodes] = [newHome(), { r1: await redis(), r2: await redis(), r3: await redis() }];
+  const home = newHome();
+  const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
   await runSeq(home, ['context', 'set', 'prod', ...flagsOf(nodes), '--cluster', `0123456789abcdef.${number}`]);
   const { code, stdout, stderr } = await runSeq(home, [...line.split(' '), '-c', 'prod', '--node-timeout', '200ms']);
   expect([code, stdout + stderr]).toEqual([
@@ -23,7 +24,8 @@ test.each([
 });
 
 test('cluster init: the name is taken out of the context → a cluster with another id', async () => {
-  const [home, nodes] = [newHome(), { r1: await redis() }];
+  const home = newHome();
+  const nodes = { r1: await redis() };
   await runSeq(home, ['context', 'set', 'prod', ...flagsOf(nodes), '--cluster', '0123456789abcdef.1']);
   await runSeq(home, ['context', 'set', 'prod', '--cluster', '']);
   expect((await runSeq(home, ['cluster', 'init', '--node-timeout', '2s'])).code).toBe(0);

@@ -78,7 +78,8 @@ test('keep: an empty store joins a trimmed peer → it leads with the same keys;
 });
 
 test('history: terms that the nodes have trimmed → they come from the stores, with their leaders', async () => {
-  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const nodes = await cluster();
+  const store = join(newHome(), 'store');
   const a = await start('a', nodes, RETAIN, store);
   const ofA = await submit(a, 'k', 6);
   await kill(a);
@@ -90,7 +91,8 @@ test('history: terms that the nodes have trimmed → they come from the stores, 
 });
 
 test('keep: the peers were trimmed beyond a stopped store → it says so, and begins anew only with --keep', async () => {
-  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const nodes = await cluster();
+  const store = join(newHome(), 'store');
   const a = await start('a', nodes, KEEP);
   await submit(a, 'k', 2);
   const before = await start('b', nodes, RETAIN, store);
@@ -109,7 +111,8 @@ test('keep: the peers were trimmed beyond a stopped store → it says so, and be
 });
 
 test('keep: with a backup → feeds, a new child and a new store get the old blocks from it', async () => {
-  const [nodes, store] = [await cluster(), join(newHome(), 'store')];
+  const nodes = await cluster();
+  const store = join(newHome(), 'store');
   const backup = ['--backup', join(newHome(), 'backup'), '--backup-every', '1s'];
   const a = await start('a', nodes, [...KEEP, ...backup], store);
   const { height } = await submit(a, 'k', 30);
@@ -142,7 +145,8 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
 });
 
 test('keep: all is lost, and the restore ends just above the first block → every step warns of missing keys', async () => {
-  const [nodes, home] = [await cluster(), newHome()];
+  const nodes = await cluster();
+  const home = newHome();
   const [store, backup, restored] = ['store', 'backup', 'restored'].map((name) => join(home, name)) as [
     string,
     string,

@@ -411,7 +411,13 @@ describe('lab: a recovery of the running cluster', () => {
     for (const name of ['r1', 'r2']) await data(seq, 'lab', 'wipe', name);
     const planned = await data(seq, 'cluster', 'recover', '--dry-run', '-c', 'lab');
     const recovered = await seq(
-      ...['cluster', 'recover', '-c', 'lab', '--accept-possible-loss', '--confirm', planned.digest.slice(0, 8)],
+      'cluster',
+      'recover',
+      '-c',
+      'lab',
+      '--accept-possible-loss',
+      '--confirm',
+      planned.digest.slice(0, 8),
     );
     expect([recovered.code, recovered.stdout]).toEqual([0, expect.stringContaining('next\tseq lab up\n')]);
     await data(seq, 'lab', 'unpause', 'seq-a');

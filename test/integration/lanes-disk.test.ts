@@ -48,7 +48,8 @@ afterEach(async () => {
 afterAll(async () => lab?.close());
 
 test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why, and another leads', async () => {
-  const [a, b] = [start('full', { store: '/mnt', before: onDisk('8m') }), start('spare', { priority: 1 })];
+  const a = start('full', { store: '/mnt', before: onDisk('8m') });
+  const b = start('spare', { priority: 1 });
   await leadsAll(a);
   expect(() => writeFileSync(`/proc/${a.pid}/root/mnt/filler`, Buffer.alloc(8 << 20))).toThrow(/ENOSPC/);
   await submit(b, 'large', 'x'.repeat(300_000));
@@ -73,7 +74,8 @@ test('run --lanes: the newest block of one lane is damaged → the log has cause
 });
 
 test.skipIf(!mayHang())('run --lanes: its disk hangs → a lane that rests leaves it too, and comes back', async () => {
-  const [a, b] = [start('hung'), start('well', { priority: 1 })];
+  const a = start('hung');
+  const b = start('well', { priority: 1 });
   await leadsAll(a);
   const disk = await hangDisk(a.pid);
   try {

@@ -96,7 +96,8 @@ describe('memory', () => {
   });
 
   test('registry: two nodes have forgotten it → no change and no short list, until an operator says so', async () => {
-    const [r1, r2] = [clients.get('r1')!, clients.get('r2')!];
+    const r1 = clients.get('r1')!;
+    const r2 = clients.get('r2')!;
     for (const node of ['r1', 'r2']) await losesMemory(node);
     // Nobody gives it back: whoever leads the default lane is stopped.
     await lab.pause('seq-a');
@@ -236,7 +237,9 @@ describe('members', () => {
     };
     const fleet = start('--id', 'seq-f', '--lanes', 'kept');
     await fleet.line(/listening/);
-    const [r3, r4, r5] = [await spare(), await spare(), await spare()];
+    const r3 = await spare();
+    const r4 = await spare();
+    const r5 = await spare();
     const plan = await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--leave-lanes', '--dry-run');
     expect(
       (await seq('node', 'replace', '--on', 'r3', '--to', r3.url, '--leave-lanes', '--confirm', plan.data!.digest))

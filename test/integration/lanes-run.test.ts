@@ -120,7 +120,8 @@ test.each(['--lane', '--lanes'])('run %s: the leader announces a dead address â†
 });
 
 test('run --lanes: an item comes by any process and any way, and is in its lane once', async () => {
-  const [a, b] = [start('seq-a', '--lanes', 'tile-*'), start('seq-b', '--lanes', 'tile-*')];
+  const a = start('seq-a', '--lanes', 'tile-*');
+  const b = start('seq-b', '--lanes', 'tile-*');
   const leader = (await led([a, b])).get('tile-3')!;
   const other = leader === a ? b : a;
   const first = await submit(leader, 'tile-3', 'k1');
@@ -189,7 +190,8 @@ test('run --lanes: lanes without work rest â†’ no block for several leases, one 
   await led([a]);
   await Promise.all(TILES.map((lane) => submit(a, lane, 'work')));
   const extended = async (times: number): Promise<void> => {
-    let [count, last] = [0, 0];
+    let count = 0;
+    let last = 0;
     await until(async () => {
       const left = await clients[0]!.pttl('seq:tile-0:leader:lock');
       if (left > last) count += 1;

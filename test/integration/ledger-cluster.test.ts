@@ -75,7 +75,8 @@ const books = (name: string): Books =>
 /** The balances as this test counts them from the chain, by the simplest rules. */
 function counted(chain: readonly CommittedBlock[]): Pick<Books, 'accepted' | 'refused' | 'balances'> {
   const balances: Record<string, number> = {};
-  let [accepted, refused] = [0, 0];
+  let accepted = 0;
+  let refused = 0;
   for (const block of chain) {
     const content = decodeBlockData(block.data);
     if (content.format !== 'exec' || content.data.length === 0) continue;

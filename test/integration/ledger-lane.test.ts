@@ -24,8 +24,24 @@ it('ledger: on a lane of its own â†’ its balances; on the lane of other items â†
     const nodes = [...lab.nodeFlags.flatMap((node) => ['--node', node]), '--node-timeout', '200ms'];
     const lane = ['--lane', 'ledger', ...nodes];
     const run = (...target: string[]) => [
-      ...['run', '--id', 'bank', '--http', '127.0.0.1:0', '--store', join(home, 'bank'), ...target],
-      ...['--ttl', '1s', '--block-time', '100ms', '--eager', '--producer', 'exec', '--', process.execPath, LEDGER],
+      'run',
+      '--id',
+      'bank',
+      '--http',
+      '127.0.0.1:0',
+      '--store',
+      join(home, 'bank'),
+      ...target,
+      '--ttl',
+      '1s',
+      '--block-time',
+      '100ms',
+      '--eager',
+      '--producer',
+      'exec',
+      '--',
+      process.execPath,
+      LEDGER,
     ];
 
     const refused = await runSeq(home, run(...nodes));

@@ -66,11 +66,9 @@ describe('the command', () => {
     const nodes = await cluster();
     const first = lock(nodes, HOLD);
     const { fence } = await holding(first);
-    const [refused, other, waiter] = [
-      lock(nodes, 'echo ran', ['--no-wait', '-o', 'json']),
-      lock(nodes, FENCE, ['--no-wait'], 'other'),
-      lock(nodes, FENCE),
-    ];
+    const refused = lock(nodes, 'echo ran', ['--no-wait', '-o', 'json']);
+    const other = lock(nodes, FENCE, ['--no-wait'], 'other');
+    const waiter = lock(nodes, FENCE);
     expect([await refused.closed, refused.stdout]).toEqual([75, '']);
     const holder = expect.stringContaining(`:${first.child.pid}`) as string;
     expect(JSON.parse(refused.stderr)).toMatchObject({ error: { code: 'LOCK_BUSY', message: holder } });

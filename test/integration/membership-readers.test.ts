@@ -22,8 +22,13 @@ import { newHome, runSeq } from '../support/spawn-seq.js';
 endAllAfterEach();
 
 test('case 3: a cluster of three, a sequencer with a list of five → no fork; it is refused', async () => {
-  const [r1, r2, r3, r4, r5] = [await redis(), await redis(), await redis(), await redis(), await redis()];
-  const [b1, b2] = [await Link.to(r1), await Link.to(r2)];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
+  const r4 = await redis();
+  const r5 = await redis();
+  const b1 = await Link.to(r1);
+  const b2 = await Link.to(r2);
   await initialise({ r1, r2, r3 });
   const b = await start('b', { r1: b1, r2: b2, r3, r4, r5 });
   const led = await until('b to lead or to end', async () => (b.ended() === null ? b.leads() : false));
@@ -48,8 +53,12 @@ test('case 3: a cluster of three, a sequencer with a list of five → no fork; i
 }, 180_000);
 
 test('case 4: one node of three is named → what no quorum holds is never called committed', async () => {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
-  const [a1, a2, b3] = [await Link.to(r1), await Link.to(r2), await Link.to(r3)];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
+  const a1 = await Link.to(r1);
+  const a2 = await Link.to(r2);
+  const b3 = await Link.to(r3);
   await initialise({ r1, r2, r3: b3 }); // so b finds r3 at no other address
   b3.cut();
   const a = await start('a', { r1: a1, r2: a2, r3 });
@@ -59,7 +68,8 @@ test('case 4: one node of three is named → what no quorum holds is never calle
     a1.cut();
     a2.cut();
     const alone = await soon(3000, async () => {
-      const [here, there] = [await view(r3), await view(r1)];
+      const here = await view(r3);
+      const there = await view(r1);
       return here.head > there.head && here.head > (await view(r2)).head ? here : undefined;
     });
     if (alone !== undefined) return alone;
@@ -127,7 +137,11 @@ interface Answer {
 }
 
 test('whatever list is given, every reader counts the members, and says of each other server that it is none', async () => {
-  const [r1, r2, r3, other, replica] = [await redis(), await redis(), await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
+  const other = await redis();
+  const replica = await redis();
   await initialise({ r1, r2, r3 });
   await initialise({ s1: other });
   await client(replica).replicaof('127.0.0.1', r1.port);

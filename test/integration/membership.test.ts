@@ -24,8 +24,13 @@ endAllAfterEach();
  * of them is cut off from one other node.
  */
 async function twoServersForOneNode(other: RedisServer, becomes: (old: RedisServer) => Promise<void>): Promise<void> {
-  const [r1, r2, old] = [await redis(), await redis(), await redis()];
-  const [a1, a2, b1, b2] = [await Link.to(r1), await Link.to(r2), await Link.to(r1), await Link.to(r2)];
+  const r1 = await redis();
+  const r2 = await redis();
+  const old = await redis();
+  const a1 = await Link.to(r1);
+  const a2 = await Link.to(r2);
+  const b1 = await Link.to(r1);
+  const b2 = await Link.to(r2);
   const named = await Link.to(old);
   await initialise({ r1, r2, r3: named });
   const a = await start('a', { r1: a1, r2: a2, r3: old });

@@ -26,8 +26,10 @@ import { newHome, runSeq } from '../support/spawn-seq.js';
 endAllAfterEach();
 
 test('case 5: rolled back to an older copy, and the server has forgotten that it was → it never counts again by itself', async () => {
-  const [first, second] = [await redis(['--repl-backlog-ttl', '1']), await redis()];
-  const [one, two] = [client(first), client(second)];
+  const first = await redis(['--repl-backlog-ttl', '1']);
+  const second = await redis();
+  const one = client(first);
+  const two = client(second);
   const blocks = chain(3);
   const node = openNode(first);
   afterTest(() => node.close());
@@ -47,8 +49,10 @@ test('case 5: rolled back to an older copy, and the server has forgotten that it
 }, 180_000);
 
 test('case 7: made a replica and a master again between two writes → the writer and a reader say the same of it', async () => {
-  const [first, second] = [await redis(), await redis()];
-  const [one, two] = [client(first), client(second)];
+  const first = await redis();
+  const second = await redis();
+  const one = client(first);
+  const two = client(second);
   const blocks = chain(400);
   const node = openNode(first);
   afterTest(() => node.close());
@@ -103,7 +107,9 @@ test('all three nodes are given their first replica at once → the leader goes 
 
 /** A leader that nobody disturbs, and an epoch on r3 that no term can have reached, written by hand. */
 async function strayEpoch(epoch: string, flags: string[] = []): Promise<{ a: LiveSequencer; servers: RedisServer[] }> {
-  const [r1, r2, r3] = [await redis(), await redis(), await redis()];
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
   await initialise({ r1, r2, r3 });
   const a = await start('a', { r1, r2, r3 }, flags);
   await until('a to lead', a.leads);

@@ -25,7 +25,10 @@ async function cluster() {
   const seq = async (line: string) => {
     const { code, stdout, stderr } = await runSeq(newHome(), [
       ...line.split(' '),
-      ...[...flagsOf(nodes), '--node-timeout', '2s', '--json'],
+      ...flagsOf(nodes),
+      '--node-timeout',
+      '2s',
+      '--json',
     ]);
     return { line, code, said: stdout + stderr };
   };

@@ -39,7 +39,8 @@ async function led(): Promise<{ a: LiveSequencer; nodes: Three }> {
 
 /** r3 counts, has what the others have, and knows the same configuration. */
 async function inStep({ r1, r3 }: Three): Promise<true | undefined> {
-  const [one, three] = [await view(r1), await view(r3)];
+  const one = await view(r1);
+  const three = await view(r3);
   const same = three.epoch === one.epoch && three.head >= one.head && three.config === one.config;
   return three.admission === 'admitted' && same && three.incarnation !== '' ? true : undefined;
 }
@@ -96,7 +97,8 @@ test.each([`${END}.0`, `${CEILING}.999999`, '1.9999999'])(
 
 test('another configuration of the same version → nobody follows it; the command that is named ends it', async () => {
   const { a, nodes } = await led();
-  const [r1, r3] = [client(nodes.r1), client(nodes.r3)];
+  const r1 = client(nodes.r1);
+  const r3 = client(nodes.r3);
   const text = (await r3.hget(RECORD, 'config')) ?? '';
   // Whoever counted by it would count two of these two, and one of them may be a stranger.
   const rival = text.replace(/ r2=\S+/, '');

@@ -68,7 +68,8 @@ test('run --rest: no block without work, the lease lasts, status is well; an ite
   const one = await lead('--lane', 'quiet', '--rest');
   await one.submit('first');
   // Without a block, the lease grows only when it is extended. Five extensions are more than one lease.
-  let [last, extensions] = [await one.status(), 0];
+  let last = await one.status();
+  let extensions = 0;
   await until(async () => {
     const now = await one.status();
     extensions = now.height > last.height ? 0 : extensions + Number(now.leaseMs > last.leaseMs);

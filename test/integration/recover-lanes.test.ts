@@ -84,7 +84,8 @@ test(
   'the store of a lane is missing → a name that is known stays reserved, and one that is not is another chain',
   async () => {
     const nodes = await cluster(['a', 'b']);
-    const [first, other] = [await run(nodes, ['--lanes', 'a']), await run(nodes, ['--lanes', 'b,c'])];
+    const first = await run(nodes, ['--lanes', 'a']);
+    const other = await run(nodes, ['--lanes', 'b,c']);
     await first.submit('a', 'k');
     await first.kill();
     await done(nodes, 'lane', 'add', 'c');

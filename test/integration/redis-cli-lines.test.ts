@@ -20,9 +20,18 @@ test('redis-cli: behind TLS and a password, what doctor and status advise is don
   const port = await freePort();
   const server = await startRedis({
     args: [
-      ...['--tls-port', String(port), '--tls-auth-clients', 'yes', '--requirepass', 'secret'],
-      ...['--tls-cert-file', file('server.crt'), '--tls-key-file', file('server.key')],
-      ...['--tls-ca-cert-file', file('ca.crt')],
+      '--tls-port',
+      String(port),
+      '--tls-auth-clients',
+      'yes',
+      '--requirepass',
+      'secret',
+      '--tls-cert-file',
+      file('server.crt'),
+      '--tls-key-file',
+      file('server.key'),
+      '--tls-ca-cert-file',
+      file('ca.crt'),
     ],
   });
   writeFileSync(file('password'), 'secret\n');

@@ -13,7 +13,9 @@ import '../support/fuzz-seed.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
-const [STREAM, RECORD, EPOCH] = ['seq:block:stream', 'seq:node:admission', 'seq:epoch:token'];
+const STREAM = 'seq:block:stream';
+const RECORD = 'seq:node:admission';
+const EPOCH = 'seq:epoch:token';
 const BLOCKS = 5;
 const LIMIT_MS = 5000;
 
@@ -84,9 +86,23 @@ async function leftAfterApply(scene: Scene): Promise<string[] | null> {
   const nodes = scene.nodes.map((_, at) => new RedisNode({ id: `r${at + 1}`, url: servers[at]!.url, identity }));
   const nothing = (): void => undefined;
   const options: RepairOptions = {
-    ...{ nodes, lane: '', limitMs: LIMIT_MS, clock: systemClock, random: systemRandom, expectedCluster: CLUSTER },
-    ...{ choose: [], reason: 'test', host: 'here', expect: {}, dryRun: false, timeoutMs: 60_000 },
-    ...{ progress: nothing, changing: nothing, unchanged: nothing, step: nothing, confirm: () => Promise.resolve() },
+    nodes,
+    lane: '',
+    limitMs: LIMIT_MS,
+    clock: systemClock,
+    random: systemRandom,
+    expectedCluster: CLUSTER,
+    choose: [],
+    reason: 'test',
+    host: 'here',
+    expect: {},
+    dryRun: false,
+    timeoutMs: 60_000,
+    progress: nothing,
+    changing: nothing,
+    unchanged: nothing,
+    step: nothing,
+    confirm: () => Promise.resolve(),
     operator: { by: 'ops@here', host: 'here', command: 'seq repair apply' },
   };
   try {

@@ -96,10 +96,8 @@ test(
     await client.stop();
     await checkAll(lab, clients);
     const lines = since(leader, at);
-    const [started, committed] = [
-      lines.find(({ event }) => event === 'started'),
-      lines.find(({ event }) => event === 'stored'),
-    ];
+    const started = lines.find(({ event }) => event === 'started');
+    const committed = lines.find(({ event }) => event === 'stored');
     expect(Date.parse(String(committed!['time'])) - Date.parse(String(started!['time']))).toBeLessThan(1000);
   },
 );

@@ -342,7 +342,16 @@ describe('notify', () => {
     return { socket, heard: () => text.split('\n').filter((line) => /^(READY|WATCHDOG|STOPPING)=/.test(line)) };
   }
   const args = (id: string) => [
-    ...['--id', id, '--store', join(home, id), '--http', '127.0.0.1:0', '--ttl', '500ms', '--block-time', '100ms'],
+    '--id',
+    id,
+    '--store',
+    join(home, id),
+    '--http',
+    '127.0.0.1:0',
+    '--ttl',
+    '500ms',
+    '--block-time',
+    '100ms',
     ...lab.nodeFlags.flatMap((node) => ['--node', node]),
   ];
 

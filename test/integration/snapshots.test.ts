@@ -44,7 +44,8 @@ test('snapshots: a few are kept; a restart takes the newest sound one; a damaged
 
 test('snapshots: an empty store begins from a peer, and then from the backup alone; a restore brings one', async () => {
   const home = newHome();
-  const [target, token] = [join(home, 'backup'), join(home, 'token')];
+  const target = join(home, 'backup');
+  const token = join(home, 'token');
   writeFileSync(token, 'a-secret-token\n');
   const replicas = await Replicas.make(
     ['--apply', '--retain-blocks', '4', '--http-token-file', token],

@@ -33,16 +33,25 @@ async function start(host = hostOf(), options: Partial<MachineOptions> = {}, bef
     return block;
   };
   for (const data of before) await append(data);
-  const [failures, warnings]: [string[], string[]] = [[], []];
+  const failures: string[] = [];
+  const warnings: string[] = [];
   const producer = applyProducer({
-    ...{ host, identity: { cluster: 'c1.1', lane: '' }, clock: systemClock, chain: store, maxBlockBytes: 4096 },
-    ...{ restartMs: 1, warn: (text: string) => warnings.push(text), ...options },
+    host,
+    identity: { cluster: 'c1.1', lane: '' },
+    clock: systemClock,
+    chain: store,
+    maxBlockBytes: 4096,
+    restartMs: 1,
+    warn: (text: string) => warnings.push(text),
+    ...options,
   });
   producers.push(producer);
   producer.onFailure((why) => failures.push(why));
   const { machine } = producer;
   return {
-    ...{ machine, failures, warnings },
+    machine,
+    failures,
+    warnings,
     ready: () => until(() => expect(machine.ready()).toEqual({ ready: true })),
     ask: (query: unknown) => machine.query(JSON.stringify(query), store.head().height, LIMIT_MS),
     resultAt: async (height: number) => (await machine.results([{ height, index: 0 }], LIMIT_MS))[0],
@@ -177,7 +186,8 @@ test('query: six different ones crash the child → no cool-down', async () => {
 test("query: it hangs the child of two lanes → one new child, and the other lane's query may be repeated", async () => {
   const host = hostOf({}, true);
   const laneOf = (lane: string) => start(host, { identity: { cluster: 'c1.1', lane }, answerMs: 1100 });
-  const [a, b] = [await laneOf('a'), await laneOf('b')];
+  const a = await laneOf('a');
+  const b = await laneOf('b');
   await Promise.all([a.ready(), b.ready()]);
   const outcomes = await Promise.all([a.ask('hang'), b.ask('count')]);
   expect(outcomes.map(({ outcome }) => outcome)).toEqual(['failed', 'down']);

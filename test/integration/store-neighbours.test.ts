@@ -31,11 +31,9 @@ test('store: a reader stands still → it is named once; it is killed → its pa
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const named: number[] = [];
   const stores = await LaneStores.open(dir, { heldBack: (pid) => named.push(pid) });
-  const [chain, maker, path] = [
-    await stores.lane({ cluster: 'c1', lane: '' }),
-    new ChainMaker(),
-    join(dir, 'lanes.mdb'),
-  ];
+  const chain = await stores.lane({ cluster: 'c1', lane: '' });
+  const maker = new ChainMaker();
+  const path = join(dir, 'lanes.mdb');
   const growthOfABlock = async (): Promise<number> => {
     const before = statSync(path).size;
     for (let count = 0; count < 250; count++) await chain.append(maker.block());

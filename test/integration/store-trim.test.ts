@@ -46,7 +46,8 @@ describe.each([
   ['in memory', inMemory],
 ])('a store %s', (_where, open) => {
   test('trim: below the window of keys → those blocks are gone, and the chain goes on', async () => {
-    const [store, blocks] = [await open(), chainOf(21)];
+    const store = await open();
+    const blocks = chainOf(21);
     await fill(store, blocks.slice(0, 20));
     expect(store.retainedFloor({ blocks: 100, bytes: 1e9 })).toBe(0);
     await store.trim(10);
@@ -71,7 +72,8 @@ describe.each([
   });
 
   test('trim: blocks without keys → the window does not hold them, and the head stays', async () => {
-    const [store, maker] = [await open(), new ChainMaker()];
+    const store = await open();
+    const maker = new ChainMaker();
     await fill(
       store,
       Array.from({ length: 20 }, () => maker.block()),
@@ -81,7 +83,8 @@ describe.each([
   });
 
   test.each([0, 4])('begin: a store of %i blocks → it has the new blocks and their keys alone', async (held) => {
-    const [store, blocks] = [await open(), chainOf(12)];
+    const store = await open();
+    const blocks = chainOf(12);
     await fill(store, blocks.slice(0, held));
     await store.begin(blocks[9]!, 12);
     await fill(store, blocks.slice(10));
@@ -140,7 +143,8 @@ test('trim: the process died before the records were removed → nobody sees the
 test('trim: one lane of two → only that lane has the format that earlier releases refuse, and no downgrade', async () => {
   const stores = await LaneStores.open(dir);
   for (const lane of ['a', 'b']) {
-    const [store, maker] = [await stores.lane({ cluster: 'c1', lane }), new ChainMaker('c1', lane)];
+    const store = await stores.lane({ cluster: 'c1', lane });
+    const maker = new ChainMaker('c1', lane);
     await fill(store, [maker.block(), maker.block(), maker.block()]);
     await store.trim(lane === 'a' ? 2 : 1);
   }
@@ -152,7 +156,8 @@ test('trim: one lane of two → only that lane has the format that earlier relea
 });
 
 test('trim: ten times the kept bytes are written → the file stops growing', async () => {
-  const [store, maker] = [await onDisk(), new ChainMaker()];
+  const store = await onDisk();
+  const maker = new ChainMaker();
   for (let round = 0; round < 100; round++) {
     await Promise.all(Array.from({ length: 20 }, () => store.append(maker.block([{ data: Buffer.alloc(32_000) }]))));
     await store.trim(maker.height - 200);

@@ -651,7 +651,8 @@ test('store: of 100 GiB → opens, grows and is read, with hardly any memory', a
 test('store: a damaged page beyond those that every start looks at → found by the start after a crash', async () => {
   const maker = new ChainMaker();
   const chain = await store();
-  const [blocks, each] = [100, 2500];
+  const blocks = 100;
+  const each = 2500;
   const key = (number: number): string => String(number).padStart(250, 'k');
   for (let height = 0; height < blocks; height++) {
     const items = Array.from({ length: each }, (_, at) => ({ key: key(height * each + at), data: text('x') }));
@@ -737,7 +738,8 @@ describe('store: two processes', () => {
       for (const block of reader.range(seen + 1)) {
         expect(block.parent).toBe(parent);
         expect(blockHash(block)).toBe(block.hash);
-        [seen, parent] = [block.height, block.hash];
+        seen = block.height;
+        parent = block.hash;
       }
     }
     expect(seen).toBeGreaterThan(50);

@@ -235,7 +235,8 @@ describe('seq submit', () => {
       await submit([path]);
       appendFileSync(path, 'c\n');
       meanwhile();
-      const [first, before] = [stateFile(), readFileSync(stateFile(), 'utf8')];
+      const first = stateFile();
+      const before = readFileSync(stateFile(), 'utf8');
       const ran = await submit([path, '--resume', ...flags]);
       expect([ran.code, /RESUME_UNSAFE|FORMAT_NEWER/.test(ran.stderr), texts().join('')]).toEqual([
         code,

@@ -184,8 +184,10 @@ describe('submitting', () => {
     'submit: the leader dies half-way, its last batch half committed and unknown → the rest goes to ' +
       'the successor; once and in order',
     async () => {
-      const [a, b] = [new FakeSequencer('seq-a'), new FakeSequencer('seq-b')];
-      const [serverA, serverB] = [await serve(a), await serve(b)];
+      const a = new FakeSequencer('seq-a');
+      const b = new FakeSequencer('seq-b');
+      const serverA = await serve(a);
+      const serverB = await serve(b);
       b.state = { role: 'follower', leader: { id: 'seq-a', epoch: 7, url: serverA.url } };
       const lines = Array.from({ length: 12_000 }, (_, at) => `line ${at}`);
       a.intercept = (items) => {
@@ -250,7 +252,8 @@ describe('submitting', () => {
   });
 
   test('submit: a follower as the only address → forwarded', async () => {
-    const [a, b] = [new FakeSequencer('seq-a'), new FakeSequencer('seq-b')];
+    const a = new FakeSequencer('seq-a');
+    const b = new FakeSequencer('seq-b');
     b.state = { role: 'follower', leader: { id: 'seq-a', epoch: 7, url: (await serve(a)).url } };
     expect((await submit([(await serve(b)).url], chunks('a\nb\n'))).items).toBe(2);
     expect(texts(a)).toEqual(['a', 'b']);
@@ -356,7 +359,8 @@ describe('submitting', () => {
   });
 
   test('submit: two clusters behind the addresses → 76 before anything is sent to the other', async () => {
-    const [a, b] = [new FakeSequencer('seq-a'), new FakeSequencer('seq-b')];
+    const a = new FakeSequencer('seq-a');
+    const b = new FakeSequencer('seq-b');
     b.state = { cluster: 'other.1' };
     const urls = [(await serve(a)).url];
     const second = (await serve(b)).url;
@@ -377,7 +381,8 @@ describe('submitting', () => {
   ] as const)(
     'submit: an address leads to %s that is not meant, its leader answers first → nothing is sent to it',
     async (_name, state, wanted) => {
-      const [stranger, ours] = [new FakeSequencer('seq-x'), new FakeSequencer('seq-a')];
+      const stranger = new FakeSequencer('seq-x');
+      const ours = new FakeSequencer('seq-a');
       stranger.state = state;
       ours.state = { lane: wanted.lane };
       const urls = [(await serve(stranger)).url];
@@ -474,7 +479,8 @@ describe('resuming', () => {
 
   test('submit: a file is its content, a pipe is new each time; state survives whole or not at all', async () => {
     const signal = new AbortController().signal;
-    const [one, copy] = [join(dir, 'one'), join(dir, 'copy')];
+    const one = join(dir, 'one');
+    const copy = join(dir, 'copy');
     for (const path of [one, copy]) writeFileSync(path, 'a\nb\n');
     const source = await identifySource(one);
     expect(await keyPrefixOf(source, signal)).toBe(await keyPrefixOf(await identifySource(copy), signal));

@@ -506,7 +506,8 @@ describe('tail: real servers, from the shell', () => {
         ['-c', `"${process.execPath}" "${PROGRAM}" stream tail --items -o plain ${flags.join(' ')} | head -1`],
         { env: seqEnvironment(), stdio: ['ignore', 'pipe', 'pipe'] },
       );
-      let [out, err] = ['', ''];
+      let out = '';
+      let err = '';
       head.stdout.on('data', (chunk: Buffer) => {
         out += chunk.toString();
       });

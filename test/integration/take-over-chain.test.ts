@@ -35,7 +35,8 @@ test.each([
   ['the chains differ', 'az', 'abc', {}, 2, /^warn: .*its block 3 does not follow/],
   ['a recovery came after the other store', '', 'abc', { generation: 1 }, 0, /^warn: .*from before a recovery/],
 ])('take over: %s', async (_, own, other, differs, height, says) => {
-  const [here, there] = [await storeOf(own), await storeOf(other, { ...ABOUT, ...differs })];
+  const here = await storeOf(own);
+  const there = await storeOf(other, { ...ABOUT, ...differs });
   await there.close();
   const lines: string[] = [];
   const log = { line: (level: string, text: string) => void lines.push(`${level}: ${text}`) } as SeqLog;

@@ -17,7 +17,8 @@ interface Traced {
 test('an item that came by a follower → its way through both; what is nowhere, and what nobody can tell', async () => {
   const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
   await initialise(nodes);
-  const [a, b] = [await start('seq-a', nodes), await start('seq-b', nodes)];
+  const a = await start('seq-a', nodes);
+  const b = await start('seq-b', nodes);
   const leads = await until('a leader', async () => ((await a.leads()) ? a : (await b.leads()) ? b : undefined));
   const follows = leads === a ? b : a;
   const receipt = await until('the item to be sequenced', () => follows.submit('order-17'));

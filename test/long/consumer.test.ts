@@ -31,7 +31,8 @@ const threeServers = async (): Promise<Nodes> => ({ r1: await redis(), r2: await
 
 test(`consumer: ${ROUNDS} failovers and kills → no gap, no repeat; a restore that lost blocks → CURSOR_LOST`, async () => {
   const home = newHome();
-  const [file, backup] = [join(home, 'consumed'), join(home, 'backup')];
+  const file = join(home, 'consumed');
+  const backup = join(home, 'backup');
   const addresses = [await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`);
   const urls = addresses.map((address) => `http://${address}`);
   const ask = async (...args: string[]) => JSON.parse((await runSeq(home, [...args, '-o', 'json'])).stdout);
@@ -97,7 +98,8 @@ test(`consumer: ${ROUNDS} failovers and kills → no gap, no repeat; a restore t
   await until('every item', async () => consumed().length >= keys.length || undefined);
   expect(consumed().map(([key]) => key)).toEqual(keys);
   console.log(`${ROUNDS} failovers and kills: ${keys.length} items, each once and in order`);
-  const [kept, lost] = [consumed()[4]![1], consumed()[5]![1]];
+  const kept = consumed()[4]![1];
+  const lost = consumed()[5]![1];
 
   for (const { child, ended } of [consumer, ...sequencers]) await (child.kill('SIGKILL'), ended);
   const fresh = await threeServers();

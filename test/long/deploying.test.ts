@@ -140,7 +140,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md', () => {
     expect(await hosts.run('old', first.text, PATIENT)).toMatch(/initialised[\s\S]*SEQUENCED/);
 
     // From outside: TLS alone, a user of its own, and no way in without a secret.
-    const [redisUrl, nodeCa] = [hosts.located('10.0.0.1'), join(files, 'ca.pem')];
+    const redisUrl = hosts.located('10.0.0.1');
+    const nodeCa = join(files, 'ca.pem');
     const cli = `redis-cli -h ${redisUrl} --tls --cacert ${nodeCa}`;
     expect(await output('bash', ['-c', `${cli} ping`], local)).toMatch(/NOAUTH/);
     expect(

@@ -13,7 +13,8 @@ import { newHome, root } from '../support/spawn-seq.js';
 
 const PACKAGE = '@foundry-rs/anvil@1.7.1';
 const EXAMPLE = join(root, 'examples/evm.mjs');
-const [ALICE, BOB] = ['0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266', `0x${'b0'.repeat(20)}`];
+const ALICE = '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266';
+const BOB = `0x${'b0'.repeat(20)}`;
 const BALANCE = { method: 'eth_getBalance', params: [BOB, 'latest'] };
 /** Signs stdin with the key in its first argument. It hangs while a file lies beside the key. */
 const SIGNER = `const fs = require('fs'), key = process.argv[1];
@@ -76,7 +77,9 @@ withAnvil(`examples/evm.mjs (needs ${PACKAGE}): a trial and a snapshot → the s
     const data = btoa(JSON.stringify({ transactions: [transfers[at]] }));
     return { type: 'committed', height: at + 1, timestamp: 1_800_000_000_000 + at, data };
   };
-  const [leader, follower, late] = [startChild(anvil!), startChild(anvil!), startChild(anvil!)];
+  const leader = startChild(anvil!);
+  const follower = startChild(anvil!);
+  const late = startChild(anvil!);
   try {
     await Promise.all([leader.ask({ type: 'open' }), follower.ask({ type: 'open' })]);
     const path = newHome();

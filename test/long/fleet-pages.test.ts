@@ -21,7 +21,8 @@ test(
     let isOver = false;
     const write = async (lane: string): Promise<void> => {
       const client = new SequencerClient({ urls, lane });
-      const [sent, read]: [string[], unknown[]] = [[], []];
+      const sent: string[] = [];
+      const read: unknown[] = [];
       while (!isOver) {
         sent.push(`item-${sent.length}`);
         await Promise.all([client.submit([{ key: sent.at(-1)!, data: lane }]), setTimeout(500)]);

@@ -22,7 +22,8 @@ function build(folder: string): { tree: string; user: number; command: string[] 
     const [instruction, ...words] = line.split(' ') as [string, string, ...string[]];
     const from = /^COPY --from=(\S+)/.exec(line)?.[1];
     if (instruction === 'FROM') {
-      [image.tree, workdir] = [join(folder, words[2] ?? 'image'), '/'];
+      image.tree = join(folder, words[2] ?? 'image');
+      workdir = '/';
       mkdirSync(inStage('/usr/local/bin'), { recursive: true });
     } else if (instruction === 'WORKDIR') mkdirSync(inStage((workdir = words[0])), { recursive: true });
     else if (from !== undefined)

@@ -34,7 +34,9 @@ const WAYS = [
 test.each(WAYS)(
   'install: $way → the demonstration runs, and the client is imported',
   ({ lines, global }) => {
-    const [repository, project, prefix] = [freshRepository(), newHome(), newHome()];
+    const repository = freshRepository();
+    const project = newHome();
+    const prefix = newHome();
     writeFileSync(join(project, 'package.json'), '{"private":true}');
     // A user's shell has the settings of the registry, and nothing of the `npm test` that may run this.
     const kept = Object.entries(process.env).filter(

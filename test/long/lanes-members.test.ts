@@ -126,7 +126,8 @@ test(
     const nodes = await cluster('a', 'b');
     const before = await fleet(nodes);
     await defaultLaneIsLed(nodes.r1);
-    const [r4, r5] = [await redis(), await redis()];
+    const r4 = await redis();
+    const r5 = await redis();
     for (const add of [`r4=${r4.url}`, `r5=${r5.url}`])
       await done(nodes, 'cluster', 'resize', '--add', add, '--yes', '--leave-lanes');
     await before.stop();
@@ -181,7 +182,9 @@ test(
     await running.submit('b', 'first');
     await defaultLaneIsLed(nodes.r1);
     // Nobody is to re-admit the first node before the second has forgotten.
-    const [r1, r2, r3] = [client(nodes.r1), client(nodes.r2), client(nodes.r3)];
+    const r1 = client(nodes.r1);
+    const r2 = client(nodes.r2);
+    const r3 = client(nodes.r3);
     await r3.acl('SETUSER', 'default', '-evalsha');
     for (const open of [r1, r2]) await open.flushall();
     await r3.acl('SETUSER', 'default', '+evalsha');

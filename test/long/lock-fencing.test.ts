@@ -61,7 +61,8 @@ test.skipIf(!hasPostgres)(
     const stale = (table: string): Promise<string[]> =>
       postgres.query(`SELECT fence FROM (SELECT id, fence, max(fence) OVER (ORDER BY id) AS top FROM ${table}) AS seen
         WHERE fence < top ORDER BY id`);
-    const [fenced, unfenced] = [await stale('fenced'), await stale('unfenced')];
+    const fenced = await stale('fenced');
+    const unfenced = await stale('unfenced');
     const [totals] = await postgres.query('SELECT count(*), count(DISTINCT fence) FROM fenced');
     console.log(
       `${ROUNDS} faults; writes|holders: ${totals}; stale: ${fenced.length} fenced, ${unfenced.length} unfenced`,

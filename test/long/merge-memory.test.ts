@@ -50,11 +50,16 @@ async function run(args: string[]): Promise<{
     env: environment(newHome()),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let [lines, last, said] = [0, '', ''];
+  let lines = 0;
+  let last = '';
+  let said = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     said += text;
   });
-  for await (const line of createInterface({ input: child.stdout })) [lines, last] = [lines + 1, line];
+  for await (const line of createInterface({ input: child.stdout })) {
+    lines = lines + 1;
+    last = line;
+  }
   const code = child.exitCode ?? (await new Promise<number | null>((resolve) => child.on('close', resolve)));
   await new Promise<void>((resolve) => {
     if (child.stderr.readableEnded) resolve();

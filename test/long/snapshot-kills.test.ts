@@ -13,7 +13,9 @@ const BALLAST = ['--ballast-bytes', String(8 * 1024 ** 2)];
 
 test(`${ROUNDS} kills during snapshots → every item is in the state, and no snapshot is damaged`, async () => {
   const replicas = await Replicas.make(['--apply', '--snapshot-every', '1']);
-  let [items, drafts, openedAt] = [0, 0, 0];
+  let items = 0;
+  let drafts = 0;
+  let openedAt = 0;
   for (let round = 0; round < ROUNDS; round++) {
     const a = await replicas.start('a', [], BALLAST);
     const state = await replicas.state(a);

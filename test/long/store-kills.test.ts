@@ -40,7 +40,8 @@ async function run(args: string[], withinMs?: number): Promise<{ killed: boolean
 async function expectWhole(dir: string): Promise<{ first: number; head: number }> {
   const store = await openStore({ dir, ...CHURN });
   try {
-    const [first, { height: head }] = [store.first(), store.head()];
+    const first = store.first();
+    const { height: head } = store.head();
     for (let height = first; height < head; height++)
       expect(store.get(height + 1)!.parent).toBe(store.get(height)!.hash);
     for (let height = Math.max(1, head - CHURN.keepItems + 1); height <= head; height++)

@@ -60,7 +60,8 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
   });
 
   test('while its loop turns → systemd hears of it again and again', async () => {
-    const [pid, heard] = [await show('MainPID'), await show('WatchdogTimestampMonotonic')];
+    const pid = await show('MainPID');
+    const heard = await show('WatchdogTimestampMonotonic');
     await expect.poll(() => show('WatchdogTimestampMonotonic'), slowly).not.toBe(heard);
     expect(await show('MainPID')).toBe(pid);
   });

@@ -173,7 +173,8 @@ const ACTS: [name: string, act: (one: Server, other: Server) => Promise<unknown>
 
 describe.each(ACTS)('%s', (_name, act, says, args) => {
   test(`while a sequencer is connected → ${says}, for the writer as for the reader`, async () => {
-    const [one, other] = [await open(args), await open()];
+    const one = await open(args);
+    const other = await open();
     const node = nodeAt(one);
     await lead(node, blocks.slice(0, 2));
     await poll(node);
@@ -186,7 +187,8 @@ describe.each(ACTS)('%s', (_name, act, says, args) => {
   }, 120_000);
 
   test(`while a process of many lanes is connected → ${says}`, async () => {
-    const [one, other] = [await open(args), await open()];
+    const one = await open(args);
+    const other = await open();
     const pool = new LinePool();
     closers.push(() => pool.close());
     const node = new RedisNode({ id: 'r1', url: one.server.url, identity: IDENTITY, pool });
@@ -198,7 +200,8 @@ describe.each(ACTS)('%s', (_name, act, says, args) => {
   }, 120_000);
 
   test('while nobody is connected → it does not count by itself; re-admission takes it', async () => {
-    const [one, other] = [await open(args), await open()];
+    const one = await open(args);
+    const other = await open();
     const node = nodeAt(one);
     await lead(node, blocks.slice(0, 2));
     await node.close();
@@ -238,7 +241,8 @@ async function expectSame(node: RedisNode, says: string): Promise<void> {
 }
 
 test('a replica is no node, for any verb, even where it may be written to', async () => {
-  const [one, other] = [await open(), await open()];
+  const one = await open();
+  const other = await open();
   await lead(nodeAt(one), blocks.slice(0, 2));
   await follow(other.redis, one);
   for (const readOnly of ['yes', 'no']) {
@@ -262,7 +266,8 @@ test('a replica is no node, for any verb, even where it may be written to', asyn
 }, 120_000);
 
 test('a replica for a while under the eyes of a sequencer, nothing forgotten → admitted again', async () => {
-  const [one, other] = [await open(), await open()];
+  const one = await open();
+  const other = await open();
   const node = nodeAt(one);
   await lead(node, blocks.slice(0, 2));
   await follow(other.redis, one);
@@ -342,7 +347,8 @@ describe('a record of version 0.1.0', () => {
   const runOf = async ({ redis }: Server): Promise<string> => /run_id:(\w+)/.exec(await redis.info('server'))![1]!;
 
   test('counts by its own rule until the next claim, and by this one from then on', async () => {
-    const [one, other] = [await open(), await open()];
+    const one = await open();
+    const other = await open();
     const node = nodeAt(one);
     await lead(node, blocks.slice(0, 2));
     const run = await runOf(one);
@@ -361,7 +367,8 @@ describe('a record of version 0.1.0', () => {
   }, 60_000);
 
   test('of a server that was a replica in between: restarted, as before', async () => {
-    const [one, other] = [await open(), await open()];
+    const one = await open();
+    const other = await open();
     const node = nodeAt(one);
     await lead(node, blocks.slice(0, 2));
     await one.redis.hset('seq:node:admission', 'run', await runOf(one));

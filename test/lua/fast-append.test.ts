@@ -315,12 +315,10 @@ async function gateway(): Promise<{
         const named = moment === null ? -1 : chunk.indexOf(WATCH);
         if (named < 0) return void upstream.write(chunk);
         const at = chunk.lastIndexOf('*', named);
-        const [run, answered] = [
-          moment!,
-          new Promise((resolve) => {
-            upstream.once('data', resolve);
-          }),
-        ];
+        const run = moment!;
+        const answered = new Promise((resolve) => {
+          upstream.once('data', resolve);
+        });
         moment = null;
         upstream.write(chunk.subarray(0, at));
         await answered;

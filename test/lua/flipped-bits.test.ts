@@ -72,7 +72,8 @@ test.each(READS.flatMap((read) => CASES.map((one) => ({ ...read, ...one }))))('$
 
 test('the answers of a shared connection are shifted → a lane gets unknown, never the record of another', async () => {
   await store(PAYLOAD);
-  let [last, isShifted]: [Buffer | undefined, boolean] = [undefined, false];
+  let last: Buffer | undefined = undefined;
+  let isShifted: boolean = false;
   const url = await linkThat((answer) => (isShifted ? ((isShifted = false), last!) : (last = answer)));
   const pool = new LinePool();
   onTestFinished(() => pool.close());

@@ -202,7 +202,8 @@ test('read_lease: it shows the state that a probe shows, so an unchanged lane is
 });
 
 test("inspect: a lane's record lives by the record of that very process, and its last one by itself", async () => {
-  const [lane, processes] = [laneNode('a'), laneNode(PROCESS_LANE)];
+  const lane = laneNode('a');
+  const processes = laneNode(PROCESS_LANE);
   const announce = (
     node: RedisNode,
     id: string,

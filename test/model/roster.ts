@@ -22,7 +22,11 @@ export type Rules = Pick<
 
 export const RULES: Rules = {
   ...shipped,
-  ...{ syncsAnswer: true, copyIsNew: true, returnIsJoining: true, keepsLeast: true, recoversOnce: true },
+  syncsAnswer: true,
+  copyIsNew: true,
+  returnIsJoining: true,
+  keepsLeast: true,
+  recoversOnce: true,
   followsAsMember: true,
 };
 
@@ -217,7 +221,9 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     // A third of the histories begin calmly, and have a confirmation before the faults.
     const confirms = seed % 3 === 2;
     const isCalm = confirms && step < CALM_STEPS;
-    const [store, lane, dice] = [prng.pick(stores), prng.pick(LANES), prng.int(0, isCalm ? 43 : 99)];
+    const store = prng.pick(stores);
+    const lane = prng.pick(LANES);
+    const dice = prng.int(0, isCalm ? 43 : 99);
     if (confirms && step % 100 === CALM_STEPS / 2) confirm(isCalm ? sets[0]! : prng.pick(sets));
     else if (store.isAway) void (!isCalm && dice < 10 && exchange(store));
     else if (dice < 24) exchange(store);

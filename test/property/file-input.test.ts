@@ -156,7 +156,9 @@ test('fuzz: plans in requests, any text or JSON → understood, or null', () => 
   );
   fc.assert(
     fc.property(plan, (text) => {
-      const [order, admit, url] = [readOrder(text), admitPlan(text), urlOfPlan(text)];
+      const order = readOrder(text);
+      const admit = admitPlan(text);
+      const url = urlOfPlan(text);
       if (order) expect(order.nodes.every(({ id }) => typeof id === 'string')).toBe(true);
       if (admit) expect(typeof admit.incarnation).toBe('string');
       if (url !== null) expect(url.length).toBeLessThanOrEqual(512);

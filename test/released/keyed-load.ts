@@ -59,7 +59,8 @@ export class KeyedLoad {
       const key = `client-${client}-${count}`;
       this.receipts.set(key, await this.submit(key, client));
       const now = performance.now();
-      [this.gapMs, this.lastAt] = [Math.max(this.gapMs, now - this.lastAt), now];
+      this.gapMs = Math.max(this.gapMs, now - this.lastAt);
+      this.lastAt = now;
       await pause(30);
     }
   }

@@ -29,7 +29,7 @@ class Load {
   }
 
   private async send(client: string): Promise<void> {
-    for (let [item, attempt] = [0, 0]; !this.stopping; attempt += 1) {
+    for (let item = 0, attempt = 0; !this.stopping; attempt += 1) {
       const key = `${client}-${item}`;
       const routes = this.routes();
       const request = {

@@ -25,7 +25,9 @@ class Ledger {
 
   producer(): Producer {
     const replica: ChildState = {
-      ...{ toldHeight: null, takesSnapshots: false, reopen() {} },
+      toldHeight: null,
+      takesSnapshots: false,
+      reopen() {},
       version: undefined,
       behind: undefined,
       wakeAt: undefined,
@@ -53,7 +55,9 @@ class Ledger {
 async function replicas(ids: string, { blockTimeMs = 100, rests = false } = {}) {
   const ledgers = new Map([...ids].map((id) => [id, new Ledger()]));
   const cluster = new VirtualCluster({
-    ...{ timing: { ...DEFAULT_TIMING, blockTimeMs }, limits: { retainBlocks: 10_000 }, rests },
+    timing: { ...DEFAULT_TIMING, blockTimeMs },
+    limits: { retainBlocks: 10_000 },
+    rests,
     producer: (id) => ledgers.get(id)!.producer(),
   });
   const all = [cluster.start(ids[0]!)];
@@ -80,7 +84,8 @@ test(`${SEEDS} seeded bugs → the first height that differs is named within 2 s
     const ids = pick(['ab', 'abc', 'abc']);
     const { cluster, all, ledger } = await replicas(ids, { blockTimeMs: pick([20, 100, 1000]) });
     const wrong = pick(all);
-    const [bad, good] = [ledger(wrong.id), ledger(all.find((one) => one !== wrong)!.id)];
+    const bad = ledger(wrong.id);
+    const good = ledger(all.find((one) => one !== wrong)!.id);
     const from = wrong.store.head().height + 2 + Math.floor(random.unit() * 8);
     const bugs: Record<string, Bug> = {
       clock: (balances) => balances.set('time', Math.floor(cluster.clock.now())),
@@ -171,7 +176,8 @@ async function fleetOfReplicas(lanes: string[], firstDigest: number) {
   const outvotedMs = async (lane: string, wrong: string, meanwhile = () => {}): Promise<number> => {
     const ledger = ledgers.get(`${wrong} ${lane}`)!;
     const leader = fleet.processes.find(({ id }) => id === fleet.leaderOf(lane))!.lanes.get(lane)!;
-    const [at, since] = [leader.status().height + 1, fleet.clock.now()];
+    const at = leader.status().height + 1;
+    const since = fleet.clock.now();
     ledger.bug = flipAt(at);
     void leader.submit([{ data: Buffer.from('item') }]);
     const isNamed = (): boolean => ledger.distrusted.includes(`block ${at}, and it is outvoted`);

@@ -50,7 +50,11 @@ async function viewOf(fleet: VirtualFleet, lane: string, node = 0) {
 
 function readerOf({ clock }: VirtualFleet, ports: MemoryNode[]): LaneReader {
   return new LaneReader({
-    ...{ cluster: '', pattern: '*', limitMs: 100, clock, signal: new AbortController().signal },
+    cluster: '',
+    pattern: '*',
+    limitMs: 100,
+    clock,
+    signal: new AbortController().signal,
     openLane: () => ports,
     nodes: [],
     wanted: () => true,

@@ -59,7 +59,8 @@ describe('re-admission', () => {
     const cluster = new VirtualCluster();
     const leader = cluster.start('seq-a');
     await cluster.until(() => leader.store.head().height > 30, 10_000, 'a chain');
-    const [node, port] = [cluster.servers[2]!, leader.nodes[2]!];
+    const node = cluster.servers[2]!;
+    const port = leader.nodes[2]!;
     const { backfill } = port;
     const lost = (limitMs: number) =>
       new Promise<Awaited<ReturnType<typeof backfill>>>((resolve) =>

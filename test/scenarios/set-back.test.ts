@@ -35,7 +35,8 @@ describe('nodes that were set back in time', () => {
     await cluster.above(3);
     cluster.save();
     await cluster.above(20);
-    const [height, hash] = [20, hashAt(a, 20)];
+    const height = 20;
+    const hash = hashAt(a, 20);
     void a.sequencer.stop('STOPPED', 'test');
     await cluster.until(() => cluster.leader() === undefined, 3000, 'its end');
     cluster.setBack();
@@ -91,7 +92,8 @@ describe('nodes that were set back in time', () => {
     ['all nodes show the presence record of an unknown sequencer, which never expires', 3, 10 ** 12],
   ])('%s, with a height that no node has → the next leader leads', async (_, nodes, ttlMs) => {
     const cluster = new Snapshots();
-    const [a, b] = [cluster.start('a'), cluster.start('b')];
+    const a = cluster.start('a');
+    const b = cluster.start('b');
     await cluster.above(3);
     const extra = { recordTtlMs: '10000' };
     const told = {

@@ -12,7 +12,9 @@ async function recoveredAfterMs(kind: FleetFault['kind'], lanes: number, forMs: 
   const fault = { process: 0, lane: 0 };
   const result = await runFleet({
     ...drawAutoFleet(1),
-    ...{ nodes: 3, healAt, calmMs: 0 },
+    nodes: 3,
+    healAt,
+    calmMs: 0,
     processes: ['seq-a', 'seq-b'].map((id) => ({ id, capacity: 1, startAt: 0 })),
     lanes: Array.from({ length: lanes }, (_, at) => ({ name: `l${at}`, addedAt: 0, thinkMs: at === 0 ? 1000 : null })),
     faults: [

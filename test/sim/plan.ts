@@ -196,7 +196,9 @@ function drawResizes(
   const old = (): string => `r${prng.int(1, nodes)}`;
   const joins = (node: string): Drawn => ({ kind: 'resize', change: 'add', node });
   const leaves = (node: string): Drawn => ({ kind: 'resize', change: 'remove', node });
-  const [r6, r7, gone] = ['r6', 'r7', old()];
+  const r6 = 'r6';
+  const r7 = 'r7';
+  const gone = old();
   const steps = prng.pick([
     [joins(r6)],
     [joins(r6), joins(r7)],
@@ -632,11 +634,9 @@ function faultDrawer(
       () => {
         const order = Array.from({ length: nodes }, (_, i) => `r${i + 1}`).sort(() => prng.unit() - 0.5);
         const minority = Math.floor((nodes - 1) / 2);
-        const [lacking, hidden, forgetful] = [
-          order.slice(0, minority),
-          order.slice(minority, 2 * minority),
-          order[2 * minority]!,
-        ];
+        const lacking = order.slice(0, minority);
+        const hidden = order.slice(minority, 2 * minority);
+        const forgetful = order[2 * minority]!;
         const forMs = Math.round(ttl * prng.between(1.5, 4));
         const wipeAt = Math.round(ttl * prng.between(0.3, 1));
         const wiped: Drawn = prng.chance(0.5)

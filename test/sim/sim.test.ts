@@ -72,7 +72,8 @@ describe('simulation', () => {
 
   it('the same seed twice → exactly the same history', async () => {
     const scenario = drawScenario(77, { memory: true });
-    const [one, two] = [await run(scenario), await run(scenario)];
+    const one = await run(scenario);
+    const two = await run(scenario);
     expect(two.history).toEqual(one.history);
     expect(one.history.entries.length).toBeGreaterThan(500);
   });

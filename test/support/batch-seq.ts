@@ -19,7 +19,8 @@ export interface Answer {
 /** The answers in the order of the cases. Rejects when the process ends before the last case, and names that case. */
 export async function runBatch(home: string, cases: readonly Case[], limitMs = 290_000): Promise<Answer[]> {
   const folder = newHome();
-  const [casesFile, answersFile] = [join(folder, 'cases.json'), join(folder, 'answers.json')];
+  const casesFile = join(folder, 'cases.json');
+  const answersFile = join(folder, 'answers.json');
   writeFileSync(casesFile, JSON.stringify(cases));
   const child = spawn(process.execPath, [join(root, 'test/support/batch-child.mjs'), casesFile, answersFile], {
     cwd: folder,

@@ -9,7 +9,8 @@ import { CHURN, blocksFrom } from './churn-chain.js';
 import { openStore } from './open-store.js';
 
 const [job, dir, name = ''] = process.argv.slice(2) as [string, string, string?];
-const [target, watcher] = [folderTarget(name), { signal: new AbortController().signal, progress: () => {} }];
+const target = folderTarget(name);
+const watcher = { signal: new AbortController().signal, progress: () => {} };
 
 writeSync(1, 'begun\n');
 if (job === 'backup')

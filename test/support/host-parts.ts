@@ -10,9 +10,22 @@ export function hostSettings(
   given: { id: string; timing: Timing; retention: HostSettings['retention'] } & Partial<HostSettings>,
 ): HostSettings {
   return {
-    ...{ version: 'test', pid: 1, hostname: given.id, lanes: '', capacity: 1, drainTimeoutMs: 5000, priority: 0 },
-    ...{ eager: false, rests: false, readmit: true, seeksNodes: true, adoptNodes: true },
-    ...{ producer: '', adoptProducer: false, chosen: {}, peers: [] },
+    version: 'test',
+    pid: 1,
+    hostname: given.id,
+    lanes: '',
+    capacity: 1,
+    drainTimeoutMs: 5000,
+    priority: 0,
+    eager: false,
+    rests: false,
+    readmit: true,
+    seeksNodes: true,
+    adoptNodes: true,
+    producer: '',
+    adoptProducer: false,
+    chosen: {},
+    peers: [],
     ...given,
   };
 }

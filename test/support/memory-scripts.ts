@@ -458,7 +458,8 @@ function wordsOf(text: string): ConfigWords {
 }
 
 function isEarlier(one: string, other: string): boolean {
-  const [mine, theirs] = [wordsOf(one).version, wordsOf(other).version];
+  const mine = wordsOf(one).version;
+  const theirs = wordsOf(other).version;
   return theirs !== null && (mine === null || compareVersions(mine, theirs) < 0);
 }
 

@@ -24,7 +24,8 @@ export class TwoHosts {
     ip('addr', 'add', `${this.here}/24`, 'dev', this.bridge);
     ip('link', 'set', this.bridge, 'up');
     this.names.forEach((name, at) => {
-      const [outer, inner] = [`sqo${at}${this.tag}`, `sqi${at}${this.tag}`];
+      const outer = `sqo${at}${this.tag}`;
+      const inner = `sqi${at}${this.tag}`;
       ip('netns', 'add', name);
       ip('link', 'add', outer, 'type', 'veth', 'peer', 'name', inner);
       ip('link', 'set', outer, 'master', this.bridge, 'up');

@@ -78,7 +78,8 @@ export async function nextProblem(line: string, shownBy: readonly string[]): Pro
       return (error as Error).message.replaceAll(/\s+/g, ' ').trim();
   }
   if (WITHOUT_CLUSTER.test(id) || words.includes('--from-bundle')) return null;
-  const [shown, own] = [targetOf(shownBy), targetOf(words)];
+  const shown = targetOf(shownBy);
+  const own = targetOf(words);
   if (shown.cluster !== null && own.cluster === null && !words.some((word) => word.startsWith('--node')))
     return `it lacks -c ${shown.cluster}`;
   // Its lanes are arguments, and it refuses the flag.

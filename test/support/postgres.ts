@@ -29,7 +29,8 @@ export async function startPostgres(): Promise<Postgres> {
   const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
   const folder = mkdtempSync(join(user.uid === undefined ? tmpdir() : '/tmp', 'seq-pg-'));
   if (user.uid !== undefined) chownSync(folder, NOBODY, NOBODY);
-  const [data, options] = [join(folder, 'data'), { ...user, cwd: folder, env: {} }];
+  const data = join(folder, 'data');
+  const options = { ...user, cwd: folder, env: {} };
   await run(join(programs!, 'initdb'), ['-D', data, '-U', 'seq', '-A', 'trust', '-E', 'UTF8', '--no-sync'], options);
   const server = spawn(join(programs!, 'postgres'), ['-D', data, '-k', folder, '-h', '', '-F'], options);
   const end = (): boolean => server.kill('SIGQUIT');

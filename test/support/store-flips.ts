@@ -36,7 +36,8 @@ for (let height = 1; height <= whole.head().height; height++) {
 await whole.close();
 
 for (let flip = 0; flip < Number(count); flip++) {
-  const [at, bit] = [random(bytes.length), random(8)];
+  const at = random(bytes.length);
+  const bit = random(8);
   const changed = Buffer.from(bytes);
   changed[at]! ^= 1 << bit;
   say(`flip ${flip}: bit ${bit} of byte ${at}`);
@@ -83,7 +84,8 @@ async function openAll(dir: string): Promise<string> {
       if (block === undefined) missing++;
       if (block === undefined && !store.damaged.has(height)) return `WRONG: block ${height} is missing and not told`;
       for (const name of keys.names) {
-        const [right, told] = [keys.receipt(name)!, store.receipt(name)];
+        const right = keys.receipt(name)!;
+        const told = store.receipt(name);
         if (told === 'unproven' || (told === undefined && block === undefined)) continue;
         const same = told?.height === right.height && told.index === right.index && told.digest === right.digest;
         if (!same) return `WRONG: receipt of ${name}: ${JSON.stringify(told)}`;

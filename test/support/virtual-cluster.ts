@@ -211,7 +211,12 @@ export class VirtualCluster {
     const { priority = 0, chosen = {}, adoptNodes = true, agreedProducer = { own: '', adopts: false } } = overrides;
     const lane = new HostedLane({
       settings: hostSettings({
-        ...{ id, timing, priority, chosen, adoptNodes, retention: limits },
+        id,
+        timing,
+        priority,
+        chosen,
+        adoptNodes,
+        retention: limits,
         eager: overrides.eager ?? this.options.eager ?? false,
         rests: this.options.rests ?? false,
         trustsState: overrides.trustsState ?? false,
@@ -224,7 +229,10 @@ export class VirtualCluster {
         makeProducer: () => this.options.producer?.(id) ?? batchProducer(limits),
       }),
       seat: {
-        ...{ identity: IDENTITY, agreed: agreedOn(limits), nodes, path: '' },
+        identity: IDENTITY,
+        agreed: agreedOn(limits),
+        nodes,
+        path: '',
         schedule: loneSchedule({ id, priority, clock, timing }),
         openNode: ({ id: node, url }) => {
           const there = this.elsewhere.get(url);

@@ -76,7 +76,15 @@ export class VirtualFleet {
     const instance = this.random.hex(8);
     const home = this.ports(one, PROCESS_LANE);
     one.fleet = new FleetProcess({
-      ...{ id, instance, pattern, capacity, timing, priority: 0, pid: 1, host: 'test', clock: this.clockOf(one) },
+      id,
+      instance,
+      pattern,
+      capacity,
+      timing,
+      priority: 0,
+      pid: 1,
+      host: 'test',
+      clock: this.clockOf(one),
       url: () => '',
       home: () => home,
       processPort: (node) => home.find((port) => port.id === node.id)!,

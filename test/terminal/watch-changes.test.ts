@@ -133,7 +133,8 @@ test('a power cut and `seq cluster recover` under it → the later generation is
       ((await seq(lab, 'history')).data['terms'] as { current: boolean; leader: string }[]).filter(
         (one) => !one.current,
       );
-    const [once, again] = [await ended(), await ended()];
+    const once = await ended();
+    const again = await ended();
     expect(again).toEqual(once);
     expect(once.map(({ leader }) => leader)).toContain(String(before.leader.id));
   });

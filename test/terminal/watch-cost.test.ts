@@ -50,10 +50,12 @@ test(
     await terminal.until('the screen', (s) => s.some((row) => /NO_LEADER|CRIT/.test(row)));
     const age = (s: string[]): boolean => s.some((row) => / r3 /.test(row));
     await terminal.until('a table', age);
-    const [from, before] = [performance.now(), await Promise.all(redis.map(spent))];
+    const from = performance.now();
+    const before = await Promise.all(redis.map(spent));
     // what is measured is a length of time in which nothing happens
     await new Promise((resolve) => setTimeout(resolve, 5000));
-    const [seconds, after] = [(performance.now() - from) / 1000, await Promise.all(redis.map(spent))];
+    const seconds = (performance.now() - from) / 1000;
+    const after = await Promise.all(redis.map(spent));
     for (const [n, now] of after.entries()) {
       const commands = (now.commands - before[n]!.commands) / seconds;
       const bytes = (now.bytes - before[n]!.bytes) / seconds;

@@ -45,10 +45,8 @@ async function agrees(t: Terminal, expected: string): Promise<void> {
   for (;;) {
     const now = await status();
     const screen = t.screen();
-    const [ours, theirs] = [
-      `${verdict(screen)} ${holder(screen)}`,
-      `${now.verdict} ${now.leader === null ? undefined : `${now.leader.id} ${now.leader.epoch}`}`,
-    ];
+    const ours = `${verdict(screen)} ${holder(screen)}`;
+    const theirs = `${now.verdict} ${now.leader === null ? undefined : `${now.leader.id} ${now.leader.epoch}`}`;
     if (ours === theirs && now.verdict === expected) return;
     if (performance.now() > end)
       throw new Error(`watch says ${ours}, status says ${theirs}, expected ${expected}\n${screen.join('\n')}`);

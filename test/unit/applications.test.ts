@@ -28,7 +28,8 @@ test('json text: brackets and digits, also in strings → only those outside cou
 
 test('results: the memory is full → the busy lane forgets its oldest, and never takes them again', () => {
   const memory = new ResultMemory(6400);
-  const [quiet, busy] = [new Results(memory), new Results(memory)];
+  const quiet = new Results(memory);
+  const busy = new Results(memory);
   quiet.keep(1, { line: '{"results":["q"]}' });
   for (let height = 1; height <= 1000; height++) busy.keep(height, { line: `{"results":[${height}]}` });
   busy.keep(1, { line: '{"results":["another"]}' });
@@ -50,12 +51,16 @@ test.each([
   expect(message).toEqual({ type: 'garbage', why: expect.stringMatching(why) as string });
 });
 
-const [EMPTY, ONE] = [
-  { count: 0, digest: '' },
-  { count: 1, digest: '7de598b3ff8a9963' },
-];
+const EMPTY = { count: 0, digest: '' };
+const ONE = { count: 1, digest: '7de598b3ff8a9963' };
 const read = (height: number, answer: unknown, after: number | null = null): Entry => ({
-  ...{ is: 'answer', from: 20, t: 30, who: 'seq-b', after, height, answer },
+  is: 'answer',
+  from: 20,
+  t: 30,
+  who: 'seq-b',
+  after,
+  height,
+  answer,
 });
 
 test.each<[string, Entry, number]>([
@@ -70,8 +75,17 @@ test.each<[string, Entry, number]>([
   ['a receipt that says nothing of its result', { is: 'result', t: 10, token: 'a', result: undefined }, 1],
 ])('chaos: %s (%#) → anomalies as listed', (_, entry, anomalies) => {
   const acknowledged: Entry = {
-    ...{ is: 'item', client: 'c', order: 1, token: 'a', digest: '', keyed: true, sentAt: 0, answeredAt: 10 },
-    ...{ outcome: 'committed', receipt: { height: 2, index: 0, epoch: 1 }, attempts: 1 },
+    is: 'item',
+    client: 'c',
+    order: 1,
+    token: 'a',
+    digest: '',
+    keyed: true,
+    sentAt: 0,
+    answeredAt: 10,
+    outcome: 'committed',
+    receipt: { height: 2, index: 0, epoch: 1 },
+    attempts: 1,
   };
   const block = { hash: '', parent: '', epoch: 1 };
   const chain = [

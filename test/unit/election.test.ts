@@ -169,7 +169,9 @@ const STORIES: Record<string, Line[]> = {
 
 test.each(Object.entries(STORIES))('election: %s', (_, lines) => void play(lines));
 
-const [lost, hole, damaged] = [ended('PROMOTION_LOST'), ended('STORE_HOLE'), ended('DAMAGED_HEADS')];
+const lost = ended('PROMOTION_LOST');
+const hole = ended('STORE_HOLE');
+const damaged = ended('DAMAGED_HEADS');
 const changing: Line[] = [
   [2001, nodes('a'), '-'],
   [2002, nodes('b'), '-'],

@@ -26,7 +26,12 @@ function accessTo(views: Record<string, object>): LaneAccess {
 describe('the members of a lane', () => {
   const empty = { admission: 'pristine', cluster: '', config: '' };
   const knows = (version: number, members: string) => ({
-    ...{ admission: 'admitted', cluster: 'c.1', incarnation: 'm', pending: '', runId: 'x', admittedRunId: 'x' },
+    admission: 'admitted',
+    cluster: 'c.1',
+    incarnation: 'm',
+    pending: '',
+    runId: 'x',
+    admittedRunId: 'x',
     config: `${version}.0 dedup-ms=1 dedup-items=1 max-block=1024 | ${members}`,
   });
   const retired = (view: object) => ({ ...view, admission: 'foreign', cluster: 'retired:c.1' });
@@ -61,15 +66,13 @@ describe('a change of every lane', () => {
   async function story(names: string[], more: More): Promise<string> {
     const told: string[] = [];
     await changeEveryLane({
-      ...{
-        access: accessTo({}),
-        home: '',
-        names,
-        leavesLanes: false,
-        dryRun: false,
-        again: seq('status'),
-        step: () => undefined,
-      },
+      access: accessTo({}),
+      home: '',
+      names,
+      leavesLanes: false,
+      dryRun: false,
+      again: seq('status'),
+      step: () => undefined,
       signal: new AbortController().signal,
       wanted: (lane) => !lane.endsWith('unwanted'),
       confirm: async () => void told.push('asked'),

@@ -35,11 +35,29 @@ const as = (verdict: Verdict): Partial<LaneRow> => ({
 /** `changes`: by index. */
 function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): Overview {
   const lanes = laneNames(count).map((name, at): LaneRow => ({
-    ...{ name, state: 'open', by: '', atMs: 0, verdict: 'OK', reasonCode: 'OK', reason: '', next: [] },
-    ...{ leader: 'seq-a', epoch: 1, height: 5, rate: null, lag: 0, sequencers: 2, ...changes[at] },
+    name,
+    state: 'open',
+    by: '',
+    atMs: 0,
+    verdict: 'OK',
+    reasonCode: 'OK',
+    reason: '',
+    next: [],
+    leader: 'seq-a',
+    epoch: 1,
+    height: 5,
+    rate: null,
+    lag: 0,
+    sequencers: 2,
+    ...changes[at],
   }));
   return {
-    ...{ lanes, whole: judgeWhole(lanes, null), margin: 1, restartUnsafe: '', manual: [], silent: [] },
+    lanes,
+    whole: judgeWhole(lanes, null),
+    margin: 1,
+    restartUnsafe: '',
+    manual: [],
+    silent: [],
     sequencers: [...'abcdefg'].map((end) => ({ id: `seq-${end}`, led: count >> 3, standby: 0, alive: end !== 'g' })),
     nodes: [1, 2, 3, 4, 5].map((at) => ({ id: `r${at}`, states: at < 5 ? { OK: count } : { OK: count, OUT: 1 } })),
   };

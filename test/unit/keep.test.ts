@@ -18,10 +18,8 @@ const MIB = 2 ** 20;
 
 /** Block h is made at `fromMs` + h seconds. */
 async function storeOf(count: number, { keepItems = 1, fromMs = 0, bytes = 0 } = {}): Promise<MemoryStore> {
-  const [store, maker] = [
-    new MemoryStore({ cluster: 'c1', lane: '', clock: new ManualClock(), keepItems }),
-    new ChainMaker(),
-  ];
+  const store = new MemoryStore({ cluster: 'c1', lane: '', clock: new ManualClock(), keepItems });
+  const maker = new ChainMaker();
   for (let height = 1; height <= count; height++) {
     const content = bytes > 0 ? new Uint8Array(bytes) : keyed(`k${height}`);
     await store.append(maker.block(content, { timestamp: fromMs + 1000 * height }));
@@ -72,7 +70,8 @@ describe('the plan', () => {
     [100, [77, 1], false],
     [41, [41, 37], false],
   ])('keep a size: the oldest blocks of all lanes go first (needed from %i)', async (from, firsts, isOver) => {
-    const [old, young] = [await storeOf(100, { bytes: BLOCK }), await storeOf(100, { bytes: BLOCK, fromMs: 1e6 })];
+    const old = await storeOf(100, { bytes: BLOCK });
+    const young = await storeOf(100, { bytes: BLOCK, fromMs: 1e6 });
     const chains = [
       { store: old, neededFrom: () => from, nowMs: 0 },
       { store: young, neededFrom: () => 100, nowMs: 0 },
@@ -113,7 +112,8 @@ describe('the keeper', () => {
 
   /** Keeps 10 of 100 blocks. */
   async function keeping(world: World) {
-    const [clock, store] = [new ManualClock(), await storeOf(100, world)];
+    const clock = new ManualClock();
+    const store = await storeOf(100, world);
     const nodes = members.map(({ id }, at) => ({
       id,
       call: async () =>
@@ -125,10 +125,16 @@ describe('the keeper', () => {
     const limits = { ...DEFAULT_LIMITS, retainBlocks: world.retainBlocks };
     const lane = { store, clock, nodes, backup, limits, timing: DEFAULT_TIMING, producer: world.producer as Producer };
     const lanes = [{ name: '', store, needed: new NeededBlocks(lane, () => ({ config })) }];
-    const [facts, lines]: [HostFacts, string[]] = [{}, []];
+    const facts: HostFacts = {};
+    const lines: string[] = [];
     new Keeper({
-      ...{ clock, facts, bound: parseBound('10'), lanes: () => lanes },
-      ...{ usedBytes: () => 0, hasAllLanes: () => true, dormantLanes: () => 0 },
+      clock,
+      facts,
+      bound: parseBound('10'),
+      lanes: () => lanes,
+      usedBytes: () => 0,
+      hasAllLanes: () => true,
+      dormantLanes: () => 0,
       log: { line: (level) => void lines.push(level) },
       fail: (error) => expect.fail(error.message),
     }).start();

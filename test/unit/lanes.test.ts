@@ -154,13 +154,11 @@ describe('several nodes', () => {
 });
 
 describe('a lane on its nodes', () => {
-  const [held, gone, empty, other, pending] = [
-    { cluster: 'c.1', pending: '', admission: 'admitted' },
-    { cluster: 'retired:c.1', movedTo: 'removed', pending: '', admission: 'foreign' },
-    { cluster: '', pending: '', admission: 'pristine' },
-    { cluster: 'd.1', pending: '', admission: 'foreign' },
-    { cluster: 'c.1', pending: 'x', admission: 'admitting' },
-  ];
+  const held = { cluster: 'c.1', pending: '', admission: 'admitted' };
+  const gone = { cluster: 'retired:c.1', movedTo: 'removed', pending: '', admission: 'foreign' };
+  const empty = { cluster: '', pending: '', admission: 'pristine' };
+  const other = { cluster: 'd.1', pending: '', admission: 'foreign' };
+  const pending = { cluster: 'c.1', pending: 'x', admission: 'admitting' };
   test.each([
     ['every node holds it', [held, held, held], 'made'],
     ['one node alone says that it was removed', [held, gone, held], 'made'],

@@ -15,6 +15,7 @@ test.each([
   ['that was retired', { cluster: 'retired:x.3' }, '2-5', false],
   ['of a later release', { cluster: 'x.3', newer: true }, '2-5', false],
 ])('a record %s', (_, record, lossless, expected) => {
-  const [server, view] = [{ id: 'r4' } as NodePort, { node: 'r4', ...record } as NodeView];
+  const server = { id: 'r4' } as NodePort;
+  const view = { node: 'r4', ...record } as NodeView;
   expect(isLeftOver(server, view, 'x.5', { settings: { lossless } } as Configuration)).toBe(expected);
 });

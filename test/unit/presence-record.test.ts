@@ -3,7 +3,13 @@ import { expect, test } from 'vitest';
 import { parsePresence, presencePairs } from '../../src/core/adapters/redis/wire/presence-record.js';
 
 const said = (id: string) => ({
-  ...{ id, role: 'leader' as const, height: 7, version: '1', url: 'http://a', pid: 2, configDigest: 'd' },
+  id,
+  role: 'leader' as const,
+  height: 7,
+  version: '1',
+  url: 'http://a',
+  pid: 2,
+  configDigest: 'd',
   extra: { instance: 'one', seenAtMs: '1', why: 'ü "x"' },
 });
 

@@ -11,7 +11,10 @@ const LANES = laneNames(100);
 
 test('two of three stores have the highest heads → those two share the lanes, in whatever order they answered', () => {
   const answerAt = (height: number): Answer => ({
-    ...{ call: 'c', joined: true, done: false, registry: [] },
+    call: 'c',
+    joined: true,
+    done: false,
+    registry: [],
     heads: new Map(LANES.map((lane) => [lane, { cluster: 'c.1', height, hash: '', config: '' }])),
   });
   const answers = Object.entries({ a: answerAt(4), b: answerAt(5), c: answerAt(5) });

@@ -31,13 +31,18 @@ test.each([
   { lagging: [95, 300], first: 200, retainBlocks: 1000, retainBytes: 9000, floor: 300 },
 ])('stores that end at $lagging → the nodes get the blocks above $floor, within their retention', async (row) => {
   const own: StoreAtHand = {
-    ...{ id: 'a', url: '', cluster: 'c.1' },
+    id: 'a',
+    url: '',
+    cluster: 'c.1',
     first: () => row.first,
     head: () => BLOCKS.at(-1)!,
     range: (from) => BLOCKS.slice(from - 1),
   };
   const reported = row.lagging.map((floor) => ({
-    ...{ id: `at ${floor}`, url: '', cluster: 'c.1', why: '' },
+    id: `at ${floor}`,
+    url: '',
+    cluster: 'c.1',
+    why: '',
     chain: { floor, floorHash: hashAt(floor), links: [] },
   }));
   const asking = { nodes: [], readers: [], peers: [], limitMs: 100, clock: systemClock, signal };
@@ -69,8 +74,12 @@ test('the floor of the nodes is below the first block of every store → an empt
     follow: (block, epoch) => take({ ...block, epoch }),
   });
   const value = {
-    ...{ admission: 'admitted', sequencers: [] },
-    ...{ floor: first - 1, floorHash: hashAt(first - 1), head: HEAD, headHash: hashAt(HEAD) },
+    admission: 'admitted',
+    sequencers: [],
+    floor: first - 1,
+    floorHash: hashAt(first - 1),
+    head: HEAD,
+    headHash: hashAt(HEAD),
   };
   const seen = { replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult;
   await bringUp.from(seen);

@@ -5,7 +5,14 @@ import type { NodeView, Presence } from '../../src/core/protocol/types.js';
 import { mergePresence } from '../../src/core/inspect/view/presence.js';
 
 const follower = (id: string, version: string, extra: Record<string, string> = {}): Presence => ({
-  ...{ id, version, role: 'follower', height: 1, url: '', pid: 1, configDigest: '', pttlMs: 3000 },
+  id,
+  version,
+  role: 'follower',
+  height: 1,
+  url: '',
+  pid: 1,
+  configDigest: '',
+  pttlMs: 3000,
   extra: {
     ready: 'yes',
     ...(version === '0.2.0' && { format: '2' }),

@@ -41,7 +41,8 @@ async function written(largeBytes = 1000) {
 /** Calls `check` with each file flipped, cut and removed in turn. */
 async function eachDamage(dir: string, check: (what: string) => Promise<void>): Promise<void> {
   for (const name of filesBelow(dir)) {
-    const [path, bytes] = [join(dir, name), readFileSync(join(dir, name))];
+    const path = join(dir, name);
+    const bytes = readFileSync(join(dir, name));
     const flipped = [0, bytes.length >> 1, bytes.length - 1].map((at) =>
       bytes.map((byte, i) => byte ^ Number(i === at)),
     );
@@ -70,7 +71,8 @@ test('a snapshot goes through a backup into another store → the same files and
 
 test('a flipped bit, a cut or a missing file in a store → named, and copied nowhere', async () => {
   const { folder, id } = await written();
-  const [other, backup] = [snapshotFolder(newDir(), CHAIN), new BackedSnapshots(folderTarget(newDir()), 'lane')];
+  const other = snapshotFolder(newDir(), CHAIN);
+  const backup = new BackedSnapshots(folderTarget(newDir()), 'lane');
   await eachDamage(join(folder.name, id), async (name) => {
     const damage = { code: 'SNAPSHOT_DAMAGED', why: expect.stringContaining(name.replace(/^files\/|\.json$/g, '')) };
     await expect(folder.prove(id)).rejects.toMatchObject(damage);
@@ -84,7 +86,8 @@ test('a flipped bit, a cut or a missing file in a store → named, and copied no
 
 test('a flipped bit, a cut or a missing file in a backup → named, and installed nowhere', async () => {
   const { folder, id } = await written();
-  const [dir, other] = [newDir(), snapshotFolder(newDir(), CHAIN)];
+  const dir = newDir();
+  const other = snapshotFolder(newDir(), CHAIN);
   const backup = new BackedSnapshots(folderTarget(dir), 'lane');
   await backup.save(folder, id, () => {});
   await eachDamage(dir, async () => {
@@ -98,7 +101,9 @@ function sourceOf(fields: Partial<SnapshotManifest> & { format?: number }, conte
   const files = [{ path: 'file', bytes: 1, sha256: sha256(Buffer.from('x')) }];
   const { id, bytes } = encodeManifest({ ...CHAIN, ...ABOUT, folders: [], files, ...fields });
   const source: SnapshotSource = {
-    ...{ name: 'a source', list: async () => [id], manifest: async () => bytes },
+    name: 'a source',
+    list: async () => [id],
+    manifest: async () => bytes,
     async *content() {
       yield Buffer.from(content);
     },

@@ -26,7 +26,10 @@ test.each([0, 1.5, 6.2])('clock: a moment %f ms ahead, given up at once → not 
 test.each([25, 30, 365])('clock: a wait and a --timeout of %d days → they end then, and not before', (days) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  const [ms, deadline, kept, dropped] = [days * 86_400_000, new Deadline(() => 0), vi.fn(), vi.fn()];
+  const ms = days * 86_400_000;
+  const deadline = new Deadline(() => 0);
+  const kept = vi.fn();
+  const dropped = vi.fn();
   deadline.limit(ms);
   systemClock.after(ms, kept);
   const cancel = systemClock.after(ms, dropped);

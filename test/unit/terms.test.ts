@@ -52,7 +52,8 @@ test.each([
 ])(
   'history: the nodes retain from height %i on → what was trimmed is told as a bound',
   (from, heights, blocks, began, lasted) => {
-    const [at, to] = [Date.UTC(2026, 0, 1, 12), from + 4];
+    const at = Date.UTC(2026, 0, 1, 12);
+    const to = from + 4;
     const term: Term = {
       epoch: 3,
       leader: 'seq-a',

@@ -5,7 +5,14 @@ import type { ItemTrace } from '../../src/core/inspect/report/trace.js';
 
 const witness = { id: 'seq-a', url: '', clockAheadMs: 0, clockErrorMs: 1, rememberedSinceMs: null };
 const none: ItemTrace = {
-  ...{ key: 'k', item: null, waits: false, leads: true, damaged: [], steps: [], sources: [witness], silent: [] },
+  key: 'k',
+  item: null,
+  waits: false,
+  leads: true,
+  damaged: [],
+  steps: [],
+  sources: [witness],
+  silent: [],
 };
 
 test.each<[string, Partial<ItemTrace>, number, string]>([

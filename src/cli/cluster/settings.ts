@@ -132,7 +132,9 @@ function withOwnVariables(node: NodeSettings, place: number, env: NodeJS.Process
   const own: NodeJS.ProcessEnv = { ...env };
   for (const name of NODE_VARIABLES) own[name] = env[`${name}${suffix}`];
   const { passwordFile, passwordCommand, passwordEnv, ...rest } = node;
-  const [username, secrets, tls] = [own['SEQ_USERNAME'], secretsOfEnv(own), tlsOfEnv(own)];
+  const username = own['SEQ_USERNAME'];
+  const secrets = secretsOfEnv(own);
+  const tls = tlsOfEnv(own);
   if (secrets.passwordEnv !== undefined) secrets.passwordEnv += suffix;
   return {
     ...(Object.keys(secrets).length > 0 ? { ...rest, ...secrets } : node),

@@ -70,7 +70,8 @@ export async function* readOffline(
 ): AsyncGenerator<CommittedBlock> {
   const { from, to = Infinity, cursor } = options;
   const archives = (await localArchives(options)).sort((a, b) => b.head() - a.head());
-  const [newest, other] = [archives[0]!, archives[1]];
+  const newest = archives[0]!;
+  const other = archives[1];
   const head = newest.head();
   const floor = other && other.head() >= newest.first() - 1 ? Math.min(other.first(), newest.first()) : newest.first();
   const first = Math.max(1, from === 'floor' ? floor : from === 'head' ? head : from);

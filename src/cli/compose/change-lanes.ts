@@ -82,14 +82,17 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
 ): Promise<Result> {
   const { pattern, command, dryRun } = request;
   const { what, node } = change;
-  const [access, scope] = [await laneAccess(cluster), await scopeOf(cluster, request)];
+  const access = await laneAccess(cluster);
+  const scope = await scopeOf(cluster, request);
   const isAlone = pattern === undefined && scope.names.length === 0;
   const addressOf = (id: string) => cluster.addresses.find((one) => one.id === id) ?? cluster.addresses[0]!;
   const inEach = inEachLane(
     change.useCase,
     { ...request, ...access },
     {
-      ...{ lane: scope.home, isAlone, isAlwaysRun: pattern === undefined },
+      lane: scope.home,
+      isAlone,
+      isAlwaysRun: pattern === undefined,
       open: ({ id, url }) => openNode(cluster.machine, { ...atAddress(addressOf(id), url), id }, cluster.identity),
     },
   );

@@ -94,7 +94,12 @@ async function addLabLanes(cluster: Cluster, names: string[], by: LabConfirming)
   const { operator, reason, command, step, changing } = by;
   const { lanes } = await addLanes({
     ...(await fleetOf(cluster)),
-    ...{ names, operator, reason, command, step, changing },
+    names,
+    operator,
+    reason,
+    command,
+    step,
+    changing,
     settings: LAB_AGREED,
     random: systemRandom,
     dryRun: false,
@@ -131,7 +136,10 @@ async function recoverLab(
         host: confirming.operator.host,
         onClose: (close) => closers.push(close),
       })),
-      ...{ wanted: () => true, leavesLanes: false, peers: [], http: {} },
+      wanted: () => true,
+      leavesLanes: false,
+      peers: [],
+      http: {},
       command: unconfirmed(confirming.command),
       // The lab knows every server that it ever started.
       oldGone: nodes.map(({ id }) => id),

@@ -141,7 +141,11 @@ export class Fleet {
     const nodes = [...members];
     return {
       ...this.cluster,
-      ...{ nodes, asked: nodes, strangers: [], views: new Map(), quorum: view.quorum },
+      nodes,
+      asked: nodes,
+      strangers: [],
+      views: new Map(),
+      quorum: view.quorum,
       nodeTimeoutMs: this.reader.options.limitMs,
       identity: { cluster: view.cluster, lane },
       settings: { ...this.cluster.settings, lane, cluster: view.cluster },

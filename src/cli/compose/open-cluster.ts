@@ -365,7 +365,8 @@ export function acceptedViews({ nodes, views }: Pick<Cluster, 'nodes' | 'views'>
  * Calls back whenever the node answered, also with a refusal. `meta.nodesAnswered` is therefore counted, never assumed.
  */
 export function noteAnswers<N extends NodePort>(node: N, answered: () => void): N {
-  const [call, read] = [node.call.bind(node), node.read.bind(node)];
+  const call = node.call.bind(node);
+  const read = node.read.bind(node);
   const noted = <R extends { outcome: string }>(reply: R): R => {
     if (reply.outcome !== 'unknown') answered();
     return reply;

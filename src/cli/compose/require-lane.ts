@@ -42,7 +42,8 @@ async function registryOf(around: Surroundings): Promise<Registry> {
 
 function refusal(code: 'LANE_NOT_FOUND' | 'LANE_REMOVED', message: string): SeqError {
   return new SeqError({
-    ...{ code, message },
+    code,
+    message,
     why: 'items belong to one open lane, which --lane names',
     changed: 'nothing',
     next: [seq('lane ls')],

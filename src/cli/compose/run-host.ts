@@ -104,7 +104,11 @@ export async function runHost(
 async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: RunSettings): Promise<HostCluster> {
   const { openLaneNode, limitMs } = await laneAccess(cluster);
   return {
-    ...{ identity: cluster.identity, nodes: cluster.nodes, agreed, openLaneNode, limitMs },
+    identity: cluster.identity,
+    nodes: cluster.nodes,
+    agreed,
+    openLaneNode,
+    limitMs,
     openNode: (member) => cluster.openMember(member),
     openOwnNode: (identity, { id, url }) => {
       const address = cluster.addresses.find((one) => one.id === id) ?? cluster.addresses[0]!;

@@ -26,7 +26,9 @@ export async function producersOf(
   const manyLanes = lanes !== '';
   const host = new ChildHost({
     ...exec,
-    ...{ id, manyLanes, clock: systemClock },
+    id,
+    manyLanes,
+    clock: systemClock,
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     log: (line) => log.line('info', line, { from: 'producer' }),

@@ -65,7 +65,8 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
       bytes += block.data.byteLength;
       if (bytes < AT_ONCE.bytes && synced.length < AT_ONCE.blocks) continue;
       await Promise.all(synced);
-      [synced, bytes] = [[], 0];
+      synced = [];
+      bytes = 0;
       progress({ lane, done: block.height, total });
       if (signal.aborted) break;
     }

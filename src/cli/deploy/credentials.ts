@@ -54,7 +54,8 @@ function userOf({ username }: Access, place: number): Credentials {
 }
 
 function passwordOf({ passwordFile, passwordCommand, passwordEnv }: Access, place: number): Credentials {
-  const [name, variable] = [numbered('redis-password', place), numbered('SEQ_PASSWORD_FILE', place)];
+  const name = numbered('redis-password', place);
+  const variable = numbered('SEQ_PASSWORD_FILE', place);
   if (passwordFile !== undefined) return { env: {}, secrets: given(name, variable, passwordFile) };
   if (passwordCommand === undefined && passwordEnv === undefined) return { env: {}, secrets: [] };
   // The command itself may hold a secret, so it is not repeated.

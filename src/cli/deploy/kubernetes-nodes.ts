@@ -84,7 +84,10 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
   const start = [
     'exec redis-server - <<END',
     ...(tls ? ['port 0', `tls-port ${PORT}`, ...certificate] : [`port ${PORT}`]),
-    ...[`dir ${DATA}`, 'appendonly yes', 'maxmemory-policy noeviction', 'notify-keyspace-events Exg'],
+    `dir ${DATA}`,
+    'appendonly yes',
+    'maxmemory-policy noeviction',
+    'notify-keyspace-events Exg',
     // Without rights for the default user, Redis 7.0 skips every transaction when it loads its append-only file.
     ...(user === 'default' ? [] : ['user default off ~* &* +@all']),
     `user $REDIS_USER on #$(${PASSWORD} | tr -d '\\r\\n' | sha256sum | cut -c 1-64) ~* &* +@all`,

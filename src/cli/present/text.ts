@@ -193,7 +193,10 @@ function narrowed(
     const least = prose ? LEAST_LAST : Math.max(...words);
     const was = widths[at] ?? 0;
     const now = Math.max(Math.min(was, least), was - (sum(widths) - width));
-    if (now < was) [widths[at], broken[at]] = [now, now];
+    if (now < was) {
+      widths[at] = now;
+      broken[at] = now;
+    }
   }
   return sum(widths) > width ? null : broken;
 }
@@ -208,7 +211,8 @@ function inRuns(rows: Table['rows'], columns: readonly Column[], key: string): T
     else runs.push([row]);
   }
   return runs.map((run) => {
-    const [newest, oldest] = [run[0] ?? {}, run.at(-1) ?? {}];
+    const newest = run[0] ?? {};
+    const oldest = run.at(-1) ?? {};
     return run.length === 1
       ? newest
       : { ...newest, [key]: `${show(oldest[key])} to ${show(newest[key])} (x${run.length})` };

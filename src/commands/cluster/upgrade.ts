@@ -34,7 +34,11 @@ export default class ClusterUpgrade extends ChangeCommand {
     // Servers that hold nothing at all are no cluster in which everything is done.
     if (cluster.identity.cluster === '' && (await otherLanes()).length === 0) await fleetOf(cluster);
     const done = await upgradeCluster({
-      ...{ ...this.changeOptions(flags, cluster), ...access, timeoutMs, home, otherLanes },
+      ...this.changeOptions(flags, cluster),
+      ...access,
+      timeoutMs,
+      home,
+      otherLanes,
       again: shellLine(this.asGiven),
       confirm: (plan) => this.confirmed({ level: 'disruptive', ...upgradeQuestion(plan) }, flags),
     });

@@ -40,7 +40,16 @@ export default class LaneRm extends ChangeCommand {
     const command = this.asGiven;
     const done = await removeLanes({
       ...fleet,
-      ...{ names, random, reason, operator, dryRun, signal, changing, step, command, timeoutMs },
+      names,
+      random,
+      reason,
+      operator,
+      dryRun,
+      signal,
+      changing,
+      step,
+      command,
+      timeoutMs,
       confirm: (plan) =>
         this.confirmed(
           { level: 'decides-data', what: removeText(plan), effect: removeEffect(plan), digest: plan.digest },

@@ -79,7 +79,13 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
 function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryLaneOptions {
   const { home, again, signal, step } = options;
   return {
-    ...{ home, names, again, signal, step, access: options, wanted: () => true },
+    home,
+    names,
+    again,
+    signal,
+    step,
+    access: options,
+    wanted: () => true,
     // A lane that cannot be raised must not keep older processes in the whole cluster.
     leavesLanes: true,
     change: { plan: async (found) => planLane(found), make: (found) => raiseLane(found, options) },
@@ -178,7 +184,11 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
 async function askLeader(nodes: NodePort[], found: FoundLane, options: UpgradeOptions): Promise<void> {
   try {
     await changeMembers({
-      ...{ ...options, nodes, expectedCluster: found.cluster, confirm: async () => undefined, step: () => undefined },
+      ...options,
+      nodes,
+      expectedCluster: found.cluster,
+      confirm: async () => undefined,
+      step: () => undefined,
       wanted: { kind: 'set', settings: { level: FORMAT_LEVEL } },
     });
   } catch (error) {
@@ -187,7 +197,12 @@ async function askLeader(nodes: NodePort[], found: FoundLane, options: UpgradeOp
     if (error.code === 'NO_LEADER') return;
     const { code, exit, message, why } = error;
     throw new SeqError({
-      ...{ code, exit, why, changed: 'some', retryable: true, cause: error },
+      code,
+      exit,
+      why,
+      changed: 'some',
+      retryable: true,
+      cause: error,
       message: `older releases are locked out, but the leader has not noted the level: ${message}`,
       next: [seq('status'), options.again],
     });

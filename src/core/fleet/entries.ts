@@ -43,7 +43,8 @@ export function entryText({ version, state, writer, atMs, by, place }: LaneEntry
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
   const [, digits, state, writer = '', at, by = '', how, on] = ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
-  const [version, atMs] = [Number(digits), Number(at)];
+  const version = Number(digits);
+  const atMs = Number(at);
   if (version > MAX_NUMBER || atMs > MAX_NUMBER) return null;
   return {
     name,

@@ -37,11 +37,18 @@ export function requireFit(names: readonly string[], pattern: string): void {
 
 /** Only the last `*` is ever tried again. A regular expression would try all of them, for minutes. */
 function fits(pattern: string, lane: string): boolean {
-  let [p, l, star, from] = [0, 0, -1, 0];
+  let p = 0;
+  let l = 0;
+  let star = -1;
+  let from = 0;
   while (l < lane.length) {
-    if (pattern[p] === '*') [star, from] = [p++, l];
-    else if (pattern[p] === '?' || pattern[p] === lane[l]) [p, l] = [p + 1, l + 1];
-    else if (star >= 0) {
+    if (pattern[p] === '*') {
+      star = p++;
+      from = l;
+    } else if (pattern[p] === '?' || pattern[p] === lane[l]) {
+      p = p + 1;
+      l = l + 1;
+    } else if (star >= 0) {
       p = star + 1;
       l = ++from;
     } else return false;

@@ -53,7 +53,8 @@ export function losslessSince(generation: number, lossless = ''): number {
 /** Whether `now` is the cluster `named`, or has come from it by recoveries that lost nothing. */
 export function continues(now: { cluster: string; lossless?: string | undefined }, named: string): boolean {
   if (now.cluster === named) return true;
-  const [generation, before] = [generationOf(now.cluster), generationOf(named)];
+  const generation = generationOf(now.cluster);
+  const before = generationOf(named);
   const isLater = familyOf(now.cluster) === familyOf(named) && before < generation;
   return isLater && before >= losslessSince(generation, now.lossless);
 }

@@ -1,9 +1,16 @@
 // Cuts values out of JSON text without parsing them, because JSON.parse rounds whole numbers above 2^53.
 // The text must be valid JSON, except for `excessOf`, which is asked before the text is parsed.
 
-const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
-const [ZERO, NINE] = [0x30, 0x39];
-const [OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d];
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const COLON = 0x3a;
+const ZERO = 0x30;
+const NINE = 0x39;
+const OPEN_LIST = 0x5b;
+const CLOSE_LIST = 0x5d;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
 
 /** The elements of an array. Of an object: its names and values in turns. It stops after `most` of them. */
 export function partsOf(text: string, most = Infinity): string[] {

@@ -23,7 +23,10 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
     const { cluster, id, joined, round, roster, lost = [], call, answer, doubts = [] } = said ?? {};
     const { failure, heads, lacks, runs } = said ?? {};
     const post: Post = {
-      ...{ id: word(id), joined: joined === true, round: whole(round), roster: rosterOf(roster) },
+      id: word(id),
+      joined: joined === true,
+      round: whole(round),
+      roster: rosterOf(roster),
       lost: list(lost).map(word),
       doubts: mapOf(doubts, word),
       call: call === undefined ? undefined : shaped(call, { id: word, round: whole, lanes: words, stores: words }),

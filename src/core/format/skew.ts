@@ -19,7 +19,8 @@ export function releasesOf(views: readonly Pick<NodeView, 'sequencers'>[]): Sequ
   const running = (record: Presence): boolean => record.role !== 'stopping' && !isOrder(record);
   const found = new Map<string, SequencerRelease>();
   for (const record of views.flatMap(({ sequencers }) => sequencers.filter(running))) {
-    const [level, known] = [levelKnownBy(record), found.get(record.id)];
+    const level = levelKnownBy(record);
+    const known = found.get(record.id);
     if (known === undefined || level < known.level || (level === known.level && known.version === ''))
       found.set(record.id, { id: record.id, version: record.version, level });
   }

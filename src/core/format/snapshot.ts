@@ -125,7 +125,8 @@ export async function* provenContent(
       do {
         if (left > 0 && !(await hasMore())) throw snapshotDamaged(id, `it ends in the file ${quoted(file.path)}`);
         const piece = rest.subarray(0, left);
-        [rest, left] = [rest.subarray(piece.length), left - piece.length];
+        rest = rest.subarray(piece.length);
+        left = left - piece.length;
         hasher.update(piece);
         if (left === 0) requireDigest(id, file, hasher);
         yield { file, piece };

@@ -93,14 +93,16 @@ function againstCommitted(row: FuelRow, node: string): Found {
 }
 
 function againstEachOther(row: FuelRow, left: string, right: string): Found {
-  const [a, b] = [cellOf(row, left), cellOf(row, right)];
+  const a = cellOf(row, left);
+  const b = cellOf(row, right);
   if (
     a.mark.startsWith('-') ||
     b.mark.startsWith('-') ||
     (a.entries.length === 0 && b.entries.length === 0 && ![a, b].some((cell) => cell.mark.startsWith('?')))
   )
     return 'not compared';
-  const [ours, theirs] = [digestsOf(a), digestsOf(b)];
+  const ours = digestsOf(a);
+  const theirs = digestsOf(b);
   const silent = [a, b].find((cell) => cell.mark.startsWith('?'));
   if (silent !== undefined)
     return {

@@ -142,7 +142,8 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   });
   await survey(scans, options);
   const heights = chosenHeights(scans, options);
-  const [first, last] = [heights[0], heights[heights.length - 1]];
+  const first = heights[0];
+  const last = heights[heights.length - 1];
   return {
     nodes: scans.map((scan) => scan.scanned),
     heights: heights.length,
@@ -384,7 +385,8 @@ function pictureOf(height: FuelHeight, scans: readonly Scan[], quorum: number): 
  */
 async function readRetained(scan: Scan, heights: Uint32Array, options: GatherOptions): Promise<void> {
   if (!scan.answered) return;
-  const [low, high] = [heights[0] as number, heights[heights.length - 1] as number];
+  const low = heights[0] as number;
+  const high = heights[heights.length - 1] as number;
   const kept = new Map<FuelHeight, FuelEntry[]>();
   const limitMs = options.limitMs + PIECE_MS;
   for (const piece of scan.pieces) {

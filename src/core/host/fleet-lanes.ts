@@ -41,7 +41,15 @@ export class FleetLanes implements LaneSource {
     this.fits = lanePattern(settings.lanes);
     this.home = new DefaultLaneNodes({ nodes, limitMs, openLaneNode, clock, seeksNodes }, cluster.identity.cluster);
     this.process = new FleetProcess({
-      ...{ id, instance, timing, capacity, priority, pid, clock, pattern: settings.lanes, host: settings.hostname },
+      id,
+      instance,
+      timing,
+      capacity,
+      priority,
+      pid,
+      clock,
+      pattern: settings.lanes,
+      host: settings.hostname,
       ...(utilization && { utilization }),
       ...(busyLanes !== undefined && { busyLanes }),
       store: ports.facts.store,

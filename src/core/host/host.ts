@@ -57,7 +57,11 @@ export class Host {
     });
     const { instance, lanes, turns } = this;
     const parts: HostParts = {
-      ...{ settings, ports, instance, lanes, turns },
+      settings,
+      ports,
+      instance,
+      lanes,
+      turns,
       server: () => this.server,
       fail: (error) => this.fail(error),
       accepted: () => this.roster?.accept(),
@@ -106,7 +110,8 @@ export class Host {
 
   private async serveUntilStopped(): Promise<void> {
     const { supervisor } = this.ports;
-    const [asked, failed] = [this.asked.signal, this.failed.signal];
+    const asked = this.asked.signal;
+    const failed = this.failed.signal;
     const watching = new AbortController();
     const watched = this.source.watch(watching.signal);
     const stopWatchingStore = this.watchStore();

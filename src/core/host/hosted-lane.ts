@@ -67,7 +67,8 @@ export class HostedLane implements RunningLane {
   constructor(private readonly options: HostedLaneOptions) {
     this.maxBlockBytes = options.seat.agreed.maxBlockBytes;
     const { seat, roster } = options;
-    [this.name, this.generation] = [seat.identity.lane, generationOf(seat.identity.cluster)];
+    this.name = seat.identity.lane;
+    this.generation = generationOf(seat.identity.cluster);
     this.parts = partsOf(options);
     this.parts.lossless = seat.agreed.lossless;
     const members = seat.nodes.map(({ id, url }) => ({ id, url, memory: '' }));
@@ -137,8 +138,27 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
   const comparesProducer = path !== null && settings.producer !== '';
   const { ttlMs, blockTimeMs, nodeTimeoutMs } = timing;
   return {
-    ...{ id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, adoptNodes, chosen },
-    ...{ identity, nodes, openNode, schedule, clock, random, store, producer, limits, emit },
+    id,
+    version,
+    pid,
+    timing,
+    eager,
+    rests,
+    priority,
+    readmit,
+    seeksNodes,
+    adoptNodes,
+    chosen,
+    identity,
+    nodes,
+    openNode,
+    schedule,
+    clock,
+    random,
+    store,
+    producer,
+    limits,
+    emit,
     inbox: inboxOf(settings, { store, clock, producer, maxBlockBytes }),
     maxItemsBytes: largestItem(maxBlockBytes),
     snapshots: producer.machine && ports.snapshots?.(identity),

@@ -78,7 +78,8 @@ function cutToCount(blocks: number, step: number, chain: ChainToCut): Cut {
 function cutToAge(ms: number, step: number, chain: ChainToCut): Cut {
   const cutoff = chain.nowMs - ms;
   if (timeOf(chain, chain.store.first()) > cutoff - step) return uncut(chain);
-  let [low, high] = [chain.store.first(), highestCut(chain)];
+  let low = chain.store.first();
+  let high = highestCut(chain);
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     if (timeOf(chain, middle) < cutoff) low = middle + 1;
@@ -93,7 +94,8 @@ function cutToSize(bytes: number, step: number, chains: readonly ChainToCut[], u
   if (used <= bytes) return chains.map(uncut);
   const lanes = chains.map((chain) => ({ chain, first: chain.store.first(), highest: highestCut(chain) }));
   const newest = Math.max(...chains.map(({ store }) => store.head().timestamp));
-  let [left, blocks] = [used, 0];
+  let left = used;
+  let blocks = 0;
   const goesOn = (): boolean => left > bytes - step && blocks < MOST_BLOCKS;
   for (let open = lanes; goesOn() && (open = open.filter(({ first, highest }) => first < highest)).length > 0;) {
     const oldest = Math.min(...open.map(({ chain, first }) => timeOf(chain, first)));

@@ -80,7 +80,8 @@ export class Keeper {
     this.cancel();
     this.state = 'waiting';
     this.cancel = this.options.clock.after(ms, () => {
-      [this.state, this.newBytes] = ['trimming', 0];
+      this.state = 'trimming';
+      this.newBytes = 0;
       void this.round()
         .catch((error: unknown) => {
           if (!(error instanceof SeqError)) throw error;
@@ -119,7 +120,10 @@ export class Keeper {
     const now = this.options.clock.now();
     const { height, timestamp } = store.head();
     const seen = this.seen.get(store) ?? { height, since: now, askedAt: -Infinity, askedHeight: 0, isAsking: false };
-    if (seen.height !== height) [seen.height, seen.since] = [height, now];
+    if (seen.height !== height) {
+      seen.height = height;
+      seen.since = now;
+    }
     this.seen.set(store, seen);
     return timestamp + now - seen.since;
   }
@@ -137,7 +141,8 @@ export class Keeper {
       Object.assign(seen, { askedAt: now, askedHeight: seen.height, isAsking: true });
       this.asking++;
       void needed.askNodes().finally(() => {
-        [seen.isAsking, seen.wasAsked] = [false, true];
+        seen.isAsking = false;
+        seen.wasAsked = true;
         this.asking--;
       });
     }
@@ -153,7 +158,8 @@ export class Keeper {
     if (over === undefined) {
       if (facts.overBound !== undefined)
         log.line('info', `the store is within --keep ${bound.text} again`, { event: 'keep' });
-      [facts.overBound, this.overSince] = [undefined, null];
+      facts.overBound = undefined;
+      this.overSince = null;
       return;
     }
     this.overSince ??= clock.now();

@@ -56,10 +56,14 @@ export class OneLane implements LaneSource {
   async watch(over: AbortSignal): Promise<void> {
     if (this.only !== '') return;
     const { ports, turns } = this.host;
-    let [lane, at] = [this.now, registryNodes(this.now, ports)];
+    let lane = this.now;
+    let at = registryNodes(this.now, ports);
     const copy = new RegistryCopier(ports);
     while (!over.aborted) {
-      if (lane !== this.now) [lane, at] = [this.now, registryNodes(this.now, ports)];
+      if (lane !== this.now) {
+        lane = this.now;
+        at = registryNodes(this.now, ports);
+      }
       // A cluster without lanes has nothing to say about them, so a failure is a debug line.
       const leads = this.status()?.role === 'leader';
       const read = leads ? await keepAndTell(at, new Map(), ports.log, 'debug') : null;

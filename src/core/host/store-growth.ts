@@ -23,7 +23,9 @@ export function watchGrowth(options: GrowthOptions): () => void {
   let samples: { at: number; bytes: number }[] = [];
   let cancel = (): void => undefined;
   const measure = (): void => {
-    const [at, bytes, lanes] = [clock.now(), usedBytes(), options.lanes()];
+    const at = clock.now();
+    const bytes = usedBytes();
+    const lanes = options.lanes();
     const isBehind = lanes
       .map((lane) => lane.sequencer.status())
       .some((one) => one.seenHeight - one.height > BEHIND_BLOCKS);
@@ -60,7 +62,8 @@ export function limitOf(
 ): number | undefined {
   if (bound === undefined || bound.unit === 'bytes') return bound?.amount;
   const spans = stores.map((store) => {
-    const [head, first] = [store.head(), store.first()];
+    const head = store.head();
+    const first = store.first();
     if (bound.unit === 'blocks') return head.height - first + 1;
     return head.timestamp - (store.header(first)?.timestamp ?? head.timestamp);
   });

@@ -34,7 +34,8 @@ export class AgreedWindow {
   shown(configuration: Configuration | null): void {
     if (configuration === null || this.known === null) return;
     if (compareVersions(configuration.version, this.known.version) <= 0) return;
-    const [now, next] = [this.kept, workingSettings(configuration.settings, this.chosen)];
+    const now = this.kept;
+    const next = workingSettings(configuration.settings, this.chosen);
     this.keep({
       dedupMs: Math.max(now.dedupMs, next.dedupMs),
       dedupItems: Math.max(now.dedupItems, next.dedupItems),

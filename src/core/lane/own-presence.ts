@@ -56,7 +56,8 @@ export class OwnPresence {
   private newestBlocks(): SequencerFacts {
     const { store } = this;
     const { height } = store.head();
-    const [first, last] = [store.header(Math.max(store.first(), height - SUMMARISED_BLOCKS + 1)), store.header(height)];
+    const first = store.header(Math.max(store.first(), height - SUMMARISED_BLOCKS + 1));
+    const last = store.header(height);
     if (!first || !last || last.height === first.height) return {};
     const count = last.height - first.height;
     const { from, sizes: known } = this.told;

@@ -24,12 +24,18 @@ export function storedTerms(store: Headers, below: Height, limit: number): Store
   let last = known(Math.min(below - 1, store.head().height), store.first());
   while (last !== undefined && terms.length < limit) {
     const { epoch } = last;
-    let [first, lowest] = [last, store.first()];
+    let first = last;
+    let lowest = store.first();
     for (let step = 1; lowest < first.height;) {
       const at = Math.max(lowest, first.height - step);
       const found = known(at, lowest);
-      if (found?.epoch === epoch) [first, step] = [found, 2 * step];
-      else [lowest, step] = [at + 1, Math.max(1, Math.floor((first.height - at) / 2))];
+      if (found?.epoch === epoch) {
+        first = found;
+        step = 2 * step;
+      } else {
+        lowest = at + 1;
+        step = Math.max(1, Math.floor((first.height - at) / 2));
+      }
     }
     const before = store.header(first.height - 1);
     const isExact = before !== undefined && before.epoch !== 0 && before.epoch !== epoch;

@@ -164,9 +164,15 @@ export class Lease {
         return moved();
       }
       if (hasQuorum(answers)) {
-        [this.renewedAt, this.accepted, this.refusals, nextAt] = [sentAt, answers, [], sentAt + renewMs];
+        this.renewedAt = sentAt;
+        this.accepted = answers;
+        this.refusals = [];
+        nextAt = sentAt + renewMs;
         moved();
-      } else [this.refusals, nextAt] = [answers, clock.now() + Math.max(RETRY_MS, renewMs / 10)];
+      } else {
+        this.refusals = answers;
+        nextAt = clock.now() + Math.max(RETRY_MS, renewMs / 10);
+      }
     }
   }
 

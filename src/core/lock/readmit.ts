@@ -17,8 +17,18 @@ const NOTHING = (): void => undefined;
 export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOptions): Promise<string[]> {
   const options: RepairOptions = {
     ...given,
-    ...{ nodes, lane: '', choose: [], without: [], expect: {}, dryRun: false, timeoutMs: 0, command: 'seq repair' },
-    ...{ progress: NOTHING, changing: NOTHING, unchanged: NOTHING, step: NOTHING },
+    nodes,
+    lane: '',
+    choose: [],
+    without: [],
+    expect: {},
+    dryRun: false,
+    timeoutMs: 0,
+    command: 'seq repair',
+    progress: NOTHING,
+    changing: NOTHING,
+    unchanged: NOTHING,
+    step: NOTHING,
     reason: 'seq lock found a node that does not count, and no sequencer runs',
     confirm: async (plan) => {
       if (!isRoutine(plan)) throw new Error('the nodes have changed since they were read');

@@ -15,10 +15,8 @@ type Shown = NodeReply<Pick<NodeView, 'admission' | 'cluster' | 'node' | 'incarn
 /** `cluster`: of the configuration. */
 export function whichAddress(member: Member, cluster: string, shown: Record<WhichAddress, Shown>): WhichAddress {
   const given = member.since !== undefined;
-  const [listed, agreed] = [
-    fitness(shown.listed, member, cluster, !given),
-    fitness(shown.agreed, member, cluster, given),
-  ];
+  const listed = fitness(shown.listed, member, cluster, !given);
+  const agreed = fitness(shown.agreed, member, cluster, given);
   if (agreed !== listed) return agreed > listed ? 'agreed' : 'listed';
   return given && listed < 3 ? 'agreed' : 'listed';
 }

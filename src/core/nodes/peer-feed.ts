@@ -80,7 +80,10 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
     return;
   }
   yield* provenRange((from, last) => linked(range, { height: from - 1, hash: null }, last), {
-    ...{ after: range.after, to, anchor: range.anchor, pieceBytes: range.keepBytes },
+    after: range.after,
+    to,
+    anchor: range.anchor,
+    pieceBytes: range.keepBytes,
     mismatch: (what, why) => peerError(range.url, 'CHAIN_MISMATCH', what, why),
   });
 }

@@ -28,7 +28,8 @@ const BLOCK_BYTES = 512;
 export async function* provenRange(read: ReadBlocks, range: RangeToProve): AsyncGenerator<CommittedBlock> {
   const { to, anchor, pieceBytes = PIECE_BYTES, mismatch } = range;
   const ends = new Map<Height, Hash>();
-  let [piece, bytes]: [CommittedBlock[], number] = [[], 0];
+  let piece: CommittedBlock[] = [];
+  let bytes: number = 0;
   for await (const block of linked(read, range.after, range)) {
     if (ends.size === 0) piece.push(block);
     bytes += block.data.length + BLOCK_BYTES;
@@ -39,7 +40,8 @@ export async function* provenRange(read: ReadBlocks, range: RangeToProve): Async
       );
     if (bytes < pieceBytes || block.height === to) continue;
     ends.set(block.height, block.hash);
-    [piece, bytes] = [[], 0];
+    piece = [];
+    bytes = 0;
   }
   if (ends.size === 0) return yield* piece;
   ends.set(to, anchor);
@@ -92,7 +94,8 @@ export function joined(sources: readonly ReadBlocks[]): ReadBlocks {
         for await (const block of sources[at % sources.length]!(next, to)) {
           yield block;
           if (++next > to) return;
-          [errors.length, fruitless] = [0, 0];
+          errors.length = 0;
+          fruitless = 0;
         }
       } catch (error) {
         errors.push(error);

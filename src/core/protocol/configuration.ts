@@ -80,8 +80,12 @@ const COUNTS = [
   { setting: 'maxBlockBytes', name: 'max-block', least: 1024, most: LARGEST_BLOCK_BYTES },
 ] as const;
 export const COUNT_SETTINGS: readonly CountSetting[] = COUNTS.map(({ setting }) => setting);
-const [PRODUCER, OPEN, LEVEL, FENCE] = ['producer', 'open', 'format', 'fence'];
-const [AUTO, LOSSLESS] = ['auto-recover', 'lossless'];
+const PRODUCER = 'producer';
+const OPEN = 'open';
+const LEVEL = 'format';
+const FENCE = 'fence';
+const AUTO = 'auto-recover';
+const LOSSLESS = 'lossless';
 const BEGAN = 'began';
 const KNOWN_NAMES: readonly string[] = [
   ...COUNTS.map(({ name }) => name),
@@ -170,7 +174,11 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
   const fence = values.get(FENCE);
   if (fence !== undefined && !isFenceBase(fence)) return null;
   return {
-    ...{ dedupMs, dedupItems, maxBlockBytes, producer: values.get(PRODUCER) ?? '', other },
+    dedupMs,
+    dedupItems,
+    maxBlockBytes,
+    producer: values.get(PRODUCER) ?? '',
+    other,
     ...(open.length > 0 && { open }),
     ...(level !== undefined && { level: Number(level) }),
     ...(fence !== undefined && { fence }),
@@ -261,7 +269,10 @@ export function newest(...among: readonly (string | Configuration | null)[]): Co
     if (one === null) continue;
     const order = best === null ? 1 : compareVersions(one.version, best.version);
     if (order === 0) rivals ||= contradicts(configurationText(one), configurationText(best!));
-    if (order > 0) [best, rivals] = [one, false];
+    if (order > 0) {
+      best = one;
+      rivals = false;
+    }
   }
   return rivals ? mostGiven(read, best!) : best;
 }
@@ -281,7 +292,8 @@ function mostGiven(read: readonly (Configuration | null)[], first: Configuration
  */
 export function contradicts(one: string, other: string): boolean {
   if (one === other) return false;
-  const [mine, theirs] = [parseConfiguration(one), parseConfiguration(other)];
+  const mine = parseConfiguration(one);
+  const theirs = parseConfiguration(other);
   if (mine === null || theirs === null || compareVersions(mine.version, theirs.version) !== 0) return false;
   return withoutAddresses(one) !== withoutAddresses(other);
 }

@@ -92,7 +92,8 @@ export function whyNotNoted(state: TermState): string {
   if (!change || change.next || configuration === null) return '';
   if (change.change.kind === 'add' && candidate?.standing !== 'claimed') return '';
   const next = withChange(configuration, change.change, candidate?.incarnation ?? '', configuration.version);
-  const [left, needed] = [answering(state, next), quorumFor(next) + marginOf(change.change)];
+  const left = answering(state, next);
+  const needed = quorumFor(next) + marginOf(change.change);
   const margin =
     marginOf(change.change) === 0 ? '' : `, by the margin of ${marginOf(change.change)} that was confirmed,`;
   return left < needed ? `${needed} nodes must count${margin} and ${left} do` : '';

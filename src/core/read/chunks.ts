@@ -103,8 +103,13 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
   /** Requests the next piece. null at the end. */
   const askNext = () => {
     if (!(newestFirst ? low > from : high < to) || signal?.aborted) return null;
-    if (newestFirst) [low, high] = [Math.max(from, low - count), low - 1];
-    else [low, high] = [high + 1, Math.min(to, high + count)];
+    if (newestFirst) {
+      high = low - 1;
+      low = Math.max(from, low - count);
+    } else {
+      low = high + 1;
+      high = Math.min(to, high + count);
+    }
     const asked = new Set(nodes.filter((node) => views.has(node.id) && !silent.has(node.id)));
     return { asked, coming: readPiece(asked, low, high) };
   };

@@ -90,7 +90,10 @@ async function partingOf(
     const there = await differs(middle);
     if (there === undefined) return null;
     if (there === null) low = middle;
-    else [high, at] = [middle, there];
+    else {
+      high = middle;
+      at = there;
+    }
   }
   return { height: high, lowest: false, theirs: at, isAdmitted };
 }

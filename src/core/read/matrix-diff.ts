@@ -116,7 +116,8 @@ function againstCommitted(row: MatrixRow, node: string): Difference | null {
 }
 
 function againstEachOther(row: MatrixRow, one: string, other: string): Difference | null {
-  const [a, b] = [cellOf(row, one), cellOf(row, other)];
+  const a = cellOf(row, one);
+  const b = cellOf(row, other);
   if (a.mark !== '!' && b.mark !== '!' && a.hash === b.hash && a.mark !== '?' && b.mark !== '?') return null;
   const odd = a.mark === '!' || a.mark === '?' || (a.hash === null && b.hash !== null) ? a : b;
   const rest = odd === a ? b : a;

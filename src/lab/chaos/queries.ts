@@ -31,7 +31,12 @@ async function readOnce({ sequencers, limitMs, prng, record, signal }: QueryRead
   const path = kind === 'sync' ? '/v1/sync' : `/v1/query${after === null ? '' : `?after=${after}`}`;
   const from = record.now();
   const reply = await httpCall({
-    ...{ url, path, limitMs, signal, connectMs: limitMs, maxReplyBytes: 64 * 1024 },
+    url,
+    path,
+    limitMs,
+    signal,
+    connectMs: limitMs,
+    maxReplyBytes: 64 * 1024,
     ...(kind !== 'sync' && { method: 'POST', body: Buffer.from('null') }),
   });
   if (reply.outcome !== 'answered' || reply.status === 503) return;

@@ -73,7 +73,10 @@ export async function readNodes(
       }
     }
     await rest(AGAIN_MS * 4, signal);
-    if (signal.aborted) [from, session] = ['floor', session + 1];
+    if (signal.aborted) {
+      from = 'floor';
+      session = session + 1;
+    }
   }
 }
 

@@ -111,7 +111,10 @@ export async function readHistories(
     });
   }
   const final = histories.map(({ genesis, chain, nodes, stores }, at) => ({
-    ...{ lane: names[at], genesis, chain, nodes },
+    lane: names[at],
+    genesis,
+    chain,
+    nodes,
     stores: stores.map(({ who, blocks }) => ({ who, blocks: blocks.length })),
   }));
   writeFileSync(join(cluster.directory, 'final.json'), JSON.stringify(final));

@@ -133,8 +133,16 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
 
 function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
   return [
-    ...['--node-timeout', `${nodeTimeoutMs}ms`, '--log-level', 'debug'],
-    ...['--max-block-bytes', '5MiB', '--retain-blocks', '150', '--retain-bytes', '16MiB'],
+    '--node-timeout',
+    `${nodeTimeoutMs}ms`,
+    '--log-level',
+    'debug',
+    '--max-block-bytes',
+    '5MiB',
+    '--retain-blocks',
+    '150',
+    '--retain-bytes',
+    '16MiB',
     ...(producer === 'exec' ? ['--producer', 'exec', '--', process.execPath, JOURNAL] : []),
     // Without frequent snapshots a restarted child replays the whole run, which would be counted as a stall.
     ...(apply ? ['--apply', '--snapshot-every', '100', '--', process.execPath, TALLY] : []),
@@ -558,7 +566,13 @@ class Run {
     const histories = await readHistories(cluster, lanes, this.clusterName, options.openStore);
     const { seed, nodes, sequencers, ttlMs, nodeTimeoutMs, tls } = options;
     return {
-      ...{ seed, durationMs: Math.round(record.now()), nodes, sequencers, ttlMs, nodeTimeoutMs, tls },
+      seed,
+      durationMs: Math.round(record.now()),
+      nodes,
+      sequencers,
+      ttlMs,
+      nodeTimeoutMs,
+      tls,
       exec: options.producer === 'exec',
       apply: options.apply,
       autoRecover: options.autoRecover,

@@ -108,7 +108,8 @@ async function killUnderLoad(
   const over = new AbortController();
   const signal = AbortSignal.any([interrupted, over.signal]);
   setMaxListeners(0, signal);
-  const [second, third] = [gate(), gate()];
+  const second = gate();
+  const third = gate();
   const gates = [Promise.resolve(), second.opened, third.opened];
   const done = Promise.all(loads.map((load) => submit(load, { state, prefix, gates, signal })));
   const until = (what: string, isSo: () => boolean) =>

@@ -27,7 +27,8 @@ export function laneMap(
     const spans: Span[] = [{ text: fit(row[0]!.name, label, 'left', glyphsOf(theme).cut), tone: 'dim' }];
     for (const [at, cell] of piecesOf(row, each).entries()) {
       if (at % GROUP === 0) spans.push({ text: ' ' });
-      const [last, span] = [spans.at(-1)!, cellOf(cell, theme)];
+      const last = spans.at(-1)!;
+      const span = cellOf(cell, theme);
       if (last.tone === span.tone) last.text += span.text;
       else spans.push(span);
     }

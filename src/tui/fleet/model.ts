@@ -49,8 +49,16 @@ export type FleetEffect =
 const ORDERS = Object.keys(LANE_ORDERS) as LaneOrder[];
 const CONTROL = { 'ctrl-c': 'interrupt', 'ctrl-z': 'suspend', 'ctrl-l': 'redraw' } as const;
 const STEPS: Record<string, number> = {
-  ...{ j: 1, down: 1, pagedown: 10, G: Infinity, end: Infinity },
-  ...{ k: -1, up: -1, pageup: -10, g: -Infinity, home: -Infinity },
+  j: 1,
+  down: 1,
+  pagedown: 10,
+  G: Infinity,
+  end: Infinity,
+  k: -1,
+  up: -1,
+  pageup: -10,
+  g: -Infinity,
+  home: -Infinity,
 };
 
 export function initialFleet(given: Pick<FleetState, 'title' | 'size' | 'now' | 'wall' | 'intervalMs'>): FleetState {

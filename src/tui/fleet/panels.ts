@@ -26,13 +26,11 @@ const KEYS = [
 
 export function sequencerBox({ survey, moves }: Reading, room: Room): string[] {
   const { sequencers, lanes } = survey;
-  const [name, digits] = [
-    widest(
-      sequencers.map(({ id }) => id),
-      12,
-    ),
-    String(lanes.length).length,
-  ];
+  const name = widest(
+    sequencers.map(({ id }) => id),
+    12,
+  );
+  const digits = String(lanes.length).length;
   const barWidth = Math.max(0, room.width - name - 2 * digits - 21);
   // One that is gone and leads nothing is history.
   const rank = ({ alive, led }: (typeof sequencers)[number]): number => (alive ? 1 : led > 0 ? 0 : 2);
@@ -78,7 +76,8 @@ export function laneBox(state: FleetState, { theme, width, height }: Room): stri
 export function laneLines(state: FleetState, { theme, width, height }: Room): string[] {
   const { rows, cursor } = listed(state);
   const column = (head: string, text: (row: LaneRow) => string, most: number): Column<LaneRow> => ({
-    ...{ head, text },
+    head,
+    text,
     width: widest([head, ...rows.map(text)], most),
   });
   const number = (head: string, of: (row: LaneRow) => number | string | null | undefined): Column<LaneRow> => ({

@@ -24,11 +24,13 @@ export function tabsLine(state: WatchState, theme: Theme, width: number): string
   const keys = width >= 60 ? KEYS : '';
   const room = width - 1 - widthOf(keys) - 12;
   // Starts at the lane on the screen and adds neighbours while they fit.
-  let [from, to] = [tab, tab + 1];
+  let from = tab;
+  let to = tab + 1;
   let used = widthOfTab(tabs[tab] as Tab);
   for (let grown = true; grown;) {
     grown = false;
-    const [before, after] = [tabs[from - 1], tabs[to]];
+    const before = tabs[from - 1];
+    const after = tabs[to];
     if (after !== undefined && used + widthOfTab(after) <= room) {
       used += widthOfTab(after);
       to += 1;

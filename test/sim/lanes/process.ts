@@ -142,7 +142,12 @@ export class FleetHost {
     const clock = clockIn(life, fleet.clock);
     const calmAt = clock.now() + (seed % 3) * timing.ttlMs;
     const settings = hostSettings({
-      ...{ id, timing, lanes: '*', eager: true, rests: true, adoptNodes: false },
+      id,
+      timing,
+      lanes: '*',
+      eager: true,
+      rests: true,
+      adoptNodes: false,
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,
       // A simulation has too few lanes for the default.

@@ -45,10 +45,20 @@ function requestOf(fleet: SimFleet, hosts: readonly FleetHost[], life: OneLife, 
   const nodes = ids.map((id) => open({ cluster: '', lane: '' }, id));
   return {
     access: { nodes, clock: fleet.clock, limitMs: 1000, openLaneNode: async (identity, { id }) => open(identity, id) },
-    ...{ home: '', cluster: clusterNow(fleet), wanted: () => true, leavesLanes: false },
+    home: '',
+    cluster: clusterNow(fleet),
+    wanted: () => true,
+    leavesLanes: false,
     // A power cut has stopped every server, and the operator knows it.
-    ...{ oldGone: ids, listed: [], peers: [], http: {}, stores: hosts.map((host) => folderOf(host, fleet)) },
-    ...{ random, reason: 'power cut', command: 'seq cluster recover', signal: new AbortController().signal },
+    oldGone: ids,
+    listed: [],
+    peers: [],
+    http: {},
+    stores: hosts.map((host) => folderOf(host, fleet)),
+    random,
+    reason: 'power cut',
+    command: 'seq cluster recover',
+    signal: new AbortController().signal,
     operator: { by: 'sim', host: 'sim', command: 'seq cluster recover' },
     insteadOf: () => [],
     step: () => undefined,
@@ -90,7 +100,10 @@ function folderOf({ id, seats, rosterDisk }: FleetHost, { registry, plan }: SimF
       if (seat === undefined) return undefined;
       const { store, cluster } = seat;
       return {
-        ...{ id, url: `/stores/${id}`, cluster, config: plan.autoRecover ? seat.config : undefined },
+        id,
+        url: `/stores/${id}`,
+        cluster,
+        config: plan.autoRecover ? seat.config : undefined,
         head: () => store.get(store.syncedHeight())!,
         *range(from) {
           for (let height = Math.max(1, from); height <= store.syncedHeight(); height++) yield store.get(height)!;

@@ -36,7 +36,11 @@ export class RosterDisk {
       roster: {
         dir: `/stores/${this.host.id}`,
         read: () => (this.text === undefined ? undefined : { text: this.text, isCopy: this.isCopy }),
-        write: (text) => synced(() => ([this.text, this.isCopy] = [text, false])),
+        write: (text) =>
+          synced(() => {
+            this.text = text;
+            this.isCopy = false;
+          }),
         folder: () => ({ lanes: lanes(), registry: this.registry, chainOf: (lane) => this.chainOf(lane) }),
       },
     };
@@ -47,7 +51,10 @@ export class RosterDisk {
     if (!seat?.isOpened) return undefined;
     const { store, cluster, config } = seat;
     return {
-      ...{ id: this.host.id, url: `/stores/${this.host.id}`, cluster, config },
+      id: this.host.id,
+      url: `/stores/${this.host.id}`,
+      cluster,
+      config,
       head: () => {
         const height = store.syncedHeight();
         return { height, hash: store.get(height)?.hash ?? genesisHash(CLUSTER, lane) };

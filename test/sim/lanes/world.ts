@@ -57,7 +57,12 @@ function makeFleet(plan: FleetPlan): SimFleet {
   const shared = makeLane(PROCESS_LANE, plan, clock, null);
   const lanes = [...plan.lanes.map(({ name }) => name), ''].map((name) => makeLane(name, plan, clock, shared));
   const fleet: SimFleet = {
-    ...{ plan, clock, shared, lanes, processes: [], registry: new Map() },
+    plan,
+    clock,
+    shared,
+    lanes,
+    processes: [],
+    registry: new Map(),
     note: (text) => lanes.forEach(({ wire }) => wire.history.entries.push({ is: 'fault', t: clock.now(), text })),
     trouble: (who, text) =>
       lanes[0]!.wire.history.entries.push({ is: 'trouble', t: clock.now(), who, kind: 'bug', text }),

@@ -27,7 +27,8 @@ export function balancedResult(placed: Placed, around: Around): Result {
   const { lanes, changed, dryRun } = placed;
   const moving = lanes.filter(moves);
   const processes = placed.processes.map(({ id, capacity }) => ({
-    ...{ id, capacity },
+    id,
+    capacity,
     before: lanes.filter(({ from }) => from === id).length,
     after: lanes.filter(({ from, to }) => (to ?? from) === id).length,
   }));

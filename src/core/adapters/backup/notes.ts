@@ -69,7 +69,8 @@ export function mergeRegistries(
   other: RegistryCopy | undefined,
 ): RegistryCopy | undefined {
   if (held === undefined || other === undefined) return held ?? other;
-  const [before, after] = [entriesOf(held.entries), entriesOf(other.entries)];
+  const before = entriesOf(held.entries);
+  const after = entriesOf(other.entries);
   const higher = new Set(missingFrom(before, after));
   const isAhead = (entry: LaneEntry): boolean => {
     const atMs = before.get(entry.name)?.atMs;

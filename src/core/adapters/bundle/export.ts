@@ -169,10 +169,8 @@ async function readMoved(
   const ranges = again.filter((one) => one !== null);
   if (ranges.length === 0) return;
   const lowest = wanted[0]?.from ?? 1;
-  const [from, to] = [
-    Math.max(lowest, Math.min(...ranges.map((one) => one.from))),
-    Math.max(...ranges.map((one) => one.to)),
-  ];
+  const from = Math.max(lowest, Math.min(...ranges.map((one) => one.from)));
+  const to = Math.max(...ranges.map((one) => one.to));
   if (from > to) return;
   for await (const chunk of readChunks({
     ...options,

@@ -88,9 +88,11 @@ export class BundleFile {
   private async readLines(from: Height, to: Height): Promise<Map<Height, BundleLine[]>> {
     const found = new Map<Height, BundleLine[]>();
     for (const { from: first, offsets } of [...this.passes].reverse()) {
-      const [low, high] = [Math.max(from, first), Math.min(to, first + offsets.length - 2)];
+      const low = Math.max(from, first);
+      const high = Math.min(to, first + offsets.length - 2);
       for (let height = low; height <= high; height += 1) {
-        const [at, end] = [offsets[height - first] as number, offsets[height - first + 1] as number];
+        const at = offsets[height - first] as number;
+        const end = offsets[height - first + 1] as number;
         const line = asLine(JSON.parse(await this.textAt(at, end)), this.head.nodes.length);
         if (line.height !== height) throw bundleError('BUNDLE_DAMAGED', this.path, 'it was changed while it was read');
         found.set(height, [...(found.get(height) ?? []), line]);
@@ -151,11 +153,9 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
   };
 
   await eachLine(handle, path, signal, () => (head === null ? LIMITS.headBytes : LIMITS.lineBytes), take);
-  const [start, found, last] = [
-    head as BundleHead | null,
-    facts as BundleFacts['facts'] | null,
-    end as BundleEnd | null,
-  ];
+  const start = head as BundleHead | null;
+  const found = facts as BundleFacts['facts'] | null;
+  const last = end as BundleEnd | null;
   if (start === null) throw bundleError('NOT_A_BUNDLE', path, 'it is empty');
   if (found === null || last === null)
     throw bundleError('BUNDLE_DAMAGED', path, `it ends after line ${count}, in the middle`);

@@ -83,7 +83,8 @@ export class BundleNode implements NodePort {
     }
     const found: EntriesRead = { entries: [], damaged: [], lastId: '' };
     // Trimmed since it was read: the node no longer held it when the bundle was finished.
-    const [low, high] = [Math.max(range.from, view.floor + 1), Math.min(range.to, this.highest(view))];
+    const low = Math.max(range.from, view.floor + 1);
+    const high = Math.min(range.to, this.highest(view));
     const steps = Math.max(0, Math.ceil((high - low + 1) / PIECE));
     for (let step = 0; step < steps && found.entries.length + found.damaged.length < range.limit; step += 1) {
       const from = range.newestFirst === true ? Math.max(low, high - (step + 1) * PIECE + 1) : low + step * PIECE;

@@ -40,7 +40,8 @@ export function redactor(secrets: readonly string[]): Redact {
 /** For user input that a message quotes. An address in the wrong place may still hold a password, in any spelling. */
 export function masked(typed: string): string {
   return redactor([])(typed).replace(/\S+/g, (word) => {
-    const [colon, at] = [word.indexOf(':'), word.lastIndexOf('@')];
+    const colon = word.indexOf(':');
+    const at = word.lastIndexOf('@');
     return colon >= 0 && at > colon ? `${word.slice(0, colon)}:***${word.slice(at)}` : word;
   });
 }

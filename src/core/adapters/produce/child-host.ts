@@ -204,8 +204,14 @@ export class ChildHost {
     );
     child.onDrain(() => run.sessions.forEach((session) => session.drained()));
     const run: Run = {
-      ...{ child, protocol: null, ending: false, opening: new Map(), unheard: new Set() },
-      ...{ features: [], heardAt: this.options.clock.now(), owed: new OwedReplies(this.options.clock) },
+      child,
+      protocol: null,
+      ending: false,
+      opening: new Map(),
+      unheard: new Set(),
+      features: [],
+      heardAt: this.options.clock.now(),
+      owed: new OwedReplies(this.options.clock),
       sessions: new Map(sessions.map((session) => [session.lane, session])),
     };
     return run;

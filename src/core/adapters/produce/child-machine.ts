@@ -113,7 +113,9 @@ export class ChildMachine implements StateMachine {
   ) {
     const { host, clock, answerMs = 5000 } = options;
     this.feed = new ChildFeed({
-      ...{ chain: options.chain, clock, produces: maker !== null },
+      chain: options.chain,
+      clock,
+      produces: maker !== null,
       isOpen: () => this.isOpen,
       wantsEmptyBlocks: () => this.has('empty-blocks'),
       send: (message) => this.send(message),

@@ -151,7 +151,8 @@ export class Child {
       const now = Math.floor(this.options.clock.now() / 1000);
       if (now !== second) {
         if (lines > LOG_LINES_PER_SECOND) this.options.log(`(${lines - LOG_LINES_PER_SECOND} more lines left out)`);
-        [second, lines] = [now, 0];
+        second = now;
+        lines = 0;
       }
       if (++lines <= LOG_LINES_PER_SECOND) this.options.log(text);
     };

@@ -7,7 +7,8 @@ import { entryFields, list, text, UnreadableReply } from './replies.js';
 
 const ID = /^(0|[1-9]\d{0,19})-(0|[1-9]\d{0,19})$/;
 export const HASH = /^[0-9a-f]{64}$/;
-const [ZERO, DASH] = [48, 45];
+const ZERO = 48;
+const DASH = 45;
 
 /**
  * A script takes no number above 2^48, so no term wrote such an entry. Nobody could take it over, because the scripts
@@ -146,8 +147,13 @@ function soundEntry(id: unknown, flat: readonly unknown[], withData: boolean): E
     layout = found;
   }
   const { at } = layout;
-  const [rawHeight, rawEpoch, rawTimestamp] = [flat[at.height], flat[at.epoch], flat[at.timestamp]];
-  const [rawHash, rawParent, rawOwner, data] = [flat[at.hash], flat[at.parent], flat[at.owner], flat[at.data]];
+  const rawHeight = flat[at.height];
+  const rawEpoch = flat[at.epoch];
+  const rawTimestamp = flat[at.timestamp];
+  const rawHash = flat[at.hash];
+  const rawParent = flat[at.parent];
+  const rawOwner = flat[at.owner];
+  const data = flat[at.data];
   if (
     !Buffer.isBuffer(id) ||
     !Buffer.isBuffer(rawHeight) ||
@@ -157,7 +163,9 @@ function soundEntry(id: unknown, flat: readonly unknown[], withData: boolean): E
     return null;
   if (!Buffer.isBuffer(rawHash) || !Buffer.isBuffer(rawParent) || !Buffer.isBuffer(rawOwner) || !Buffer.isBuffer(data))
     return null;
-  const [height, epoch, timestamp] = [digits(rawHeight), digits(rawEpoch), digits(rawTimestamp)];
+  const height = digits(rawHeight);
+  const epoch = digits(rawEpoch);
+  const timestamp = digits(rawTimestamp);
   if (height < 0 || epoch < 0 || timestamp < 0 || !isIdOf(id, rawHeight, rawEpoch)) return null;
   const owner = ownerOf(rawOwner);
   const size = data.length;

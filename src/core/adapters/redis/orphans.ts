@@ -82,7 +82,8 @@ function orphanOf(raw: unknown): OrphanEntry {
     const value = of(name);
     return /^(0|[1-9]\d{0,15})$/.test(value) && Number.isSafeInteger(Number(value)) ? Number(value) : null;
   };
-  const [height, timestamp] = [number('height'), number('timestamp')];
+  const height = number('height');
+  const timestamp = number('timestamp');
   const entry = {
     id: text(id),
     height,

@@ -26,7 +26,8 @@ export async function readInPieces(limit: number, read: ReadPiece): Promise<Node
 
 function joined(before: Accepted<EntriesRead>, piece: Accepted<EntriesRead>): Accepted<EntriesRead> | null {
   if (piece.incarnation !== before.incarnation) return null;
-  const [a, b] = [before.value, piece.value];
+  const a = before.value;
+  const b = piece.value;
   if (b.lastId === '') return before;
   if (b.entries[0] === undefined || b.entries[0].parent !== a.entries.at(-1)?.hash) return null;
   return { ...piece, value: { ...b, entries: [...a.entries, ...b.entries], damaged: [...a.damaged, ...b.damaged] } };

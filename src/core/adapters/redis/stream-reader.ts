@@ -37,7 +37,8 @@ export class StreamReader {
 
   async read(range: EntryRange, limitMs: number): Promise<Read> {
     if (!(range.limit > 0) || range.to < range.from) return this.nothingRead(limitMs);
-    const [low, high] = [streamBound(range.from), streamBound(range.to)];
+    const low = streamBound(range.from);
+    const high = streamBound(range.to);
     const { stream } = this.context.keys;
     const ask = async (command: string, ...bounds: (string | number)[]): Promise<Read> => {
       const answer = await this.lines().bulk.stream(limitMs, (client) =>

@@ -36,7 +36,8 @@ interface LaneReads {
 
 const BODY_LIMITS = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
 /** Common JSON parsers throw beyond these, and a child's own error handling begins only after its parser. */
-const [MOST_DEPTH, MOST_DIGITS] = [60, 1000];
+const MOST_DEPTH = 60;
+const MOST_DIGITS = 1000;
 const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer, or try again'] };
 
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {

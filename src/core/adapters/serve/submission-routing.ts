@@ -276,7 +276,8 @@ async function passOn(
   limitMs: number,
 ): Promise<HttpAnswer> {
   const { api, connectMs } = options;
-  const [token, tls] = [options.outgoingToken?.(), options.outgoingTls?.()];
+  const token = options.outgoingToken?.();
+  const tls = options.outgoingTls?.();
   const { body, headers, items } = submission;
   const gone = submission.caller.signal;
   const broken = new AbortController();

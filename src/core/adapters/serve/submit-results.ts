@@ -19,7 +19,8 @@ export const WAIT_HEADER = 'seq-wait';
 const RESULT_MS = 10_000;
 const MOST_RESULT_BYTES = 8 * 1024 * 1024;
 const RECEIPT = /^\{"height":(\d+),"index":(\d+),/;
-const [KNOWN, UNKNOWN] = [',"result":', ',"resultUnknown":'];
+const KNOWN = ',"result":';
+const UNKNOWN = ',"resultUnknown":';
 const CUT_OFF: UnknownResult = {
   unknown: 'the results of one request are cut off at 8 MiB: submit this key again',
   code: 'RESULT_CUT_OFF',

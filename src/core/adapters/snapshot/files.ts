@@ -10,7 +10,8 @@ const CHUNK_BYTES = 1024 ** 2;
 
 /** Sorted paths, relative to `root`. Throws an Error that names what cannot be part of a snapshot. */
 export async function listTree(root: string): Promise<{ folders: string[]; files: string[] }> {
-  const [folders, files]: [string[], string[]] = [[''], []];
+  const folders: string[] = [''];
+  const files: string[] = [];
   for (const folder of folders)
     for (const entry of await readdir(join(root, folder), { withFileTypes: true })) {
       const path = folder === '' ? entry.name : `${folder}/${entry.name}`;

@@ -266,7 +266,8 @@ export function lastHeight(file: ChainFile): Height {
 
 /** Counting would read every key. The two ends say how many there are, if none between them is missing. */
 function heightsIn(table: Table, from: Height): number {
-  const [first, last] = [table.firstKey(), table.lastKey()];
+  const first = table.firstKey();
+  const last = table.lastKey();
   return first === undefined || last === undefined ? 0 : heightOfKey(last) - Math.max(from, heightOfKey(first)) + 1;
 }
 

@@ -76,12 +76,20 @@ function openTables(dir: string, path: string, readOnly: boolean): Tables {
   try {
     const room = new MapRoom(dir, path, mapBytes(dir, path));
     const root = open<Buffer, Buffer>({
-      ...{ path, readOnly, noSubdir: true, overlappingSync: false, maxDbs: 8, mapSize: room.bytes },
+      path,
+      readOnly,
+      noSubdir: true,
+      overlappingSync: false,
+      maxDbs: 8,
+      mapSize: room.bytes,
       ...BINARY,
     });
     try {
       const table = (name: string): Plain => root.openDB<Buffer, Buffer>(name, BINARY);
-      const [meta, headers, blocks, keys] = [table('meta'), table('headers'), table('blocks'), table('keys')];
+      const meta = table('meta');
+      const headers = table('headers');
+      const blocks = table('blocks');
+      const keys = table('keys');
       return { root, room, meta, headers, blocks, keys };
     } catch (error) {
       void root.close();

@@ -36,7 +36,8 @@ export function openFirstChain(dir: string, opening: Opening): FirstChain | 'mar
 
 /** Replaces `chain.mdb` in one step by a file that `fill` has written. The caller holds the writer's lock. */
 export async function replaceFirstChain(dir: string, fill: (file: ChainFile) => Promise<void>): Promise<void> {
-  const [path, draft] = [chainPath(dir), `${chainPath(dir)}.draft`];
+  const path = chainPath(dir);
+  const draft = `${chainPath(dir)}.draft`;
   const removeDraft = (): void => [draft, `${draft}-lock`].forEach((each) => rmSync(each, { force: true }));
   removeDraft();
   try {

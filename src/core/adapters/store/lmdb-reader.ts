@@ -59,7 +59,8 @@ export function openStoreFolder(dir: string): StoreFolder {
       roster = readRosterRecord(laneFile(environment, ''))?.text;
       restoredAtMs = Number(laneFile(environment, '').meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
-        const [file, other] = [laneFile(environment, lane), chains.get(lane)];
+        const file = laneFile(environment, lane);
+        const other = chains.get(lane);
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
         const chain = about && { file, about, environment };
         if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);

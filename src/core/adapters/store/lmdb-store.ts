@@ -179,7 +179,10 @@ export class LmdbStore implements ChainStore {
       this.firstBlock.record(height);
     });
     await written(this.options.dir, transaction);
-    [this.top, this.window, this.prunedTo, this.beginning] = [header, window, window.prunedTo, false];
+    this.top = header;
+    this.window = window;
+    this.prunedTo = window.prunedTo;
+    this.beginning = false;
     this.keysWholeAt = keysWholeAt;
     await Promise.all([this.trim(height), this.makeKeysAnew()]);
   }
@@ -242,7 +245,10 @@ export class LmdbStore implements ChainStore {
       former?.hash === block.hash && former.parent === block.parent && former.timestamp === block.timestamp;
     const { hash, parent, timestamp } = block;
     const header: StoredHeader = {
-      ...{ height, hash, parent, timestamp },
+      height,
+      hash,
+      parent,
+      timestamp,
       epoch: intact ? former.epoch : block.epoch,
       size: data.length,
       keyed: keysOf(data).length,

@@ -173,7 +173,8 @@ async function copyChain({ dir, source, target, about }: Copy, { progress, signa
 /** A damaged block is copied as it is: its sequencer finds it and repairs it. Returns the size of the payload. */
 function copyBlock(source: ChainFile, target: ChainFile, height: Height): number {
   const key = heightKey(height);
-  const [header, data] = [source.headers.get(key), source.blocks.get(key)];
+  const header = source.headers.get(key);
+  const data = source.blocks.get(key);
   if (header !== undefined) void target.headers.put(key, header);
   if (data !== undefined) void target.blocks.put(key, data);
   return data?.length ?? 0;

@@ -22,7 +22,8 @@ export class ResidentPages {
   isDue(): boolean {
     const resident = process.memoryUsage.rss();
     const isDue = resident - this.least > MOST_GROWTH_BYTES;
-    [this.least, this.unmeasured] = [isDue ? Infinity : Math.min(this.least, resident), 0];
+    this.least = isDue ? Infinity : Math.min(this.least, resident);
+    this.unmeasured = 0;
     return isDue;
   }
 }

@@ -20,7 +20,11 @@ export class RetainedFloor {
    */
   floor(head: Height, limits: { blocks: number; bytes: number }, first: Height = 1): Height {
     // The first answer counts from the top, so that a long chain is not read from its beginning.
-    if (!this.started || this.floorHeight < first - 1) [this.floorHeight, this.head, this.bytes] = [head, head, 0];
+    if (!this.started || this.floorHeight < first - 1) {
+      this.floorHeight = head;
+      this.head = head;
+      this.bytes = 0;
+    }
     this.started = true;
     while (this.head < head) this.bytes += this.sizeOf(++this.head);
     while (this.floorHeight < head && (head - this.floorHeight > limits.blocks || this.bytes > limits.bytes))

@@ -200,7 +200,8 @@ export function noSuchLane(dir: string, lane: string, held: readonly string[]): 
 }
 
 export function twoChains(dir: string, lane: string): SeqError {
-  const [here, aside] = [resolve(dir), `${resolve(dir)}.first`];
+  const here = resolve(dir);
+  const aside = `${resolve(dir)}.first`;
   return new SeqError({
     code: 'STORE_FOREIGN',
     message: `the store in ${dir} holds two different chains of ${named(lane)}`,

@@ -74,7 +74,8 @@ function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid
   if (bytes.readBigUInt64LE(AT.txnid) > txnid) return 'a later transaction wrote it';
   const kind = bytes.readUInt16LE(AT.flags) & KIND;
   if (kind !== (levels > 1 ? BRANCH : LEAF)) return `its kind is ${kind}, ${levels} levels above the end of its tree`;
-  const [lower, upper] = [bytes.readUInt16LE(AT.lower), bytes.readUInt16LE(AT.upper)];
+  const lower = bytes.readUInt16LE(AT.lower);
+  const upper = bytes.readUInt16LE(AT.upper);
   if (lower % 2 !== 0 || lower === 0 || lower > upper || PAGE_HEADER + upper > bytes.length)
     return `its free space is from ${lower} to ${upper}`;
   return '';
@@ -134,7 +135,8 @@ function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, gro
   }
   if (flags !== BIG_DATA) return `its flags are ${flags}`;
   if (room < BIG_BYTES) return 'it is cut off';
-  const [first, pages] = [bytes.readBigUInt64LE(data), bytes.readBigUInt64LE(data + 16)];
+  const first = bytes.readBigUInt64LE(data);
+  const pages = bytes.readBigUInt64LE(data + 16);
   if (first < 2n || pages < 1n || first + pages - 1n > snapshot.lastPage) return `its data is at page ${first}`;
   const needed = BigInt(Math.ceil((PAGE_HEADER + size) / bytes.length));
   return needed > pages ? `its ${size} bytes are in ${pages} pages` : '';

@@ -106,7 +106,8 @@ function flock(fd: number): 'taken' | 'busy' | 'missing' {
 
 function isAt(fd: number, path: string): boolean {
   try {
-    const [mine, there] = [fstatSync(fd), statSync(path)];
+    const mine = fstatSync(fd);
+    const there = statSync(path);
     return mine.ino === there.ino && mine.dev === there.dev;
   } catch {
     return false;

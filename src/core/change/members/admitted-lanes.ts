@@ -25,7 +25,10 @@ export async function admittedInLanes(
     const nodes = await openFound(access, found);
     try {
       await awaitAdmission({
-        ...{ ...options, nodes, expectedCluster: found.cluster, callMs: access.limitMs },
+        ...options,
+        nodes,
+        expectedCluster: found.cluster,
+        callMs: access.limitMs,
         wanted: wanted.map(({ id }) => id),
         limitMs: Math.max(0, Math.round(options.endAt - options.clock.now())),
         step: (doing) => options.step(`lane ${found.lane}: ${doing}`),

@@ -26,7 +26,9 @@ export class DefaultLaneNodes {
     const nodes = await openFound(this.at, found).catch(() => null);
     if (nodes === null) return found;
     await Promise.all(this.opened.map((node) => node.close()));
-    [this.at, this.cluster, this.opened] = [{ ...this.at, nodes }, found.cluster, nodes];
+    this.at = { ...this.at, nodes };
+    this.cluster = found.cluster;
+    this.opened = nodes;
     return found;
   }
 }

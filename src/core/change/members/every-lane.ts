@@ -121,7 +121,8 @@ export async function applyLanes<Result>(
   const { access, change, home, signal, step } = options;
   const planned = plan.filter(({ state }) => state === 'planned').length;
   const warnings = new Set<string>();
-  let [ended, failed] = [0, 0];
+  let ended = 0;
+  let failed = 0;
   const make = async (one: LaneOutcome<Result>): Promise<LaneOutcome<Result>> => {
     signal.throwIfAborted();
     // A whole batch of failures has one cause, and each further lane would wait for its whole timeout.

@@ -71,7 +71,8 @@ export function inEachLane<Done extends { warnings: string[] }>(
 export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDone> {
   return {
     isDone: ({ configuration, members, cluster }) => {
-      const [member, found] = [memberOf(configuration, to.id), members.find(({ id }) => id === to.id)];
+      const member = memberOf(configuration, to.id);
+      const found = members.find(({ id }) => id === to.id);
       if (member === undefined || found === undefined) return configuration !== null;
       return [found.url, member.url].includes(to.url) && showsMemory(found.reply, member, cluster);
     },

@@ -118,7 +118,13 @@ function aboutLane(name: string, error: unknown, command: string): unknown {
   const again = code === 'BOOTSTRAP_BROKEN_OFF' || code === 'NODE_UNREACHABLE';
   const next = again ? [shellLine(command)] : [seq('status', { lane: name })];
   return new SeqError({
-    ...{ code, exit, changed, changedNodes, retryable, next, cause: error },
+    code,
+    exit,
+    changed,
+    changedNodes,
+    retryable,
+    next,
+    cause: error,
     why: code === 'NODE_UNREACHABLE' ? 'a silent node may hold the last copy of a chain of this name' : why,
     message: `lane ${name}: ${message}`,
   });

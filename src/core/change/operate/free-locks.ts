@@ -117,7 +117,8 @@ function stillStuck(before: ClusterView, now: ClusterView, elapsedMs: number): N
     const then = before.nodes.find(({ id }) => id === row.id);
     if (then === undefined || then.owner !== row.owner || then.epoch !== row.epoch) return false;
     if (then.head !== row.head || then.headHash !== row.headHash) return false;
-    const [was, is] = [then.ttlMs ?? 0, row.ttlMs ?? 0];
+    const was = then.ttlMs ?? 0;
+    const is = row.ttlMs ?? 0;
     return is < 0 ? was < 0 : is <= was - elapsedMs + COUNTDOWN_SLACK_MS + elapsedMs / 10;
   });
 }

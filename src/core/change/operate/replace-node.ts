@@ -263,7 +263,10 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
     const view = reply.outcome === 'accepted' ? reply.value : null;
     const admitted = view?.admission === 'admitted';
     const now = view === null ? '' : `${view.pending} ${view.head}`;
-    if (now !== seen) [seen, stillSince] = [now, clock.now()];
+    if (now !== seen) {
+      seen = now;
+      stillSince = clock.now();
+    }
     // The admission has not begun, or it has stopped. The leader that began it is gone, and the present leader may not
     // know the new address.
     const ask =

@@ -82,7 +82,8 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
   const [best] = readable
     .filter((one) => !isAbandoned(one, all))
     .sort((a, b) => {
-      const [x, y] = [topOf(a.chain), topOf(b.chain)];
+      const x = topOf(a.chain);
+      const y = topOf(b.chain);
       return (
         y.height - x.height ||
         Number(b.store !== undefined) - Number(a.store !== undefined) ||

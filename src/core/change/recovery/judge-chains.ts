@@ -40,7 +40,8 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     const text = `holds nothing to go on with (${node.why}): what only it and a lost copy held is gone`;
     return { action: 'refill', finding: `holds nothing to go on with: ${node.why}`, doubt: doubt('gap', text) };
   }
-  const [head, top] = [topOf(own.chain), topOf(chain)];
+  const head = topOf(own.chain);
+  const top = topOf(chain);
   const state = doubtOfState(node.view, head.epoch);
   const says = `ends in ${blockText(head)}`;
   if (head.hash === top.hash) return { action: 'keep', finding: `${says}, the head of the chain`, doubt: state };

@@ -61,7 +61,8 @@ export function withAnnounced(
 }
 
 function isKnown(record: Presence, known: readonly KnownStore[]): boolean {
-  const [host, dir] = [factOf(record, 'host'), factOf(record, 'store')];
+  const host = factOf(record, 'host');
+  const dir = factOf(record, 'store');
   return known.some(
     ({ seat }) => seat.isRunning && seat.name === record.id && seat.host === host && seat.dir === (dir ?? seat.dir),
   );

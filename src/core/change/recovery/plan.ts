@@ -250,7 +250,8 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
     const { id, url, height: own } = record;
     const store = stores.find((one) => one.id === id || one.url === url);
     if (store?.chain) return [];
-    const [host, dir] = [factOf(record, 'host'), factOf(record, 'store')];
+    const host = factOf(record, 'host');
+    const dir = factOf(record, 'store');
     const remedy =
       host && dir
         ? giveStore({ name: id, host, dir })

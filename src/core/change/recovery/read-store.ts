@@ -169,7 +169,8 @@ function neededByLaggards(store: StoreAtHand, head: number, { reported = [], ret
   const lowest = Math.max((store.first?.() ?? 1) - 1, head - retention.retainBlocks);
   const heads = reported.flatMap(({ chain }) => (chain === null ? [] : topOf(chain).height));
   const wanted = heads.filter((height) => height >= lowest && height < head);
-  let [floor, bytes] = [head, 0];
+  let floor = head;
+  let bytes = 0;
   for (const lowestWanted = Math.min(...wanted); floor > lowestWanted; floor--) {
     if ((bytes += bytesAt(store, floor)) > retention.retainBytes) break;
   }

@@ -320,8 +320,12 @@ async function recoverLane(
   const hold = kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined;
   const options = {
     hold: kept?.untilMs === 0 ? ('lifted' as const) : hold,
-    ...{ nodes: await probe.open(clusterAfter(decision)), readers: await probe.open('') },
-    ...{ limitMs: access.limitMs, clock: access.clock, random, command },
+    nodes: await probe.open(clusterAfter(decision)),
+    readers: await probe.open(''),
+    limitMs: access.limitMs,
+    clock: access.clock,
+    random,
+    command,
     step: (doing: string) => (confirmed.lane === request.home ? request.step(doing) : undefined),
     changed: (nodes: string[]) => changing('some', nodes),
   };

@@ -260,8 +260,16 @@ export class FleetProcess {
     const { id, instance, pattern, capacity, priority, pid, host, store, clock } = this.options;
     const { lanes: led, ...callers } = this.remaining();
     const facts: ProcessFacts = {
-      ...{ instance, pattern, capacity, priority, host, led, ...callers },
-      ...{ startedAtMs: this.startedAtMs, seenAtMs: clock.wall(), recordTtlMs: this.recordTtlMs },
+      instance,
+      pattern,
+      capacity,
+      priority,
+      host,
+      led,
+      ...callers,
+      startedAtMs: this.startedAtMs,
+      seenAtMs: clock.wall(),
+      recordTtlMs: this.recordTtlMs,
       store,
       format: FORMAT_LEVEL,
       draining: this.draining.aborted,

@@ -53,7 +53,8 @@ export class Roster {
     for (const { id } of this.members) this.gone.add(id);
     for (const { id } of members) this.gone.delete(id);
     for (const id of this.gone) if (this.gone.size > MOST_GONE) this.gone.delete(id);
-    const [before, staying] = [stayingOf(this.members), stayingOf(members)];
+    const before = stayingOf(this.members);
+    const staying = stayingOf(members);
     this.members = members;
     if (!this.note('members', staying)) return;
     this.changedAt = now;

@@ -63,7 +63,8 @@ export class OwnMembership {
 
   async keep(next: Membership): Promise<void> {
     await this.store.write(postText(this.cluster, next));
-    [this.synced, this.isStored] = [next, true];
+    this.synced = next;
+    this.isStored = true;
   }
 
   /** For a store that has not joined: what it waits for, and what an operator can do. */

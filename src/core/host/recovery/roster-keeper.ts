@@ -201,7 +201,10 @@ export class RosterKeeper {
   /** A process that was paused returns like one that starts. */
   private noteAbsence(): void {
     const now = this.host.ports.clock.now();
-    if (this.seen !== null && now - this.postedAt > LIVE_MS) [this.awayAt, this.unread] = [now, 'it has been away'];
+    if (this.seen !== null && now - this.postedAt > LIVE_MS) {
+      this.awayAt = now;
+      this.unread = 'it has been away';
+    }
   }
 
   /**

@@ -172,8 +172,18 @@ export class Rounds {
     // A lane is tried again only while nothing was written for it: a generation is begun once.
     const lanes = share.answer.done ? [...this.doubts.keys()] : mine;
     const recovering = recoverVouched({
-      ...{ cluster, lanes, answers, call: share.call, own: own.now, folder: store.folder(), access: home.access },
-      ...{ by: settings.id, peers: settings.peers, retention: settings.retention, random: ports.random, signal: over },
+      cluster,
+      lanes,
+      answers,
+      call: share.call,
+      own: own.now,
+      folder: store.folder(),
+      access: home.access,
+      by: settings.id,
+      peers: settings.peers,
+      retention: settings.retention,
+      random: ports.random,
+      signal: over,
       http: { ...(ports.peerToken && { token: ports.peerToken() }), ...(ports.peerTls && { tls: ports.peerTls() }) },
     });
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
@@ -181,7 +191,8 @@ export class Rounds {
       const text = `recovered ${lanesText(recovered)} as generation ${share.call.round}: nothing acknowledged is lost`;
       if (recovered.length > 0) ports.log.line('info', text, fields);
       if (failure !== '') ports.log.line('warn', `the recovery begins again: ${failure}`, fields, 'recovery');
-      [this.doubts, this.working] = [doubts, null];
+      this.doubts = doubts;
+      this.working = null;
       if (lanes.length > 0) this.failure = failure || undefined;
       share.answer = { ...share.answer, done: true };
       share.retryAt = ports.clock.now() + HOST_TIMES.recovery.doubtMs;

@@ -24,7 +24,8 @@ export async function rememberedCluster(
       const said = parsePost(folder.roster ?? '');
       if (said === null || said === 'newer' || !isOn(said.post.roster) || dir !== dirOf(said.cluster)) continue;
       const { home } = said.post.roster;
-      const [chain, members] = [folder.chainOf(listed.lane), parseConfiguration(home.config)?.members];
+      const chain = folder.chainOf(listed.lane);
+      const members = parseConfiguration(home.config)?.members;
       if (members === undefined || (listed.lane !== '' && !chain) || ![said.cluster, ''].includes(named)) continue;
       // A store that nobody has named may be that of a cluster on other servers.
       if (dir !== dirOf(named) && !members.some(({ url }) => listed.nodes.some((node) => node.url === url))) continue;

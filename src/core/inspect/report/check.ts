@@ -140,7 +140,9 @@ function quorum({ view }: Seen, limits: Thresholds): Answer {
 function epoch({ view, probes }: Seen): Answer {
   const { rows, reference } = epochsOf(view, probes);
   const idsOf = (wanted: string): string[] => rows.filter(({ standing }) => standing === wanted).map(({ id }) => id);
-  const [above, below, same] = [idsOf('above'), idsOf('below'), idsOf('same')];
+  const above = idsOf('above');
+  const below = idsOf('below');
+  const same = idsOf('same');
   const metrics = [metric('epoch', reference), metric('above', above.length), metric('below', below.length)];
   const lost = noQuorum(view);
   if (lost !== undefined) return { ...lost, metrics };

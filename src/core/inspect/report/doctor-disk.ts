@@ -16,7 +16,9 @@ const FAR_MS = 100 * 365 * DAY_MS;
 export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFinding[] {
   const free = factOf(one, 'storeFreeBytes');
   if (free === undefined) return [];
-  const [size, keep, limit] = [factOf(one, 'storeBytes'), factOf(one, 'keep'), factOf(one, 'storeLimitBytes')];
+  const size = factOf(one, 'storeBytes');
+  const keep = factOf(one, 'keep');
+  const limit = factOf(one, 'storeLimitBytes');
   const measured = factOf(one, 'storeBytesPerDay');
   const perDay = measured ?? paceOf(leader);
   const stops = limit !== undefined && factOf(one, 'overBound') === undefined && limit - (size ?? 0) < free;
@@ -47,7 +49,8 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
 
 /** Bytes a day. Each block needs at least a page and an index entry. */
 function paceOf(leader: Presence | undefined): number | undefined {
-  const [size, everyMs] = [factOf(leader, 'blockBytes'), factOf(leader, 'blockEveryMs')];
+  const size = factOf(leader, 'blockBytes');
+  const everyMs = factOf(leader, 'blockEveryMs');
   return size === undefined || !everyMs ? undefined : ((size + 512) / everyMs) * DAY_MS;
 }
 

@@ -252,7 +252,8 @@ function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup
 /** Does it answer well within the node timeout? */
 function ofLatency({ roundTripsMs }: NodeCheckup, { nodeTimeoutMs }: DoctorOptions): Remark[] {
   const trips = [...roundTripsMs].sort((a, b) => a - b);
-  const [middle, worst] = [trips[Math.floor(trips.length / 2)] ?? 0, trips.at(-1) ?? 0];
+  const middle = trips[Math.floor(trips.length / 2)] ?? 0;
+  const worst = trips.at(-1) ?? 0;
   if (worst <= nodeTimeoutMs && middle <= nodeTimeoutMs / 4) return [];
   const what =
     `round trips: ${middle.toFixed(1)} ms in the middle, ${partOf(trips, 0.95).toFixed(1)} ms for 95 ` +

@@ -110,7 +110,8 @@ function ofReleases(nodes: readonly CheckedNode[]): DoctorFinding[] {
     return [{ ...about, severity: 'WARN', what, fix: advice('install the newest of these releases on every host') }];
   }
   const agreed = newest(...views.map(({ config }) => config))?.settings;
-  const [level, known] = [agreed?.level ?? 1, sequencers[0]?.level];
+  const level = agreed?.level ?? 1;
+  const known = sequencers[0]?.level;
   if (agreed === undefined || known === undefined || (known === level && known === FORMAT_LEVEL)) return [];
   if (known !== FORMAT_LEVEL) {
     const what = `the sequencers run ${releasesText(sequencers)}, which is not the release of this command`;

@@ -79,7 +79,8 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   if (set === undefined) return historyOf(home, options);
   let changes = await readChanges(home, options);
   let terms: Term[] = [];
-  let [done, lacksOlder] = [0, false];
+  let done = 0;
+  let lacksOlder = false;
   const { lanes, doubt } = await set.survey(async (lane, total) => {
     const own = await historyOf(lane, { ...options, progress: () => undefined });
     const named = <T>(one: T) => ({ lane: lane.name, ...one });

@@ -136,7 +136,8 @@ function unsaidObstacle(presence: Presence, level: number): string {
  * longest on the node that got the record last.
  */
 function isNewer(a: Presence, b: Presence): boolean {
-  const [atA, atB] = [factOf(a, 'seenAtMs') ?? 0, factOf(b, 'seenAtMs') ?? 0];
+  const atA = factOf(a, 'seenAtMs') ?? 0;
+  const atB = factOf(b, 'seenAtMs') ?? 0;
   if (atA > 0 && atB > 0 && atA !== atB) return atA > atB;
   return a.pttlMs > b.pttlMs;
 }

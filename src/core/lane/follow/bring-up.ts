@@ -91,7 +91,8 @@ export class BringUp {
         },
       });
       this.isNew = this.isOvertaken = false;
-      [this.lowestHeld, this.stranded] = [0, ''];
+      this.lowestHeld = 0;
+      this.stranded = '';
     } catch (error) {
       const couldBegin = this.mayBeginAnew();
       const trimmed = error instanceof SeqError && error.cause instanceof BlockTrimmed ? error.cause : undefined;

@@ -30,7 +30,8 @@ export function linkPace(readings: readonly (NodeReading | undefined)[], seen: P
 function neededBytesPerS(seen: ProbeResult): number | null {
   for (const view of admittedViews(seen))
     for (const record of view.sequencers) {
-      const [bytes, everyMs] = [factOf(record, 'blockBytes') ?? -1, factOf(record, 'blockEveryMs') ?? 0];
+      const bytes = factOf(record, 'blockBytes') ?? -1;
+      const everyMs = factOf(record, 'blockEveryMs') ?? 0;
       if (record.role === 'leader' && bytes >= 0 && everyMs > 0) return (1000 * bytes) / everyMs;
     }
   return null;

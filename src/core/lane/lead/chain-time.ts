@@ -49,7 +49,10 @@ export class ChainTime {
     if (median === null) return;
     const leapt = this.steady !== null && wrongBy(median, this.steady) !== null;
     if (leapt && heardAt - this.leaptAt < TIMES.clockLeapMs) this.leaptAt = Math.min(this.leaptAt, heardAt);
-    else [this.steady, this.leaptAt] = [median, Infinity];
+    else {
+      this.steady = median;
+      this.leaptAt = Infinity;
+    }
   }
 
   /** A leadership begins. Its first block takes the nodes' time, but no recent leap: that also ends every lease. */

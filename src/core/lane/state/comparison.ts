@@ -47,7 +47,9 @@ export class Comparison {
     const own = { openedAt: trail.openedAt, prints: [], digests: this.digestsAt(heights) };
     const voters = [...this.peers].filter(([id]) => !voteless.includes(id));
     const peers = voters.map(([id, { record, differsAt, agreesAt }]): Replica => ({
-      ...{ id, openedAt: record.openedAt, dispute: record.dispute },
+      id,
+      openedAt: record.openedAt,
+      dispute: record.dispute,
       votes: votesOf(id, record, heights),
       agreesAt: differsAt === Infinity ? agreesAt : 0,
     }));
@@ -61,7 +63,10 @@ export class Comparison {
     const asks = this.found();
     const { newest } = trail;
     return {
-      ...{ life: trail.life, openedAt: trail.openedAt, asks, dispute },
+      life: trail.life,
+      openedAt: trail.openedAt,
+      asks,
+      dispute,
       prints: [...(asks[0] === undefined ? [] : trail.printsUpTo(asks[0])), ...trail.newestPrints(withinMs)],
       digests: this.digestsAt([...new Set([...this.asked(dispute), ...(newest ? [newest.height] : [])])]),
     };

@@ -67,7 +67,8 @@ export class DigestTrail {
 
   /** The lowest block at which another replica's prints differ from these, and the highest at which they are equal. */
   compare(runs: readonly PrintRun[]): { differsAt: Height; agreesAt: Height } {
-    let [differsAt, agreesAt] = [Infinity, 0];
+    let differsAt = Infinity;
+    let agreesAt = 0;
     for (const run of runs)
       for (let index = this.firstFrom(run[0]); index < this.marks.length; index++) {
         const { height, print } = this.marks[index]!;
@@ -81,7 +82,8 @@ export class DigestTrail {
 
   /** The index of the first mark at this height or above. */
   private firstFrom(height: Height): number {
-    let [low, high] = [0, this.marks.length];
+    let low = 0;
+    let high = this.marks.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.marks[middle]!.height < height) low = middle + 1;

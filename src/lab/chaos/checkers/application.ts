@@ -11,7 +11,8 @@ interface Tally {
 }
 
 export function resultsAndAnswers(history: History): Anomaly[] {
-  const [results, answers] = [only(history, 'result'), only(history, 'answer')];
+  const results = only(history, 'result');
+  const answers = only(history, 'answer');
   if (results.length + answers.length === 0) return [];
   let state: Tally = { count: 0, digest: '' };
   const afterItem = new Map<string, Tally>();

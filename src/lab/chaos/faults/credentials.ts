@@ -63,8 +63,12 @@ export class Credentials {
   private async makeCertificate(): Promise<{ key: string; certificate: string }> {
     const { stdout } = await promisify(execFile)('openssl', [
       ...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 30'.split(' '),
-      ...['-subj', `/CN=seq chaos ${randomBytes(4).toString('hex')}`, '-addext', 'subjectAltName=IP:127.0.0.1'],
-      ...['-keyout', this.path('new.key')],
+      '-subj',
+      `/CN=seq chaos ${randomBytes(4).toString('hex')}`,
+      '-addext',
+      'subjectAltName=IP:127.0.0.1',
+      '-keyout',
+      this.path('new.key'),
     ]);
     return { key: readFileSync(this.path('new.key'), 'utf8'), certificate: stdout };
   }

@@ -28,7 +28,8 @@ import {
  * The order of the answers: PEXPIRE, XADD, HSET, EXEC; then (INFO twice, once on each connection,) WATCH, MGET, HVALS
  * or HGETALL, XLEN, HGETALL, MULTI.
  */
-const [TRANSACTION, EXEC] = [4, 3];
+const TRANSACTION = 4;
+const EXEC = 3;
 const WATCHING = 6;
 const ASK_AGAIN_MS = 400;
 const ASK_SERVER = [...encoded('info', ['server']), ...encoded('info', ['replication'])];

@@ -101,13 +101,17 @@ export function expectedAnswers({ epoch, record: { between, gaps }, written, len
  * HVALS of these fields. Null: the answers cannot be read.
  */
 export function readState(answers: unknown[], at: number, names?: string[]): WatchedState | null {
-  const [texts, record, length, request] = [answers[at], answers[at + 1], answers[at + 2], answers[at + 3]];
+  const texts = answers[at];
+  const record = answers[at + 1];
+  const length = answers[at + 2];
+  const request = answers[at + 3];
   if (!Array.isArray(texts) || !Array.isArray(record) || typeof length !== 'number' || !Array.isArray(request))
     return null;
   const fields = names ?? record.filter((_, one) => one % 2 === 0).map((name) => read(name)!);
   const values = names === undefined ? record.filter((_, one) => one % 2 === 1) : record;
   if (values.length !== fields.length) return null;
-  const [lock, epoch] = [read(texts[0]), read(texts[1])];
+  const lock = read(texts[0]);
+  const epoch = read(texts[1]);
   const shape: RecordShape = { names: fields, kept: {}, between: [], gaps: [] };
   const written: WrittenFields = {};
   let text = `+OK\r\n*2\r\n${bulkOrNil(lock)}${bulkOrNil(epoch)}*${fields.length}\r\n`;

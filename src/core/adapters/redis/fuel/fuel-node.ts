@@ -228,7 +228,8 @@ function indexOf(raw: unknown, asked: number): IndexPiece {
   const heights: number[] = [];
   const wrong: string[] = [];
   for (let at = 0; at + 1 < flat.length; at += 2) {
-    const [member, score] = [text(flat[at]), text(flat[at + 1])];
+    const member = text(flat[at]);
+    const score = text(flat[at + 1]);
     const height = heightOf(member);
     if (height === null || Number(score) !== height)
       wrong.push(`member ${member.slice(0, 40).replace(/[^\x20-\x7e]/g, '?')} with score ${score}`);

@@ -9,8 +9,13 @@ export class ReplyError extends Error {
 }
 
 const NOTHING = Buffer.alloc(0);
-const [CR, LF] = [13, 10];
-const [SIMPLE, ERROR, INTEGER, BULK, ARRAY] = [43, 45, 58, 36, 42];
+const CR = 13;
+const LF = 10;
+const SIMPLE = 43;
+const ERROR = 45;
+const INTEGER = 58;
+const BULK = 36;
+const ARRAY = 42;
 /** The largest string that Redis sends (proto-max-bulk-len), and more items than any answer has. */
 const MOST_BULK = 512 * 1024 * 1024;
 const MOST_ITEMS = 1 << 24;
@@ -93,7 +98,8 @@ export class ReplyParser {
       if (length === null) return false;
       if (length === -1) return this.value(null, this.lineEnd);
       if (length < 0 || length > MOST_BULK) throw new Error(`Protocol error: a string of ${length} bytes`);
-      const [start, end] = [this.lineEnd, this.lineEnd + length];
+      const start = this.lineEnd;
+      const end = this.lineEnd + length;
       if (this.bytes + length > this.most.bytes)
         throw new Error(`Protocol error: more than ${this.most.bytes} bytes in one reply`);
       if (end + 2 > buffer.length) return this.wants(end + 2 - at);

@@ -151,7 +151,11 @@ export class SharedTail {
     const { asked, count, blockMs } = this.plan(reader);
     const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
       const read = await send(client, 'xread', [
-        ...['COUNT', count, 'BLOCK', blockMs, 'STREAMS'],
+        'COUNT',
+        count,
+        'BLOCK',
+        blockMs,
+        'STREAMS',
         ...asked.map((one) => one.question.stream),
         ...asked.map((one) => one.question.after),
       ]);

@@ -41,7 +41,8 @@ type Said = Omit<Presence, 'id' | 'pttlMs'> | null;
 type Read = Map<string, { pairs: unknown[]; said: Said }>;
 
 /** The nodes of a lane show the same packed records, one after the other. Nobody changes the fields that are read. */
-let [lately, earlier]: [Read, Read] = [new Map(), new Map()];
+let lately: Read = new Map();
+let earlier: Read = new Map();
 const MOST_LATELY = 256;
 
 function saidIn(pairs: unknown[]): Said {
@@ -52,7 +53,10 @@ function saidIn(pairs: unknown[]): Said {
   const known = lately.get(json) ?? earlier.get(json);
   if (known && haveSameFields(known.pairs, pairs)) return known.said;
   const said = checked(unpacked(json), pairs);
-  if (lately.size >= MOST_LATELY) [lately, earlier] = [new Map(), lately];
+  if (lately.size >= MOST_LATELY) {
+    earlier = lately;
+    lately = new Map();
+  }
   lately.set(json, { pairs, said });
   return said;
 }

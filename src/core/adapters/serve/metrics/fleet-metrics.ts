@@ -58,6 +58,7 @@ export class FleetMetrics extends ProcessMetrics {
     for (const [lane, items] of [...this.#items].sort(([, a], [, b]) => b - a).slice(0, BUSIEST))
       this.#rates.set({ lane }, (1000 * items) / (now - this.#countedSince));
     this.#items.clear();
-    [this.#countedSince, this.#ratesDueAt] = [now, now + WINDOW_MS];
+    this.#countedSince = now;
+    this.#ratesDueAt = now + WINDOW_MS;
   }
 }

@@ -17,7 +17,8 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
     if (votes.get(vote.id)?.digest === undefined) votes.set(vote.id, vote);
   const those = (standing: StateStanding): string[] =>
     disputes.flatMap((one) => (one.standing === standing ? one.id : []));
-  const [outvoted, undecided] = [those('outvoted'), those('undecided')];
+  const outvoted = those('outvoted');
+  const undecided = those('undecided');
   const differ = `the states first differ at height ${height} (${describeVotes([...votes.values()])})`;
   const explain = seq('explain', 'STATE_DIVERGED');
   const rebuild = (who: string) =>
