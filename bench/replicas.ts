@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { RedisNode } from '../src/core/adapters/redis/node.js';
 import { snapshotFolder } from '../src/core/adapters/snapshot/folder.js';
 import { LaneStores } from '../src/core/adapters/store/lane-stores.js';
-import { inTurns } from '../src/core/change/members/lane-nodes.js';
+import { inTurns } from '../src/core/nodes/in-turns.js';
 import { familyOf } from '../src/core/format/generation.js';
 import { mergePresence } from '../src/core/inspect/view/presence.js';
 import { laneNames } from '../src/lab/plan.js';

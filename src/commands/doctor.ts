@@ -16,7 +16,7 @@ import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-f
 import type { NodePort } from '../core/base/ports.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
-import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../core/nodes/node-probe.js';
 
 export default class Doctor extends SeqCommand {
   static override summary =

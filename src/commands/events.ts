@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { aimAt } from '../cli/compose/aim.js';
+import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import { asDuration } from '../cli/config/settings.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
 import { seq } from '../core/base/steps.js';
 import { SeqError } from '../core/base/errors.js';
-import { masked } from '../core/adapters/log/redact.js';
+import { masked } from '../core/base/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Result } from '../cli/present/result.js';
 import { allCodes, explain, oldCodes } from '../cli/codes/codes.js';

@@ -6,7 +6,7 @@ import type { Result } from '../cli/present/result.js';
 import { CALLER_FLAGS, type CallerAccess } from '../cli/compose/caller.js';
 import { askOptions } from '../cli/compose/target.js';
 import { readHistory } from '../core/inspect/report/history.js';
-import { cleaner } from '../core/adapters/log/redact.js';
+import { cleaner } from '../core/base/redact.js';
 
 export default class HistoryCommand extends SeqCommand {
   static override summary =

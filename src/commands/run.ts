@@ -6,7 +6,7 @@ import { countFlag, durationFlag, positiveFlag, sizeFlag } from '../cli/support/
 import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
-import { runSettings, SEQUENCER_LOG_LEVELS } from '../cli/compose/run-settings.js';
+import { runSettings, SEQUENCER_LOG_LEVELS } from '../cli/run/settings.js';
 import { asAge, asSnapshotEvery } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
 import type { StopCode } from '../core/base/events.js';

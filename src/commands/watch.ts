@@ -11,7 +11,7 @@ import type { Cluster } from '../cli/compose/open-cluster.js';
 import { EXIT } from '../core/base/errors.js';
 import type { Clock } from '../core/base/ports.js';
 import type { SessionEnd } from '../tui/components/live-terminal.js';
-import { aimAt } from '../cli/compose/aim.js';
+import { aimAt } from '../cli/cluster/aim.js';
 import type { FleetWatch } from '../tui/fleet/readings.js';
 import type { OnceOptions } from '../tui/once.js';
 import { systemClock } from '../core/nodes/system-clock.js';

@@ -1,7 +1,8 @@
 // What `seq watch` knows and shows: the facts of each node, of the cluster, and where the operator is on the screen.
 // Types and initial values only. model.ts changes the state after answers of nodes, model-ui.ts after keys.
 import type { Aim } from '../core/base/step-lines.js';
-import type { ClusterView, NodeProbe, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
+import type { ClusterView, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../core/nodes/node-probe.js';
 import type { EntriesRead, Height, NodeReply, NodeView } from '../core/protocol/types.js';
 import type { KnownEntries } from './model-entries.js';
 import type { WatchEvent } from './model-events.js';

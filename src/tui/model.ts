@@ -4,16 +4,16 @@
 import { factOf } from '../core/format/presence.js';
 import { announcedTo, headsBehind } from '../core/inspect/view/inspect.js';
 import { summarize } from '../core/inspect/view/model.js';
-import type { ClusterView, NodeProbe, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
+import type { ClusterView, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../core/nodes/node-probe.js';
 import { sequencerOf, type EntriesRead, type Height, type NodeReply } from '../core/protocol/types.js';
 import { addEvents, changes, steppedDown, type Change } from './model-events.js';
 import { addEntries, checked, NO_ENTRIES } from './model-entries.js';
 import { push, slope, type Sample } from './model-series.js';
 import { panelsOf } from './layout.js';
 import type { Size } from './size.js';
-import { INITIAL_UI, type Ceased, type Data, type NodeTrack, type WatchState } from './model-state.js';
+import { INITIAL_UI, type Ceased, type Data, type NodeTrack, type WatchState, type Judging } from './model-state.js';
 import { stepLines } from '../core/base/step-lines.js';
-import type { Judging } from './model-state.js';
 
 export type WatchInput =
   | { type: 'probed'; probe: NodeProbe; askedAt: number; at: number }

@@ -2,7 +2,7 @@
 // second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
 import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
-import type { NodeProbe } from '../core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../core/nodes/node-probe.js';
 import { bothTries, headsBehind } from '../core/inspect/view/inspect.js';
 import type { Clock, NodePort } from '../core/base/ports.js';
 import type { NodeView } from '../core/protocol/types.js';

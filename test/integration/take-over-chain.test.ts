@@ -1,7 +1,7 @@
 // Which blocks does a lane copy from its other default store, and which does it leave there? Real store files.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { takeOverChain } from '../../src/cli/compose/take-over-chain.js';
+import { takeOverChain } from '../../src/core/adapters/store/take-over-chain.js';
 import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import type { SeqLog } from '../../src/core/adapters/log/log.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';

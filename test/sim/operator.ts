@@ -4,7 +4,7 @@
 // succeeds.
 import type { ErrorCode } from '../../src/core/base/error-codes.js';
 import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
-import { commonCluster } from '../../src/core/inspect/view/cluster-name.js';
+import { commonCluster } from '../../src/core/nodes/cluster-name.js';
 import { carryOut, handToLeader } from '../../src/core/change/recovery/recover.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import type { StoreEvidence } from '../../src/core/change/recovery/evidence.js';

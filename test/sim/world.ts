@@ -7,7 +7,7 @@ import { keysOf } from '../../src/core/format/items.js';
 import { quorumOf, type Limits } from '../../src/core/base/config.js';
 import { invariant } from '../../src/core/base/errors.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
-import { commonCluster } from '../../src/core/inspect/view/cluster-name.js';
+import { commonCluster } from '../../src/core/nodes/cluster-name.js';
 import type { CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { emptyNodeState, firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../support/memory-node.js';

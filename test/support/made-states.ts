@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { Clock, NodePort } from '../../src/core/base/ports.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
-import type { NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { tlsCause } from '../../src/core/base/tls-causes.js';
 
 export const TTL_MS = 3000;

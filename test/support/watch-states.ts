@@ -1,7 +1,7 @@
 // Makes probes of nodes from short words, for tests of the watch. `x9@3` has block x at head 9 under epoch 3, and seq-a
 // has the lock. `-` in front: the lock is free. `b:` in front: seq-b has it. `?`: no answer. Suffixes: `r` restarted,
 // `e7` node epoch 7.
-import type { NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
 import { initialState, reduce } from '../../src/tui/model.js';
 import type { WatchState } from '../../src/tui/model-state.js';

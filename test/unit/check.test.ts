@@ -6,7 +6,7 @@ import { nagiosText, prometheusText } from '../../src/cli/present/cluster/check.
 import { judgeCheck, worstOf } from '../../src/core/inspect/report/check.js';
 import { CHECKS, type CheckAnswer, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
-import type { NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { meets, parseCondition } from '../../src/core/inspect/report/wait.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 

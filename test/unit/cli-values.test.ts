@@ -3,13 +3,13 @@ import { describe, expect, test } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';
 import { parseCount, parseDuration, parseSize, formatDuration, formatSize } from '../../src/cli/support/units.js';
 import { checkUrl, parseNodeFlag, withoutSecrets } from '../../src/cli/support/node-url.js';
-import { commonCluster } from '../../src/core/inspect/view/cluster-name.js';
+import { commonCluster } from '../../src/core/nodes/cluster-name.js';
 import { pickFields } from '../../src/cli/present/fields.js';
 import { envelope, wire } from '../../src/cli/present/envelope.js';
 import { setting, asDuration, type Sources } from '../../src/cli/config/settings.js';
 import { suggest } from '../../src/cli/support/suggest.js';
 import { SeqError } from '../../src/core/base/errors.js';
-import { nameNodes } from '../../src/cli/cluster/identity.js';
+import { nameNodes } from '../../src/core/nodes/identity.js';
 
 const outcome = <T>(run: () => T): T | string => {
   try {

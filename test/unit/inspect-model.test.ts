@@ -7,7 +7,8 @@ import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
-import type { ClusterView, NodeProbe, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import type { ClusterView, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
 

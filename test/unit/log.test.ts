@@ -9,7 +9,7 @@ import type { SeqEvent } from '../../src/core/base/events.js';
 import { Collapser, sameness } from '../../src/core/adapters/log/collapse.js';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
 import { openLog, type LogOptions } from '../../src/core/adapters/log/log.js';
-import { redactor } from '../../src/core/adapters/log/redact.js';
+import { redactor } from '../../src/core/base/redact.js';
 import { compileProgram } from '../support/compile.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 

@@ -17,8 +17,8 @@ import { expect, test } from 'vitest';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackedSnapshots } from '../../src/core/adapters/backup/snapshots.js';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
-import type { SnapshotSource } from '../../src/core/base/snapshots.js';
-import { encodeManifest, type SnapshotManifest } from '../../src/core/format/snapshot.js';
+import type { SnapshotSource, SnapshotManifest } from '../../src/core/base/snapshots.js';
+import { encodeManifest } from '../../src/core/format/snapshot.js';
 
 const CHAIN = { cluster: 'c0ffee', lane: '' };
 const ABOUT = { height: 7, hash: 'ab'.repeat(32), by: 'a' };

@@ -6,7 +6,8 @@ import { historyResult } from '../../src/cli/present/cluster/history.js';
 import type { Term } from '../../src/core/inspect/report/history.js';
 import { TermOwners } from '../../src/core/inspect/report/terms.js';
 import type { Entry } from '../../src/core/protocol/types.js';
-import type { ClusterView, NodeProbe } from '../../src/core/inspect/view/cluster-view.js';
+import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 
 function owners(lines: readonly string[]): TermOwners {
   const held = new Map<string, Entry[]>();

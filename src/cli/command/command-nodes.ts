@@ -3,7 +3,7 @@
 import type { Interfaces } from '@oclif/core';
 import { advice } from '../../core/base/steps.js';
 import type { Aim } from '../../core/base/step-lines.js';
-import { aimAsGiven, aimAt } from '../compose/aim.js';
+import { aimAsGiven, aimAt } from '../cluster/aim.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { Machine } from '../compose/machine.js';

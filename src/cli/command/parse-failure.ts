@@ -1,7 +1,7 @@
 // A command line that the parser refuses: says what was probably meant, beside what is wrong.
 import { seq, shellLine } from '../../core/base/steps.js';
 import type { SeqError } from '../../core/base/errors.js';
-import { masked } from '../../core/adapters/log/redact.js';
+import { masked } from '../../core/base/redact.js';
 import { usageError } from '../support/failure.js';
 import { nearFlags, neededFlag, type KnownFlags } from '../support/meant.js';
 import { shellWord } from '../../core/base/step-lines.js';

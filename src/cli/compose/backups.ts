@@ -14,21 +14,12 @@ import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
-import type { HistoryRecord } from '../../core/format/state-history.js';
+import type { HistoryRecord } from '../../core/base/state-history.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
-import { usageError } from '../support/failure.js';
+import { checkTarget } from '../support/backup-target.js';
 
 type OnClose = (close: () => Promise<void> | void) => void;
-
-/** Throws SeqError USAGE (64) for a target that is neither a directory nor a bucket. */
-export function checkTarget(name: string): string {
-  const isBucket = /^s3:\/\/[a-z0-9][a-z0-9.-]{1,62}(\/[^?#@]*)?$/.test(name);
-  // The name is not repeated: it may have a secret in it.
-  if (name === '' || (!isBucket && /^[a-z][a-z0-9+]*:\//i.test(name)))
-    throw usageError('the target of a backup is a directory or s3://BUCKET[/PREFIX]', []);
-  return name;
-}
 
 export async function openTarget(name: string, signal: AbortSignal, onClose: OnClose): Promise<BackupTarget> {
   const target = checkTarget(name).startsWith('s3://')

@@ -12,10 +12,10 @@ import {
   type LaneScope,
   changeEveryLane,
 } from '../../core/change/members/every-lane.js';
-import { findLane, openFound, type NodeAt } from '../../core/change/members/find-lane.js';
+import { findLane, openFound, type NodeAt } from '../../core/nodes/find-lane.js';
 import { inEachLane, type LaneUseCase, type SharedOptions } from '../../core/change/members/lane-changes.js';
-import { lanesHeld, lanesLeft, refuseLanesLeft } from '../../core/change/members/lanes-held.js';
-import { requireWithinReach } from '../../core/change/members/within-reach.js';
+import { lanesHeld } from '../../core/fleet/lanes-held.js';
+import { lanesLeft, refuseLanesLeft, requireWithinReach } from '../../core/change/members/within-reach.js';
 import { isOfOtherCluster } from '../../core/change/roster.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';

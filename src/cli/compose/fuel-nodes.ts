@@ -9,7 +9,7 @@ import { openFuelNodes } from './open-cluster.js';
 import { usageError } from '../support/failure.js';
 import { asCount, asDialect, asText, setting } from '../config/settings.js';
 import type { Aim } from '../../core/base/step-lines.js';
-import { aimAt } from './aim.js';
+import { aimAt } from '../cluster/aim.js';
 import { readOnlyDialect } from '../cluster/errors.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
 

@@ -14,8 +14,8 @@ import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { givenDescriptors, givenEnvironment } from '../support/environment.js';
 import { divertSignals, endAsInterrupted } from '../support/interrupt.js';
-import { requireCluster } from './lanes.js';
-import { acceptedViews, type Cluster } from './open-cluster.js';
+import { requireCluster, acceptedViews } from '../../core/nodes/found-cluster.js';
+import type { Cluster } from './open-cluster.js';
 
 export interface LockRequest {
   name: string;

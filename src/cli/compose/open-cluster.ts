@@ -3,19 +3,19 @@
 // (cluster/identity.ts).
 import { quorumOf } from '../../core/base/config.js';
 import type { FuelPort } from '../../core/fuel/types.js';
-import type { FoundCluster } from '../../core/host/start/ports.js';
+import { type FoundCluster, acceptedViews } from '../../core/nodes/found-cluster.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import { continues, familyOf } from '../../core/format/generation.js';
-import { generationThatCounts } from '../../core/inspect/view/cluster-name.js';
+import { generationThatCounts } from '../../core/nodes/cluster-name.js';
 import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
 import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
 import { memberOf, newest, type Configuration } from '../../core/protocol/configuration.js';
-import { clusterOf, configurationAmong } from '../../core/inspect/view/membership.js';
+import { clusterOf, configurationAmong } from '../../core/nodes/membership.js';
 import { asDialect, setting } from '../config/settings.js';
 import { nodeNotFound, readOnlyDialect } from '../cluster/errors.js';
-import { findIdentity, nameNodes, type Purpose } from '../cluster/identity.js';
+import { findIdentity, nameNodes, type Purpose } from '../../core/nodes/identity.js';
 import type { ClusterSettings, NodeSettings, Surroundings } from '../cluster/settings.js';
 import { addressOf, type NodeAddress } from '../cluster/address.js';
 import { thisMachine, type Machine } from './machine.js';
@@ -351,14 +351,6 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     await opening.close();
     throw error;
   }
-}
-
-/** What the members showed when the cluster was opened. */
-export function acceptedViews({ nodes, views }: Pick<Cluster, 'nodes' | 'views'>): NodeView[] {
-  return nodes.flatMap(({ id }) => {
-    const reply = views.get(id);
-    return reply?.outcome === 'accepted' ? [reply.value] : [];
-  });
 }
 
 /**

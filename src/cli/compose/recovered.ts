@@ -1,6 +1,6 @@
 // How a command that runs for long crosses a recovery that is recorded as lossless, and no other.
 import { continues } from '../../core/format/generation.js';
-import { commonCluster } from '../../core/inspect/view/cluster-name.js';
+import { commonCluster } from '../../core/nodes/cluster-name.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import { newest } from '../../core/protocol/configuration.js';
 import type { TailOptions } from '../../core/read/tail.js';

@@ -2,9 +2,9 @@
 import { factOf } from '../../core/format/presence.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
-import { findLane, memberViews, openFound, type LaneAccess } from '../../core/change/members/find-lane.js';
-import { inTurns } from '../../core/change/members/lane-nodes.js';
-import { LANES_AT_ONCE, lanesHeld } from '../../core/change/members/lanes-held.js';
+import { findLane, memberViews, openFound, type LaneAccess } from '../../core/nodes/find-lane.js';
+import { inTurns } from '../../core/nodes/in-turns.js';
+import { LANES_AT_ONCE, lanesHeld } from '../../core/fleet/lanes-held.js';
 import {
   changeRoster,
   forgetStores,
@@ -23,7 +23,8 @@ import { isMember, isOn } from '../../core/protocol/roster.js';
 import type { Result } from '../present/result.js';
 import type { Change } from '../support/confirm.js';
 import { laneAccess } from './lanes.js';
-import { acceptedViews, type Cluster } from './open-cluster.js';
+import type { Cluster } from './open-cluster.js';
+import { acceptedViews } from '../../core/nodes/found-cluster.js';
 
 const POLL_MS = 200;
 

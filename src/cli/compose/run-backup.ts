@@ -14,6 +14,7 @@ import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
 import { openTarget } from './backups.js';
 import { PruneSchedule } from '../../core/adapters/backup/prune-schedule.js';
+import type { BackupSettings } from '../run/settings.js';
 
 const NICENESS = 10;
 /** A backup is behind after this many rounds without a success, and never before this time. */
@@ -24,13 +25,6 @@ const FIRST_ROUND_MS = 2000;
 const MOST_RESTART_MS = 3_600_000;
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
-
-export interface BackupSettings {
-  target: string;
-  everyMs: number;
-  /** Of `--backup-keep`. Infinity: files are only merged. Undefined: nothing is removed. */
-  keepMs?: number | undefined;
-}
 
 /** One line of a child: the envelope of a round or a prune. */
 interface Round {

@@ -19,11 +19,11 @@ import { reload } from './reload.js';
 import { RunningBackup } from './run-backup.js';
 import type { RunMachine } from './run-machine.js';
 import { producersOf } from './run-producers.js';
-import type { RunSettings } from './run-settings.js';
+import type { RunSettings } from '../run/settings.js';
 import { snapshotsOf } from './run-snapshots.js';
 import { startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
-import type { ServiceManager } from './service-manager.js';
+import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
 
 /**
  * Runs until the signal aborts (then it resolves) or it cannot continue (then it throws SeqError). Closes everything
@@ -121,6 +121,6 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
 /** Loaded only where a service manager asks. */
 async function askedManager(log: SeqLog): Promise<ServiceManager | null> {
   if (!process.env['NOTIFY_SOCKET']) return null;
-  const { serviceManager } = await import('./service-manager.js');
+  const { serviceManager } = await import('../../core/adapters/service/service-manager.js');
   return serviceManager(process.env, log);
 }

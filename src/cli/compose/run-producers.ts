@@ -7,7 +7,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import { batchProducer } from '../../core/adapters/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { ChildChain } from '../../core/lane/older-blocks.js';
-import type { RunSettings } from './run-settings.js';
+import type { RunSettings } from '../run/settings.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(

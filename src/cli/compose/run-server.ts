@@ -7,11 +7,11 @@ import type { SeqLog } from '../../core/adapters/log/log.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { Listen } from '../../core/adapters/serve/listen.js';
 import { startHttpServer, type HttpServer } from '../../core/adapters/serve/server.js';
-import { advertisedUrl } from './advertised-url.js';
-import { clusterReader } from './cluster-reading.js';
+import { advertisedUrl } from '../../core/adapters/serve/advertised-url.js';
+import { clusterReader } from '../../core/adapters/serve/metrics/cluster-reading.js';
 import type { Cluster } from './open-cluster.js';
-import type { RunSettings } from './run-settings.js';
-import { watchLeaders } from './watch-leaders.js';
+import type { RunSettings } from '../run/settings.js';
+import { watchLeaders } from '../../core/adapters/serve/watch-leaders.js';
 
 /** While there is no leader, a request is kept as long as a dead leader's lease and a takeover last. */
 const HOLD_BEYOND_LEASE_MS = 1000;

@@ -8,7 +8,7 @@ import type { InTurn } from '../../core/base/snapshots.js';
 import { familyOf } from '../../core/format/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
 import { openTarget } from './backups.js';
-import type { RunSettings } from './run-settings.js';
+import type { RunSettings } from '../run/settings.js';
 
 /** Node has four threads for files, and the store's syncs must always find one. */
 const AT_ONCE = 2;

@@ -1,11 +1,11 @@
 // Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
-import type { HostLog } from '../../core/host/ports.js';
+import type { HostLog } from '../../core/base/log.js';
 import type { Remembered, StartPorts } from '../../core/host/start/ports.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
 import type { Machine } from './machine.js';
 import { openCluster, type Cluster } from './open-cluster.js';
-import type { RunSettings } from './run-settings.js';
+import type { RunSettings } from '../run/settings.js';
 
 export async function startPorts(
   machine: Machine,

@@ -13,8 +13,8 @@ import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
 import { atHand } from './recovery.js';
 import type { RunMachine } from './run-machine.js';
-import type { RunSettings } from './run-settings.js';
-import { takeOverChain } from './take-over-chain.js';
+import type { RunSettings } from '../run/settings.js';
+import { takeOverChain } from '../../core/adapters/store/take-over-chain.js';
 
 const CLOSE_LIMIT_MS = 2000;
 const PROGRESS_MS = 2000;

@@ -2,7 +2,7 @@
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
 import { seq } from '../../core/base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
-import { MOST_KEYS_JUDGED } from '../../core/change/members/lanes-held.js';
+import { MOST_KEYS_JUDGED } from '../../core/fleet/lanes-held.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
 import { isLate } from '../../core/protocol/no-answer.js';

@@ -1,7 +1,6 @@
 // What every command needs that asks the members of a cluster, and the steps that only the lab can name.
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
-import type { NodePort } from '../../core/base/ports.js';
 import { labDirectory, readState } from '../../lab/state.js';
 import { rowsOf, type ProcessRow } from '../../lab/status.js';
 import { nextForProcesses } from '../present/lab.js';
@@ -48,9 +47,4 @@ export function labRows(): ProcessRow[] {
     // A record that cannot be read says nothing about the process. `seq lab status` reports the error.
     return [];
   }
-}
-
-/** For commands that judge the cluster: its members, and the listed nodes that are not members. */
-export function everyNamed({ nodes, strangers }: Pick<Cluster, 'nodes' | 'strangers'>): NodePort[] {
-  return [...nodes, ...strangers.map(({ port }) => port)];
 }

@@ -3,12 +3,13 @@
 import type { NodePort } from '../../core/base/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import { generationOf } from '../../core/format/generation.js';
-import { commonCluster } from '../../core/inspect/view/cluster-name.js';
+import { commonCluster } from '../../core/nodes/cluster-name.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { Surroundings } from '../cluster/settings.js';
-import { aimAt } from './aim.js';
+import { aimAt } from '../cluster/aim.js';
 import { openCluster, type Cluster } from './open-cluster.js';
-import { everyNamed, startCommands } from './target.js';
+import { startCommands } from './target.js';
+import { everyNamed } from '../../core/nodes/found-cluster.js';
 
 export interface WatchedLane {
   name: string;

@@ -5,7 +5,8 @@ import type { CommittedBlock } from '../../core/base/ports.js';
 import { advice, seq } from '../../core/base/steps.js';
 import { ok } from '../../core/base/verdicts.js';
 import { decodeBlockData } from '../../core/format/items.js';
-import { differences, type Applied } from '../../core/format/state-history.js';
+import { differences } from '../../core/format/state-history.js';
+import type { Applied } from '../../core/base/state-history.js';
 import type { Result } from './result.js';
 
 const KEYS_IN_JSON = 1000;

@@ -6,7 +6,7 @@ import { seq, shellLine, type NextStep } from '../../core/base/steps.js';
 import { EXIT, type SeqError } from '../../core/base/errors.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
-import { masked } from '../../core/adapters/log/redact.js';
+import { masked } from '../../core/base/redact.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import { noteDefaulted, noteDescriptors } from '../support/environment.js';
 import { toSeqError, usageError } from '../support/failure.js';

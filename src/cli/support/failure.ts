@@ -3,7 +3,7 @@
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
 import { EXIT, InvariantError, SeqError } from '../../core/base/errors.js';
-import { masked } from '../../core/adapters/log/redact.js';
+import { masked } from '../../core/base/redact.js';
 import { DeadlinePassed, Interrupted } from './interrupt.js';
 
 /** How far the command had come when it ended: nothing was sent, or a change was under way. */

@@ -1,6 +1,6 @@
 // What did somebody mean who typed words in the wrong order, a flag that does not exist, or a value without its flag?
 // Pure. Nothing is run on a guess: the line is only shown.
-import { masked } from '../../core/adapters/log/redact.js';
+import { masked } from '../../core/base/redact.js';
 import { suggest } from './suggest.js';
 import { shellWord } from '../../core/base/step-lines.js';
 

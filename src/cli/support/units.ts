@@ -2,7 +2,7 @@
 // unit.
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
-import { masked } from '../../core/adapters/log/redact.js';
+import { masked } from '../../core/base/redact.js';
 import { SIZE_UNITS } from '../../core/base/units.js';
 
 export { formatDuration, formatSize } from '../../core/base/units.js';

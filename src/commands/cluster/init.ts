@@ -3,7 +3,7 @@ import { advice, shellLine } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
-import { agreedGiven, firstSettings } from '../../cli/compose/agreed-given.js';
+import { agreedGiven, firstSettings } from '../../cli/run/agreed-given.js';
 import { setting } from '../../cli/config/settings.js';
 import { commandLine } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';

@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { agreedGiven } from '../../cli/compose/agreed-given.js';
+import { agreedGiven } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/compose/change-lanes.js';
 import { switchAutoRecover } from '../../cli/compose/roster.js';
 import { setting } from '../../cli/config/settings.js';

@@ -7,7 +7,7 @@ import { unconfirmed } from '../../cli/support/confirm.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { shellLine } from '../../core/base/steps.js';
 import { upgradeCluster } from '../../core/change/upgrade.js';
-import { lanesHeld } from '../../core/change/members/lanes-held.js';
+import { lanesHeld } from '../../core/fleet/lanes-held.js';
 
 export default class ClusterUpgrade extends ChangeCommand {
   static override summary = 'Raise the format level, once every sequencer runs this release';

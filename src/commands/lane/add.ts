@@ -1,7 +1,8 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { fleetOf, laneNames, refuseLaneFlag } from '../../cli/compose/lanes.js';
-import { acceptedViews } from '../../cli/compose/open-cluster.js';
+import { fleetOf } from '../../cli/compose/lanes.js';
+import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
+import { acceptedViews } from '../../core/nodes/found-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { refuseLaneFlag } from '../../cli/compose/lanes.js';
+import { refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
 import { listResult } from '../../cli/present/cluster/overview.js';
 import type { Result } from '../../cli/present/result.js';

@@ -1,5 +1,6 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { fleetOf, laneNames, refuseLaneFlag } from '../../cli/compose/lanes.js';
+import { fleetOf } from '../../cli/compose/lanes.js';
+import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { asDuration } from '../../cli/config/settings.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';

@@ -1,7 +1,7 @@
 import { seq } from '../../core/base/steps.js';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { laneNames } from '../../cli/compose/lanes.js';
+import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 

@@ -1,7 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { nodeListResult } from '../../cli/present/cluster/cluster-view.js';
-import { everyNamed } from '../../cli/compose/target.js';
+import { everyNamed } from '../../core/nodes/found-cluster.js';
 import type { Result } from '../../cli/present/result.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../../core/inspect/view/no-answer.js';

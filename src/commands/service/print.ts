@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Args, Flags, type Interfaces } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { runFlagsOf } from '../../cli/compose/run-flags.js';
+import { runFlagsOf } from '../../cli/run/flags.js';
 import { asText, setting } from '../../cli/config/settings.js';
 import {
   backupWarnings,

@@ -1,5 +1,5 @@
 // What a child made of the chain in `seq replay` (adapters/produce/replay.ts).
-import type { Applied } from '../format/state-history.js';
+import type { Applied } from './state-history.js';
 import type { Height } from '../protocol/types.js';
 import type { CommittedBlock } from './ports.js';
 

@@ -1,9 +1,8 @@
 // The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
-import type { ChildReport } from '../format/child-report.js';
-import type { SnapshotManifest } from '../format/snapshot.js';
-import type { Applied } from '../format/state-history.js';
+import type { ChildReport } from './child-report.js';
+import type { Applied } from './state-history.js';
 import type { Dispute } from '../protocol/divergence.js';
-import type { Height } from '../protocol/types.js';
+import type { Height, Hash } from '../protocol/types.js';
 
 /** The snapshots of one lane in a store, at a peer or in a backup. Nothing that it gives is proven yet. */
 export interface SnapshotSource {
@@ -131,4 +130,26 @@ export interface ChildState {
   distrust(why: string): void;
   /** While there is a reason, this state may not be the leader's. It keeps its results, but gives none. */
   doubt(why: string): void;
+}
+
+export interface SnapshotFile {
+  /** Relative, with `/` between its parts. */
+  path: string;
+  bytes: number;
+  sha256: string;
+}
+
+export interface SnapshotManifest {
+  /** The cluster's id without its generation. */
+  cluster: string;
+  lane: string;
+  /** The state is the one after this block. */
+  height: Height;
+  hash: Hash;
+  /** The sequencer whose child wrote it. */
+  by: string;
+  /** Of that child, if it named one. */
+  version?: string | undefined;
+  folders: string[];
+  files: SnapshotFile[];
 }

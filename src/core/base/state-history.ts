@@ -1,6 +1,5 @@
 // The port through which a lane's store keeps what the child made of each block (format/state-history.ts).
-import type { HistoryMark, HistoryRecord } from '../format/state-history.js';
-import type { Height } from '../protocol/types.js';
+import type { Height, Hash } from '../protocol/types.js';
 
 export interface HistoryReader {
   /** Undefined: the child said nothing of this block, the block is trimmed, or the record is in dispute. */
@@ -20,4 +19,41 @@ export interface StateHistory extends HistoryReader {
   forgetAbove(height: Height): void;
   /** Resolves when every change so far is synced, or has failed. */
   flush(): Promise<void>;
+}
+
+/** What a child said about one block. It may have said any part of it. */
+export interface Applied {
+  /** Of its state after the block. */
+  digest?: string | undefined;
+  /** `hashResults` of the block's results. */
+  results?: string | undefined;
+  /** As in its hello. */
+  version?: string | undefined;
+}
+
+export interface HistoryRecord extends Applied {
+  height: Height;
+  /** Of the block. */
+  hash: Hash;
+}
+
+/** What holds for all records of a lane. */
+export interface HistoryMark {
+  /** The replicas have agreed on the records up to this height. Those above are this replica's own word. */
+  agreed: Height;
+  /** This replica's state is in dispute, so the records above `agreed` are no history. */
+  disputed: boolean;
+  /** Rises whenever agreed records are replaced or withdrawn. A copy of them is outdated then. */
+  revision: number;
+  /** The child's state goes back to this. It is kept, because a child with a state of its own replays nothing. */
+  rewrite?: Rewrite | undefined;
+}
+
+/** The first block that a child has replayed to something else than its record. */
+export interface Rewrite {
+  height: Height;
+  recorded: Applied;
+  replayed: Applied;
+  /** The replicas had agreed on the record. */
+  wasAgreed: boolean;
 }

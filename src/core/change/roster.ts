@@ -10,9 +10,9 @@ import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster
 import { quorumOf } from '../protocol/quorum.js';
 import { isMember, isOn, merged, type Post, type Roster, type Seat } from '../protocol/roster.js';
 import { MAX_NUMBER } from '../protocol/types.js';
-import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './members/find-lane.js';
-import { inTurns } from './members/lane-nodes.js';
-import { LANES_AT_ONCE } from './members/lanes-held.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../nodes/find-lane.js';
+import { inTurns } from '../nodes/in-turns.js';
+import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
 import type { KnownRoster } from './recovery/roster-evidence.js';
 import type { FolderAtHand } from './recovery/read-store.js';
 

@@ -4,11 +4,10 @@
 // next one. No progress is stored: a second run finds on the nodes what is done.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
-import { planLanes, changeEveryLane } from './members/every-lane.js';
-import type { EveryLaneDone, EveryLaneOptions, LaneOutcome, LanePlan } from './members/every-lane.js';
-import { findLane, memberViews, openFound, type FoundLane } from './members/find-lane.js';
+import { planLanes, changeEveryLane, type EveryLaneDone, type EveryLaneOptions, type LaneOutcome, type LanePlan } from './members/every-lane.js';
+import { findLane, memberViews, openFound, type FoundLane } from '../nodes/find-lane.js';
 import type { SharedOptions } from './members/lane-changes.js';
-import { hasNoMembers } from './members/lanes-held.js';
+import { hasNoMembers } from '../fleet/lanes-held.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import { refuseNewerNodes } from '../format/newer.js';
 import { releasesOf, releasesText, type SequencerRelease } from '../format/skew.js';

@@ -3,39 +3,9 @@
 import { parseObject } from '../base/http-answer.js';
 import { stepLine } from '../base/step-lines.js';
 import { blank, seq, type NextStep } from '../base/steps.js';
-import { differences, isRewrite, type Applied, type Rewrite } from './state-history.js';
-
-/** What `seq replay` needs to give a child the same blocks again. */
-export interface ReplayPlan {
-  store: string;
-  /** The child had begun from a snapshot. */
-  fromSnapshot: boolean;
-  /** Absent where it may hold a secret, or is too long. */
-  command?: readonly string[] | undefined;
-}
-
-export interface ChildFailure {
-  /** What happened, what the child was doing, and its last words. */
-  why: string;
-  /** A child has caught up since. */
-  isOver: boolean;
-  /** Absent where the blocks alone do not show it again. */
-  replay?: ReplayPlan | undefined;
-}
-
-export interface ChildReport {
-  /** As in its last hello. */
-  version?: string | undefined;
-  /** The last one. */
-  failure?: ChildFailure | undefined;
-  /** How far it is behind its sequencer's store, while that matters. */
-  behind?: string | undefined;
-  /** Mistakes that do not end it. */
-  warnings?: readonly string[] | undefined;
-  /** Why its snapshots are of no use, while that lasts. */
-  snapshots?: string | undefined;
-  rewrite?: Rewrite | undefined;
-}
+import { differences, isRewrite } from './state-history.js';
+import type { Applied, Rewrite } from '../base/state-history.js';
+import type { ChildFailure, ChildReport, ReplayPlan } from '../base/child-report.js';
 
 /** Only what is well-formed is read: any process with access to a node can write a record. */
 export function readChildReport(text: string): ChildReport | undefined {

@@ -321,3 +321,8 @@ function startsWith(bytes: Buffer, tag: Buffer): boolean {
 export function asBuffer(data: Uint8Array): Buffer {
   return Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }
+
+/** The largest item, as encoded, that fits into a block alone. The inbox accepts items up to this size. */
+export function largestItem(maxBlockBytes: number): number {
+  return maxBlockBytes - itemsOverhead(1);
+}

@@ -3,7 +3,8 @@
 // operator's order. Every fact is optional, because other releases write fewer or more; a text that does not parse
 // reads as absent. `Presence.extra` holds the texts, and only this file gives them a meaning. Pure.
 import type { Presence } from '../protocol/types.js';
-import { readChildReport, type ChildReport } from './child-report.js';
+import { readChildReport } from './child-report.js';
+import type { ChildReport } from '../base/child-report.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
 
 /** How one fact is written into a record and read from it. */

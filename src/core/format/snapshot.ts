@@ -6,8 +6,9 @@ import { SeqError } from '../base/errors.js';
 import { parseObject } from '../base/http-answer.js';
 import { advice } from '../base/steps.js';
 import type { Dispute } from '../protocol/divergence.js';
-import type { Hash, Height } from '../protocol/types.js';
+import type { Height } from '../protocol/types.js';
 import { formatNewer } from './newer.js';
+import type { SnapshotFile, SnapshotManifest } from '../base/snapshots.js';
 
 const SNAPSHOT_FORMAT = 1;
 /** In the directory of a store. */
@@ -16,28 +17,6 @@ export const MOST_MANIFEST_BYTES: number = 16 * 1024 ** 2;
 /** `HEIGHT-DIGEST`. Ids sort by height. */
 export const SNAPSHOT_ID = '\\d{16}-[0-9a-f]{32}';
 const MOST_PATH_BYTES = 1024;
-
-export interface SnapshotFile {
-  /** Relative, with `/` between its parts. */
-  path: string;
-  bytes: number;
-  sha256: string;
-}
-
-export interface SnapshotManifest {
-  /** The cluster's id without its generation. */
-  cluster: string;
-  lane: string;
-  /** The state is the one after this block. */
-  height: Height;
-  hash: Hash;
-  /** The sequencer whose child wrote it. */
-  by: string;
-  /** Of that child, if it named one. */
-  version?: string | undefined;
-  folders: string[];
-  files: SnapshotFile[];
-}
 
 export const isSnapshotId = (text: unknown): text is string =>
   typeof text === 'string' && new RegExp(`^${SNAPSHOT_ID}$`).test(text);

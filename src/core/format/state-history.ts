@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { Hash, Height } from '../protocol/types.js';
 import { excessOf, mostDigitsOf, partsOf } from './json-text.js';
+import type { Applied, HistoryMark, HistoryRecord, Rewrite } from '../base/state-history.js';
 
 /** A longer result is not passed on. */
 export const MAX_RESULT_BYTES: number = 64 * 1024;
@@ -16,22 +17,6 @@ const MOST_SORTED_DEPTH = 64;
 const PLAIN_VALUE = /^(?:0|-?[1-9]\d*|true|false|null|"[^\\]*")$/;
 /** A number with this many digits may be rounded by JSON.parse. */
 const LONG_NUMBER = /(?<![\d.])\d{16,}(?![\d.eE])/g;
-
-/** What a child said about one block. It may have said any part of it. */
-export interface Applied {
-  /** Of its state after the block. */
-  digest?: string | undefined;
-  /** `hashResults` of the block's results. */
-  results?: string | undefined;
-  /** As in its hello. */
-  version?: string | undefined;
-}
-
-export interface HistoryRecord extends Applied {
-  height: Height;
-  /** Of the block. */
-  hash: Hash;
-}
 
 /** The parts that both have given, and that differ. None: the child has replayed the block as it was recorded. */
 export function differences(recorded: Applied, replayed: Applied): ('digest' | 'results')[] {
@@ -83,27 +68,6 @@ export function decodeHistoryRecord(block: { height: Height; hash: Hash }, bytes
 
 function checkOf(hash: Hash, body: Buffer): Buffer {
   return createHash('sha256').update(hash).update(body).digest().subarray(0, CHECK_BYTES);
-}
-
-/** The first block that a child has replayed to something else than its record. */
-export interface Rewrite {
-  height: Height;
-  recorded: Applied;
-  replayed: Applied;
-  /** The replicas had agreed on the record. */
-  wasAgreed: boolean;
-}
-
-/** What holds for all records of a lane. */
-export interface HistoryMark {
-  /** The replicas have agreed on the records up to this height. Those above are this replica's own word. */
-  agreed: Height;
-  /** This replica's state is in dispute, so the records above `agreed` are no history. */
-  disputed: boolean;
-  /** Rises whenever agreed records are replaced or withdrawn. A copy of them is outdated then. */
-  revision: number;
-  /** The child's state goes back to this. It is kept, because a child with a state of its own replays nothing. */
-  rewrite?: Rewrite | undefined;
 }
 
 export const NO_HISTORY: HistoryMark = { agreed: 0, disputed: false, revision: 0 };

@@ -4,7 +4,7 @@ import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
-import { findLane, memberViews, openFound } from '../change/members/find-lane.js';
+import { findLane, memberViews, openFound } from '../nodes/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';
 import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';

@@ -4,7 +4,7 @@ import { MIB } from '../base/config.js';
 import type { SeqError } from '../base/errors.js';
 import type { EmitEvent, StopCode } from '../base/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
-import { largestItem } from '../adapters/produce/batch.js';
+import { largestItem } from '../format/items.js';
 import type { SequencerFacts } from '../format/presence.js';
 import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';

@@ -7,7 +7,7 @@ import type { HostFacts } from '../format/presence.js';
 import type { Height } from '../protocol/types.js';
 import { planCuts, type Bound, type Cut } from './keep-plan.js';
 import { NEEDS, type NeededBlocks } from './needed-blocks.js';
-import type { HostLog } from './ports.js';
+import type { HostLog } from '../base/log.js';
 
 export interface KeptLane {
   name: string;

@@ -4,7 +4,7 @@ import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { aborted } from '../nodes/pause.js';
 import type { NodePort, SequencerStatus } from '../base/ports.js';
-import { findLane, memberViews } from '../change/members/find-lane.js';
+import { findLane, memberViews } from '../nodes/find-lane.js';
 import { continues, generationOf } from '../format/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';

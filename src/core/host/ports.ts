@@ -2,8 +2,7 @@
 // child processes (cli/compose/run-host.ts), and the simulator from memory.
 import type { Limits, Timing } from '../base/config.js';
 import type { EmitEvent, SeqEvent } from '../base/events.js';
-import type { LaneAccess } from '../change/members/find-lane.js';
-import type { SeqLog } from '../adapters/log/log.js';
+import type { LaneAccess } from '../nodes/find-lane.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../base/ports.js';
 import type { HostFacts } from '../format/presence.js';
 import type { AgreedSettings, Member } from '../protocol/configuration.js';
@@ -16,6 +15,7 @@ import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
 import type { LaneDirectory } from './directory.js';
 import type { Bound } from './keep-plan.js';
+import type { HostLog } from '../base/log.js';
 
 /** What all lanes of a host have alike. */
 export interface LaneSettings {
@@ -89,7 +89,6 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }
 
-export type HostLog = Pick<SeqLog, 'event' | 'laneEvent' | 'line'>;
 
 export interface HostPorts extends LanePorts {
   cluster: HostCluster;

@@ -8,7 +8,8 @@ import { keepLocks } from '../nodes/keep-locks.js';
 import { pause } from '../nodes/pause.js';
 import type { Clock } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
-import type { HostLog, HostPorts } from './ports.js';
+import type { HostPorts } from './ports.js';
+import type { HostLog } from '../base/log.js';
 
 /** After a change of a node, the registry is read at most this many times in quick succession. */
 const QUICK_TURNS = 20;

@@ -2,7 +2,7 @@
 import { seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { whatLaneShows } from '../change/members/lane-nodes.js';
-import { memberViews, type FoundLane } from '../change/members/find-lane.js';
+import { memberViews, type FoundLane } from '../nodes/find-lane.js';
 
 /** Throws when the lane may not be started. `cluster`: the one that the lane should belong to. */
 export function requireMade(found: FoundLane, cluster: string): void {

@@ -8,8 +8,8 @@ import type { Clock, NodePort } from '../base/ports.js';
 import { shownBy } from '../protocol/copies.js';
 import type { NodeLedger } from '../protocol/ledger.js';
 import type { Entry, Height, NodeView } from '../protocol/types.js';
-import type { NodeProbe } from '../inspect/view/cluster-view.js';
-import { membershipOf } from '../inspect/view/membership.js';
+import type { NodeProbe } from '../nodes/node-probe.js';
+import { membershipOf } from '../nodes/membership.js';
 import { bounded } from '../nodes/ask-all.js';
 
 /** Payload bytes of one piece on one node. */

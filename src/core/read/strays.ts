@@ -4,7 +4,7 @@
 // so a sound node is not read again. The reads are bounded, and a node that changed meanwhile yields no finding.
 import type { Clock, NodePort } from '../base/ports.js';
 import { sequencerOf, type EntriesRead, type NodeReply, type NodeView } from '../protocol/types.js';
-import type { NodeProbe } from '../inspect/view/cluster-view.js';
+import type { NodeProbe } from '../nodes/node-probe.js';
 import { bounded } from '../nodes/ask-all.js';
 
 export interface Stray {

@@ -4,7 +4,8 @@
 import { setMaxListeners } from 'node:events';
 import { seq } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
-import { inTurns, type OpenLane } from '../../core/change/members/lane-nodes.js';
+import type { OpenLane } from '../../core/change/members/lane-nodes.js';
+import { inTurns } from '../../core/nodes/in-turns.js';
 import { systemRandom } from '../../core/nodes/system-clock.js';
 import { submitItems } from '../../core/submit/submit.js';
 import { labKill } from '../act.js';

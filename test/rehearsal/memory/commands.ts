@@ -4,7 +4,7 @@ import type { SeqCommand } from '../../../src/cli/command/base-command.js';
 import { waitForLock } from '../../../src/cli/compose/lock.js';
 import { runHost } from '../../../src/cli/compose/run-host.js';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
-import { runSettings } from '../../../src/cli/compose/run-settings.js';
+import { runSettings } from '../../../src/cli/run/settings.js';
 import { identify } from '../../../src/cli/start/command-index.js';
 import { operatorOf } from '../../../src/cli/support/operator.js';
 import Lock from '../../../src/commands/lock.js';

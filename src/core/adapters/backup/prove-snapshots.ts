@@ -1,7 +1,7 @@
 // Proves the snapshots of a backup: their files, and that each belongs to the blocks beside it.
 import { SeqError } from '../../base/errors.js';
 import { decodeManifest, heightOfSnapshot, proveContent, snapshotDamaged } from '../../format/snapshot.js';
-import type { SnapshotManifest } from '../../format/snapshot.js';
+import type { SnapshotManifest } from '../../base/snapshots.js';
 import type { Hash } from '../../protocol/types.js';
 import type { Damage } from './errors.js';
 import type { BackedSnapshots } from './snapshots.js';

@@ -1,5 +1,6 @@
 // Reads the history records of a backup. A record that cannot be read is absent: it stops no restore and no replay.
-import { decodeHistoryRecord, type HistoryRecord } from '../../format/state-history.js';
+import { decodeHistoryRecord } from '../../format/state-history.js';
+import type { HistoryRecord } from '../../base/state-history.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { readAhead } from './ahead.js';
 import { fileOf, unpack, type HistoryFile } from './files.js';

@@ -4,10 +4,11 @@
 // of its probes, and blocks that were trimmed meanwhile are not shown as a hole.
 import { createHash } from 'node:crypto';
 import type { Entry, Height, NodeReply } from '../../protocol/types.js';
-import { markForeign } from '../../inspect/view/cluster-name.js';
+import { markForeign } from '../../nodes/cluster-name.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import { summarize } from '../../inspect/view/model.js';
-import type { ClusterView, NodeProbe } from '../../inspect/view/cluster-view.js';
+import type { ClusterView } from '../../inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { probeNodes } from '../../inspect/view/inspect.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { heldRange, readChunks, type Chunk } from '../../read/chunks.js';

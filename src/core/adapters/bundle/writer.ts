@@ -6,7 +6,7 @@ import { access, link, open, rename, rm, type FileHandle } from 'node:fs/promise
 import { dirname } from 'node:path';
 import { advice, program } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { cleaner } from '../log/redact.js';
+import { cleaner } from '../../base/redact.js';
 import type { BundleEnd, BundleFacts, BundleHead, BundleLine } from './format.js';
 
 const PIECE = 256 * 1024;

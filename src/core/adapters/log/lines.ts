@@ -2,8 +2,7 @@
 // error. What happens for every block is debug.
 import type { SeqEvent } from '../../base/events.js';
 import { sameness } from './collapse.js';
-
-export type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
+import type { Level } from '../../base/log.js';
 
 export interface LogLine {
   level: Level;

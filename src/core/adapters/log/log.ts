@@ -4,11 +4,12 @@
 // out are counted, and the number is logged when lines are taken again.
 import pino, { type DestinationStream, type Logger } from 'pino';
 import { printable, printableDocument } from '../../base/printable.js';
-import type { SeqEvent, StopCode } from '../../base/events.js';
+import type { StopCode } from '../../base/events.js';
 import { Collapser } from './collapse.js';
 import { openDestination, type LogDestination } from './destination.js';
-import { FOR_EVERY_BLOCK, lineOf, type Level, type LogLine } from './lines.js';
-import { redactor } from './redact.js';
+import { FOR_EVERY_BLOCK, lineOf, type LogLine } from './lines.js';
+import { redactor } from '../../base/redact.js';
+import type { HostLog } from '../../base/log.js';
 
 const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -30,13 +31,7 @@ export interface LogOptions {
   now?: () => number;
 }
 
-export interface SeqLog {
-  /** Every EmitEvent of the engine may be this function. */
-  event(event: SeqEvent): void;
-  /** For the sequencer of one lane among many in this process. Its end is not the end of the process. */
-  laneEvent(lane: string, event: SeqEvent): void;
-  /** `same`: repeats under this name are collapsed. */
-  line(level: Level, message: string, fields?: Record<string, unknown>, same?: string): void;
+export interface SeqLog extends HostLog {
   /**
    * Writes the collapsed lines, then why the process ends, unless the last line said so already. Idempotent. False: the
    * reader of the log did not take all lines in time.

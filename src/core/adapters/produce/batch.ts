@@ -22,8 +22,3 @@ export function batchProducer(options: { maxBlockBytes: number }): Producer {
     async close() {},
   };
 }
-
-/** The largest item, as encoded, that fits into a block alone. The inbox accepts items up to this size. */
-export function largestItem(maxBlockBytes: number): number {
-  return maxBlockBytes - itemsOverhead(1);
-}

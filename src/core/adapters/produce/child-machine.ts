@@ -5,7 +5,7 @@
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine, UnknownResult } from '../../base/state-machine.js';
-import type { ChildFailure, ReplayPlan } from '../../format/child-report.js';
+import type { ChildFailure, ReplayPlan } from '../../base/child-report.js';
 import type { Height } from '../../protocol/types.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
 import type { ChildHost, Session } from './child-host.js';

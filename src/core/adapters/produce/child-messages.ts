@@ -5,7 +5,8 @@ import { createHash } from 'node:crypto';
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { fieldOf } from '../../format/json-text.js';
-import { hashResults, type Applied } from '../../format/state-history.js';
+import { hashResults } from '../../format/state-history.js';
+import type { Applied } from '../../base/state-history.js';
 import { parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;

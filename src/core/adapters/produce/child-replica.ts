@@ -2,8 +2,8 @@
 // snapshots that it writes, its digests and its timer (docs/EXEC.md). The lane decides about them (lane/state).
 import type { Clock } from '../../base/ports.js';
 import type { ChildState, ChildWatcher, SnapshotOffer } from '../../base/snapshots.js';
-import type { ChildFailure, ChildReport } from '../../format/child-report.js';
-import type { Applied } from '../../format/state-history.js';
+import type { ChildFailure, ChildReport } from '../../base/child-report.js';
+import type { Applied } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';

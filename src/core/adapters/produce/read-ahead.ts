@@ -1,7 +1,7 @@
 // The chain of a replay as a feed reads it: in order, and with only a few blocks in memory.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { CommittedBlock } from '../../base/ports.js';
-import type { Applied } from '../../format/state-history.js';
+import type { Applied } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import type { FeedChain } from './child-feed.js';
 

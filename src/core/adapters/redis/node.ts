@@ -57,7 +57,7 @@ import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import { isErrorReply, type Wire } from './wire/wire.js';
-import { readMemory, UNHURRIED_MS, Witness } from './witness.js';
+import { readMemory, UNHURRIED_MS, Witness } from './data-watch.js';
 import { noAnswer } from '../../protocol/no-answer.js';
 
 export interface RedisNodeOptions extends ServerAccess {

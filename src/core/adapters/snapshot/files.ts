@@ -3,7 +3,8 @@
 import { createHash } from 'node:crypto';
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isSafePath, quoted, type SnapshotFile } from '../../format/snapshot.js';
+import { isSafePath, quoted } from '../../format/snapshot.js';
+import type { SnapshotFile } from '../../base/snapshots.js';
 
 const MOST_ENTRIES = 50_000;
 const CHUNK_BYTES = 1024 ** 2;

@@ -2,14 +2,8 @@
 // store's format stays as it is. They go to disk in the transaction of the next block: no commit waits for a sync of
 // theirs.
 import { parseObject } from '../../base/http-answer.js';
-import type { StateHistory } from '../../base/state-history.js';
-import {
-  decodeHistoryRecord,
-  encodeHistoryRecord,
-  readHistoryMark,
-  type HistoryMark,
-  type HistoryRecord,
-} from '../../format/state-history.js';
+import type { StateHistory, HistoryMark, HistoryRecord } from '../../base/state-history.js';
+import { decodeHistoryRecord, encodeHistoryRecord, readHistoryMark } from '../../format/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import { META, commitReason, readFirst, readHeader, type ChainFile } from './chain-file.js';
 import { heightKey, heightOfKey } from './records.js';

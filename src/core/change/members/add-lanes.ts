@@ -9,9 +9,9 @@ import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
 import { changeRoster } from '../roster.js';
-import { findLane, type FoundLane } from './find-lane.js';
+import { findLane, type FoundLane } from '../../nodes/find-lane.js';
 import { namesText } from '../../base/names-text.js';
-import { inTurns } from './lane-nodes.js';
+import { inTurns } from '../../nodes/in-turns.js';
 import {
   changeLanes,
   isForgotten,

@@ -5,8 +5,8 @@ import { showsMemory } from '../../nodes/node-address.js';
 import { awaitAdmission, type AwaitAdmissionOptions } from '../operate/await-admission.js';
 import { memberOf } from '../../protocol/configuration.js';
 import { planLanes, requireFinished, type LaneOutcome, type LaneScope } from './every-lane.js';
-import { openFound, type FoundLane, type LaneAccess } from './find-lane.js';
-import { hasNoMembers, hasOtherIds } from './lanes-held.js';
+import { openFound, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
+import { hasNoMembers, hasOtherIds } from '../../fleet/lanes-held.js';
 
 /** Only reads. Throws the error of a lane that has not admitted the nodes by `endAt`. */
 export async function admittedInLanes(

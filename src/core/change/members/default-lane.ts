@@ -3,7 +3,7 @@
 import { familyOf } from '../../format/generation.js';
 import type { NodePort } from '../../base/ports.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
-import { findLane, openFound, type FoundLane, type LaneAccess, type NodeAt } from './find-lane.js';
+import { findLane, openFound, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
 
 export class DefaultLaneNodes {
   private opened: NodePort[] = [];

@@ -4,9 +4,9 @@
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
-import { inTurns } from './lane-nodes.js';
-import { findLane, type FoundLane, type LaneAccess } from './find-lane.js';
-import { LANES_AT_ONCE } from './lanes-held.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
+import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 
 /** `Result`: what the change says in detail about one lane. */
 export interface LanePlan<Result = unknown> {

@@ -10,8 +10,8 @@ import type { NodePort } from '../../base/ports.js';
 import { memberOf, parseConfiguration, type Configuration, type SettingsChange } from '../../protocol/configuration.js';
 import { isDone as isNoted } from '../../protocol/reconfigure.js';
 import type { LaneChange } from './every-lane.js';
-import { memberViews, openFound, type FoundLane, type LaneAccess, type NodeAt } from './find-lane.js';
-import { hasNoMembers, hasOtherIds } from './lanes-held.js';
+import { memberViews, openFound, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import { hasNoMembers, hasOtherIds } from '../../fleet/lanes-held.js';
 
 /** What all lanes share. `nodes`, `expectedCluster` and `expect` are those of the home lane. */
 export type SharedOptions = Omit<ChangeMembersOptions, 'wanted' | 'confirm'> & LaneAccess;

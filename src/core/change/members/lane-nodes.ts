@@ -3,7 +3,7 @@ import { quorumOf } from '../../base/config.js';
 import { clusterNamed, clusterIdOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
 import { refuseNewerNodes } from '../../format/newer.js';
 import type { NodePort } from '../../base/ports.js';
-import { memberViews, type FoundLane } from './find-lane.js';
+import { memberViews, type FoundLane } from '../../nodes/find-lane.js';
 
 /** Opens a lane on the nodes of the cluster. All lanes share the connections; the code that opened them closes them. */
 export type OpenLane = (lane: string) => NodePort[];
@@ -28,18 +28,4 @@ export function whatLaneShows(found: FoundLane, cluster: string): LaneShows {
   if (removed.length > 0) return 'removed';
   if (views.length < quorum) return 'too-few-answers';
   return views.every((view) => view.admission === 'pristine') ? 'nothing' : 'begun';
-}
-
-/** Runs `work` for each, `atOnce` at a time: a pipeline of a thousand scripts would be everybody's time. */
-export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (one: T) => Promise<R>): Promise<R[]> {
-  const results = new Array<R>(all.length);
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < all.length) {
-      const at = next++;
-      results[at] = await work(all[at]!);
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(atOnce, all.length) }, worker));
-  return results;
 }

@@ -15,7 +15,7 @@ import { genesisHash } from '../../format/block.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { whatLaneShows } from './lane-nodes.js';
-import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from './find-lane.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import type { Registry } from '../../fleet/registry.js';
 
 export interface MadeLane {

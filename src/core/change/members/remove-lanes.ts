@@ -11,8 +11,8 @@ import { nextVersion, refuseNewerEntries, type LaneEntry, type LaneState, type L
 import { keepRegistry } from '../../fleet/keep-registry.js';
 import type { AwaitedChange } from '../operate/operator-change.js';
 import { namesText } from '../../base/names-text.js';
-import { inTurns } from './lane-nodes.js';
-import { findLane, memberViews, type FoundLane, type LaneAccess } from './find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import { retireLane } from './retire-lane.js';
 import { changeLanes, readRegistry, type Registry, type RegistryNodes } from '../../fleet/registry.js';
 

@@ -8,7 +8,7 @@ import { clusterNamed, clusterIdOf, isRetired, REMOVED } from '../../format/gene
 import { memberOf } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { NodeCall } from '../../protocol/types.js';
-import { findLane, type AskedNode, type FoundLane, type LaneAccess } from './find-lane.js';
+import { findLane, type AskedNode, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 
 type Options = LaneAccess & { cluster: string; command: string };
 

@@ -1,12 +1,15 @@
 // Checks that a lane stays reachable after a change of its members. A lane is found through the default lane's servers,
 // so every quorum of its members must include one of them. Otherwise it could be healthy and still not be found
 // (docs/decisions/0015).
-import { advice, seq } from '../../base/steps.js';
+import { advice, seq, type NextStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf } from '../../format/generation.js';
-import type { FoundLane } from './find-lane.js';
-import { isSameServer } from './lanes-held.js';
+import { type FoundLane, type LaneAccess, findLane } from '../../nodes/find-lane.js';
+import { isSameServer, LANES_AT_ONCE, hasNoMembers, lanesHeld } from '../../fleet/lanes-held.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { namesText } from '../../base/names-text.js';
 
 /**
  * `url`: where node `id` is afterwards; null when it is removed. Throws LANE_OUT_OF_REACH. A step back towards the
@@ -38,4 +41,23 @@ export function requireWithinReach(
       seq('explain', 'LANE_OUT_OF_REACH'),
     ],
   });
+}
+
+/** Throws LANES_LEFT, with `next`, while a lane counts the server that the default lane has for node `id`. */
+export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string, next: NextStep[]): Promise<void> {
+  const server = (await findLane(at, '')).members.find((member) => member.id === id);
+  if (server === undefined) return;
+  const counting = await inTurns(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
+    const found = await findLane(at, lane);
+    return !hasNoMembers(found) && found.members.some((member) => isSameServer(member, server)) ? [lane] : [];
+  });
+  const left = counting.flat();
+  if (left.length === 0) return;
+  const lanes = left.length === 1 ? 'lane' : `${left.length} lanes:`;
+  throw lanesLeft(`${server.url} is still a node of ${lanes} ${namesText(left)}`, next);
+}
+
+export function lanesLeft(message: string, next: NextStep[]): SeqError {
+  const why = 'lanes are found through the nodes of the default lane, so the default lane leaves a server last';
+  return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

@@ -12,7 +12,7 @@ import { describeReply } from '../../protocol/describe.js';
 import { recoveryExpectation, serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { NodeRow } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, inspectWithProbes, type InspectOptions } from '../../inspect/view/inspect.js';
-import { configurationAmong } from '../../inspect/view/membership.js';
+import { configurationAmong } from '../../nodes/membership.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
 import { handToLeader } from '../recovery/recover.js';
 import { LeaderAsker, type AskingOptions } from './ask-leader.js';

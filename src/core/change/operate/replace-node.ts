@@ -13,9 +13,10 @@ import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js
 import { refuseUnfit } from './bootstrap.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { nodeMoved, requireExpected } from '../../nodes/change-all.js';
-import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
+import type { ClusterView, LeaderRow } from '../../inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js';
-import { configurationAmong } from '../../inspect/view/membership.js';
+import { configurationAmong } from '../../nodes/membership.js';
 import { refused, type OperatorChange } from './operator-change.js';
 import { LeaderAsker } from './ask-leader.js';
 import {

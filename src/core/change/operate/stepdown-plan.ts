@@ -5,7 +5,8 @@ import { blank, seq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import type { ClusterView, LeaderRow, NodeProbe } from '../../inspect/view/cluster-view.js';
+import type { ClusterView, LeaderRow } from '../../inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { leaderWatchMs } from '../../inspect/view/lease.js';
 import { refused } from './operator-change.js';
 

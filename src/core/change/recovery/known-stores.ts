@@ -8,7 +8,7 @@ import { parsePost } from '../../format/roster.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';
-import { findLane, memberViews, type LaneAccess } from '../members/find-lane.js';
+import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
 import type { Retention, StoreEvidence } from './evidence.js';
 import type { FolderAtHand } from './read-store.js';
 

@@ -2,11 +2,11 @@
 // A lane that cannot be recovered is an error that says what is missing.
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import type { LaneAccess, NodeAt } from '../members/find-lane.js';
+import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
 import { familyOf } from '../../format/generation.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { NodePort } from '../../base/ports.js';
-import { commonCluster } from '../../inspect/view/cluster-name.js';
+import { commonCluster } from '../../nodes/cluster-name.js';
 import { deleteEpoch } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
 import { giveStore, startStore } from './doubts.js';
@@ -14,7 +14,7 @@ import type { Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
 import { membersOf, rememberedConfiguration } from './remembered-members.js';
-import type { WitnessOptions } from './witnesses.js';
+import type { WitnessOptions } from './known-lanes.js';
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
 

@@ -20,8 +20,8 @@ import {
   type LanePlan,
   type LaneScope,
 } from '../members/every-lane.js';
-import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../members/find-lane.js';
-import { isRemoved } from '../members/lanes-held.js';
+import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import { isRemoved } from '../../fleet/lanes-held.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
@@ -33,7 +33,7 @@ import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from '
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
 import { evidenceOf, type KnownRoster } from './roster-evidence.js';
-import { findWitnesses, NO_WITNESSES, type Witnesses } from './witnesses.js';
+import { findWitnesses, NO_WITNESSES, type Witnesses } from './known-lanes.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
   /** `nodes`: the members of the home lane. Unless that is the default lane, no other lane is covered. */

@@ -5,14 +5,14 @@ import { SeqError } from '../../base/errors.js';
 import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry } from '../../fleet/keep-registry.js';
 import type { LaneOutcome } from '../members/every-lane.js';
-import { findLane, openFound, type LaneAccess } from '../members/find-lane.js';
+import { findLane, openFound, type LaneAccess } from '../../nodes/find-lane.js';
 import { changeLanes, isForgotten, surveyRegistry, type Registry, type RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
 import type { Operator } from '../../nodes/audit-record.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import type { Random } from '../../base/ports.js';
 import type { RecoveryDecision } from './plan.js';
-import type { Witnesses } from './witnesses.js';
+import type { Witnesses } from './known-lanes.js';
 
 type Outcome = LaneOutcome<Exclude<RecoveryDecision, { outcome: 'impossible' }>>;
 

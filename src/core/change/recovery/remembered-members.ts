@@ -4,7 +4,7 @@ import { familyOf } from '../../format/generation.js';
 import { memberOf, newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
 import { hasSameMembers, latestConfiguration } from '../../protocol/provenance.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { NodeAt } from '../members/find-lane.js';
+import type { NodeAt } from '../../nodes/find-lane.js';
 import type { RosterEvidence } from './evidence.js';
 
 /**

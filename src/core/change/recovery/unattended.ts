@@ -10,14 +10,13 @@ import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { seatText } from '../../nodes/roster-posts.js';
 import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
 import { MAX_NUMBER, recoveryExpectation } from '../../protocol/types.js';
-import { openFound, type FoundLane, type LaneAccess } from '../members/find-lane.js';
+import { openFound, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import { genesisHash } from '../../format/block.js';
 import type { Retention, StoreEvidence } from './evidence.js';
 import { headEvidence } from './known-stores.js';
 import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
-import { blockAt, type StoreAtHand } from './read-store.js';
-import type { FolderAtHand } from './read-store.js';
+import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
 
 const COMMAND = 'seq cluster recover';
 const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, maxReplyBytes: 65_536 };

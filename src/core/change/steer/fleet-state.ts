@@ -9,8 +9,8 @@ import { admittedViews } from '../../nodes/probe.js';
 import type { Random } from '../../base/ports.js';
 import { sequencerOf, type CallResult, type NodeCall, type NodeView } from '../../protocol/types.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
-import { inTurns } from '../members/lane-nodes.js';
-import { findLane, type FoundLane, type LaneAccess } from '../members/find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 

@@ -24,7 +24,7 @@ import { Beats, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
-import { Roster } from './roster.js';
+import { Roster } from './known-processes.js';
 import { Start, type StartOptions } from './start.js';
 
 export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, StartOptions {

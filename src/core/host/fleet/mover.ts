@@ -4,9 +4,9 @@ import type { HandOver } from '../../base/schedule.js';
 import { pause } from '../../nodes/pause.js';
 import type { Clock } from '../../base/ports.js';
 import { HOST_TIMES } from '../../base/times.js';
-import { inTurns } from '../../change/members/lane-nodes.js';
+import { inTurns } from '../../nodes/in-turns.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
-import type { Roster } from './roster.js';
+import type { Roster } from './known-processes.js';
 
 /** The sequencer of one lane. */
 export interface MovableLane {

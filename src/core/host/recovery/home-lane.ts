@@ -9,7 +9,7 @@ import {
   type FoundLane,
   type LaneAccess,
   type NodeAt,
-} from '../../change/members/find-lane.js';
+} from '../../nodes/find-lane.js';
 import { entriesOf, entryText, mergeLanes } from '../../fleet/entries.js';
 import { isForgotten, surveyRegistry } from '../../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';

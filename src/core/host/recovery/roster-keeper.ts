@@ -3,7 +3,7 @@
 // automatic recovery.
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
-import { findLane, memberViews, type NodeAt } from '../../change/members/find-lane.js';
+import { findLane, memberViews, type NodeAt } from '../../nodes/find-lane.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';

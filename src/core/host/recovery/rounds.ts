@@ -5,10 +5,10 @@
 import { backoffMs } from '../../protocol/backoff.js';
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
-import { findLane, memberViews, type FoundLane } from '../../change/members/find-lane.js';
+import { findLane, memberViews, type FoundLane } from '../../nodes/find-lane.js';
 import { namesText } from '../../base/names-text.js';
-import { inTurns } from '../../change/members/lane-nodes.js';
-import { LANES_AT_ONCE } from '../../change/members/lanes-held.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';

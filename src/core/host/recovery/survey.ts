@@ -1,7 +1,7 @@
 // Which lanes have lost their quorum for good, and which nodes did a recovery leave behind? Reads only. A wrong answer
 // costs a needless recovery or a delay, never a block: safety rests on the answers of the stores.
-import { memberViews, type FoundLane } from '../../change/members/find-lane.js';
-import { isRemoved } from '../../change/members/lanes-held.js';
+import { memberViews, type FoundLane } from '../../nodes/find-lane.js';
+import { isRemoved } from '../../fleet/lanes-held.js';
 import { clusterIdOf, clusterNamed, continues, generationOf } from '../../format/generation.js';
 import { memoryNamed } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';

@@ -10,7 +10,8 @@ import { pause } from '../../nodes/pause.js';
 import { bootstrap } from '../../change/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
 import { storeWithChain } from './held-chain.js';
-import type { FoundCluster, StartPorts, StartSettings } from './ports.js';
+import type { StartPorts, StartSettings } from './ports.js';
+import type { FoundCluster } from '../../nodes/found-cluster.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */

@@ -9,7 +9,7 @@ import type { NodePort } from '../../base/ports.js';
 import { deniedText, grantOn } from '../../inspect/view/no-answer.js';
 import { refusalText } from '../../protocol/refusals.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { FoundCluster } from './ports.js';
+import type { FoundCluster } from '../../nodes/found-cluster.js';
 
 const RIGHTS_LIMIT_MS = 2000;
 

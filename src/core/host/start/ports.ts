@@ -1,11 +1,12 @@
 // What the start of a host is given: its settings, and its ways to the nodes, to stores and to peers.
-import type { Clock, ClusterIdentity, NodePort, Random } from '../../base/ports.js';
+import type { Clock, Random } from '../../base/ports.js';
 import type { StoreFolder } from '../../base/store-folder.js';
 import type { askStatus } from '../../nodes/sequencer-client.js';
-import type { Configuration, Member } from '../../protocol/configuration.js';
-import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { HostLog, HostSettings } from '../ports.js';
+import type { Member } from '../../protocol/configuration.js';
+import type { HostSettings } from '../ports.js';
+import type { HostLog } from '../../base/log.js';
 import type { AgreedGiven } from './agreed-settings.js';
+import type { FoundCluster } from '../../nodes/found-cluster.js';
 
 /** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
 export const FLEET_STORE = '+lanes';
@@ -17,40 +18,6 @@ export interface StartSettings extends HostSettings {
   bootstrap: boolean;
   /** Settings that the cluster fixes when it is made. */
   agreed: AgreedGiven;
-}
-
-interface ListedNode {
-  /** Null: it was listed without a name. */
-  id: string | null;
-  url: string;
-}
-
-/** What the operator has named. `cluster` is '' when it is to be discovered. */
-export interface Listing extends ClusterIdentity {
-  nodes: readonly ListedNode[];
-}
-
-/** The nodes of a cluster, opened, with what they said about who they are. */
-export interface FoundCluster {
-  settings: Listing;
-  identity: ClusterIdentity;
-  /** The members as the nodes know them. Null when no node knows. */
-  configuration: Configuration | null;
-  /** Every member of the configuration. Without a configuration: every listed node, in order. Counts are over these. */
-  nodes: NodePort[];
-  /** How each of them was listed. Null for a member that was not listed. */
-  listed: (ListedNode | null)[];
-  /** Listed nodes that are not members: shown, never counted. */
-  strangers: { port: NodePort; listed: ListedNode }[];
-  /** Listed members that are asked at the configuration's address: the listed one shows another memory, or nothing. */
-  readdressed: { id: string; from: string; to: string }[];
-  quorum: number;
-  nodeTimeoutMs: number;
-  /** What discovery read, by node id. Empty when nothing was asked. */
-  views: Map<string, NodeReply<NodeView>>;
-  /** Opens every node again, as a node of that cluster (`<id>.<generation>`). The caller closes them. */
-  reopen(cluster: string): Promise<NodePort[]>;
-  close(): Promise<void>;
 }
 
 /** A cluster as a store remembers it. */

@@ -10,7 +10,7 @@ import { runningStores } from '../../change/roster.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import { nodeListDigest } from '../../lane/own-presence.js';
-import type { HostLog } from '../ports.js';
+import type { HostLog } from '../../base/log.js';
 import { adoptedDefaults, agreedBy, agreedForNow } from './agreed-settings.js';
 import {
   deniedNodes,
@@ -23,7 +23,8 @@ import {
 } from './node-faults.js';
 import { firstBootstrap } from './first-start.js';
 import { storeWithChain, type HeldChain } from './held-chain.js';
-import type { FoundCluster, Remembered, StartPorts, StartSettings } from './ports.js';
+import type { Remembered, StartPorts, StartSettings } from './ports.js';
+import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { rememberedCluster } from './remembered.js';
 
 const RETRY_MS = 1000;

@@ -6,7 +6,8 @@ import { clusterIdOf } from '../../format/generation.js';
 import { parsePost } from '../../format/roster.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { isOn } from '../../protocol/roster.js';
-import { FLEET_STORE, type Listing, type Remembered, type StartPorts, type StartSettings } from './ports.js';
+import { FLEET_STORE, type Remembered, type StartPorts, type StartSettings } from './ports.js';
+import type { Listing } from '../../nodes/identity.js';
 
 /** Null: no store of this sequencer remembers such a cluster on these nodes, or more than one does. */
 export async function rememberedCluster(

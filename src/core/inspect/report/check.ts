@@ -4,7 +4,8 @@
 import { seq } from '../../base/steps.js';
 import { VERDICT_RANK, isWorse, judgementOf, ok, type Judgement } from '../../base/verdicts.js';
 import { restartSafety } from '../view/restart-safety.js';
-import type { ClusterView, NodeProbe, ReasonCode } from '../view/cluster-view.js';
+import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import {
   type CheckAnswer,
   type CheckName,

@@ -4,7 +4,7 @@
 // epoch is its own. Pure.
 import { quorumOf } from '../../protocol/quorum.js';
 import { sequencerOf, type Entry, type Epoch, type Owner } from '../../protocol/types.js';
-import type { NodeProbe } from '../view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 
 /** More than one sequencer may have led under this epoch, or nobody who did has left anything. */
 export const UNKNOWN_LEADER = '?';

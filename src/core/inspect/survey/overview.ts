@@ -1,14 +1,13 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { seq } from '../../base/steps.js';
 import { type Judgement, ok } from '../../base/verdicts.js';
-import { whyNewerEntry } from '../../fleet/entries.js';
+import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
-import { configurationAmong } from '../view/membership.js';
+import { configurationAmong } from '../../nodes/membership.js';
 import { restartSafety } from '../view/restart-safety.js';
-import type { LaneEntry } from '../../fleet/entries.js';
-import { inTurns } from '../../change/members/lane-nodes.js';
+import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { judgeWhole, withDrains, worstFirst, type LaneVerdict, type Whole } from './whole.js';

@@ -4,7 +4,8 @@
 import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Judgement, Verdict } from '../../base/verdicts.js';
-import type { ClusterView, NodeProbe } from '../view/cluster-view.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
 
 export interface ReadLane {

@@ -4,18 +4,7 @@ import type { Posts } from '../../nodes/roster-posts.js';
 import type { NextStep } from '../../base/steps.js';
 import type { Finding as AnyFinding, Judgement } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
-import type {
-  AdmissionState,
-  EntriesRead,
-  Epoch,
-  Hash,
-  Height,
-  NodeReply,
-  NodeView,
-  Owner,
-  RefusalReason,
-  Step,
-} from '../../protocol/types.js';
+import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Pending } from './proof.js';
 import type { PowerCut } from './power-cut.js';
@@ -70,27 +59,6 @@ export type ReasonCode =
   | 'STORE_DAMAGED';
 
 export type Finding = AnyFinding<ReasonCode>;
-
-/** The answer of one node, or the fact that it did not answer. */
-export interface NodeProbe {
-  id: string;
-  /** Without secrets. */
-  url: string;
-  reply: NodeReply<NodeView>;
-  /** How long the answer took. null when there was none. */
-  rttMs: number | null;
-  /** Why there was no answer at the first try, when the second one was answered. */
-  firstTry?: string;
-  /** When the node was asked, on the monotonic clock of the process that asked. Absent when nobody recorded it. */
-  askedAt?: number;
-  /** The header of its head entry. It is read only when the heads alone do not settle what is committed. */
-  headEntry?: NodeReply<EntriesRead>;
-  /**
-   * For a node that is behind: what a node that has the committed head holds at the head of this one. It is read only
-   * when a second probe still shows this node behind.
-   */
-  chainAtHead?: NodeReply<EntriesRead>;
-}
 
 export type NodeState =
   /** Admitted, at the committed head, and with the leader's lock when there is a leader. */

@@ -1,7 +1,7 @@
 // Detects a server that holds a copy of another node, because it was made a replica of that node's server or got its
 // files. Its record names the other node, so it is never counted. It has no data of its own that could be lost. Pure.
 import { serverOf } from '../../protocol/types.js';
-import type { NodeProbe } from './cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 
 export interface CopiedNode {
   id: string;

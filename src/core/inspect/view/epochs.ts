@@ -1,7 +1,8 @@
 // Compares the epoch of every node with the leader's epoch, or with the highest one when nobody leads. Pure.
 import { redis, type NextStep } from '../../base/steps.js';
 import { isNearEnd, MAX_EPOCH_LEAP, MAX_NUMBER, sequencerOf, type Epoch } from '../../protocol/types.js';
-import type { ClusterView, LeaderRow, NodeProbe, NodeState } from './cluster-view.js';
+import type { ClusterView, LeaderRow, NodeState } from './cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 
 interface EpochRow {
   id: string;

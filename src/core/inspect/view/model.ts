@@ -17,9 +17,10 @@ import {
   type NodeView,
   type Owner,
 } from '../../protocol/types.js';
-import type { ClusterView, LeaderRow, NodeProbe, NodeRow, SummarizeOptions } from './cluster-view.js';
+import type { ClusterView, LeaderRow, NodeRow, SummarizeOptions } from './cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
-import { membershipOf } from './membership.js';
+import { membershipOf } from '../../nodes/membership.js';
 import { offClocks } from './off-clocks.js';
 import { otherLeaderOf } from './other-leader.js';
 import { leaseTiming, whyStuck } from './lease.js';

@@ -2,7 +2,7 @@
 // sequencer's offset from its presence record (docs/PROTOCOL.md section 6). Pure.
 import { factOf } from '../../format/presence.js';
 import { medianClock, readingOf, wrongBy } from '../../nodes/node-clocks.js';
-import type { NodeProbe } from './cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 
 /** The clock of a node, or of a sequencer. */
 export type OffClock = { aheadMs: number } & (

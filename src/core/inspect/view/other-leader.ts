@@ -3,7 +3,7 @@
 // vote for another leader, under another configuration. Pure.
 import { memberOf, parseConfiguration, quorumFor } from '../../protocol/configuration.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
-import type { NodeProbe } from './cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 
 export interface OtherLeader {
   id: string;

@@ -1,6 +1,6 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
-import type { ChildReport } from '../../format/child-report.js';
+import type { ChildReport } from '../../base/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import { factOf } from '../../format/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';

@@ -1,9 +1,9 @@
 // Compares what the child makes of a block with what was recorded for it, before any result is given, and records
 // what is new (docs/EXEC.md, "History"). A record is written at once: a deploy may follow a result within a moment.
 // It is this replica's own word until the replicas have agreed, and it is withdrawn when this replica is outvoted.
-import type { StateHistory } from '../../base/state-history.js';
+import type { StateHistory, Applied, HistoryMark, Rewrite } from '../../base/state-history.js';
 import { describeRewrite } from '../../format/child-report.js';
-import { differences, type Applied, type HistoryMark, type Rewrite } from '../../format/state-history.js';
+import { differences } from '../../format/state-history.js';
 import { isOpen, type Dispute } from '../../protocol/divergence.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';

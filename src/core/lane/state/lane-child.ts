@@ -1,7 +1,7 @@
 // Joins a lane with the state in its child: the comparison of digests, the snapshots, and what the lane does when its
 // standing among the replicas changes. A lane without a child has neither.
 import type { ChildState } from '../../base/snapshots.js';
-import type { ChildReport } from '../../format/child-report.js';
+import type { ChildReport } from '../../base/child-report.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 import type { Eligibility } from '../follow/eligibility.js';
 import type { Follower } from '../follow/follower.js';

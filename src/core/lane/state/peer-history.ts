@@ -1,7 +1,7 @@
 // Where two builds differ on a block that the replicas had agreed on before, history decides, and no majority does
 // (docs/EXEC.md, "History"). Otherwise two new sequencers with empty stores could outvote the one that gave the
 // results. Replicas of one version, and those that name none, are left to the vote. Pure.
-import type { Rewrite } from '../../format/state-history.js';
+import type { Rewrite } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import type { Comparison, Peer } from './comparison.js';
 

@@ -4,7 +4,7 @@
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Cancel } from '../../base/schedule.js';
 import { TIMES } from '../../base/times.js';
-import type { ChildReport } from '../../format/child-report.js';
+import type { ChildReport } from '../../base/child-report.js';
 import { factOf } from '../../format/presence.js';
 import { describeVotes, type StateRecord } from '../../format/state-record.js';
 import { pause } from '../../nodes/pause.js';

@@ -6,7 +6,7 @@ import { Connection, type ConnectionSettings } from '../connection.js';
 import { BatchedCalls } from './batched-calls.js';
 import { Hints } from '../hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
-import { ServerWitness } from './server-witness.js';
+import { ServerWitness } from './server-watch.js';
 import { SharedTail } from './tail.js';
 
 /**

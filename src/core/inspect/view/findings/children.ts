@@ -1,7 +1,8 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { advice, seq } from '../../../base/steps.js';
-import { describeRewrite, replayStep, type ChildReport } from '../../../format/child-report.js';
+import { describeRewrite, replayStep } from '../../../format/child-report.js';
+import type { ChildReport } from '../../../base/child-report.js';
 import type { Finding } from '../cluster-view.js';
 import { list, warning, type Facts } from './facts.js';
 

@@ -5,7 +5,7 @@ import { send, type Connection } from '../connection.js';
 import { WITNESS_KEY, type NodeKeys } from '../keys.js';
 import { list, text } from '../replies.js';
 import type { Wire } from '../wire/wire.js';
-import { memoryIfUntouched, noteName, readMemory, RENEW_MS, UNHURRIED_MS } from '../witness.js';
+import { memoryIfUntouched, noteName, readMemory, RENEW_MS, UNHURRIED_MS } from '../data-watch.js';
 
 /** A lane that runs notes each new name within a poll, so few are ever needed. */
 const NAMES_KEPT = 16;

@@ -1,17 +1,16 @@
 // Finds the lanes on a set of servers, and those that still have a given server as a member. Lanes are found through
 // the nodes of the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given
 // to a second chain. So the default lane leaves a server last (docs/decisions/0015).
-import { advice, seq, type NextStep } from '../../base/steps.js';
-import { quorumOf } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import { isOfRemovedLane, isRetired } from '../../format/generation.js';
-import { describeReply } from '../../protocol/describe.js';
-import { serverOf, type NodeView } from '../../protocol/types.js';
-import { entriesOf, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
-import { namesText } from '../../base/names-text.js';
-import { inTurns } from './lane-nodes.js';
-import type { RegistryNodes } from '../../fleet/registry.js';
-import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess, type NodeAt } from './find-lane.js';
+import { advice, seq } from '../base/steps.js';
+import { quorumOf } from '../base/config.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { isOfRemovedLane, isRetired } from '../format/generation.js';
+import { describeReply } from '../protocol/describe.js';
+import { serverOf, type NodeView } from '../protocol/types.js';
+import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
+import { inTurns } from '../nodes/in-turns.js';
+import type { RegistryNodes } from './registry.js';
+import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess, type NodeAt } from '../nodes/find-lane.js';
 
 export const LANES_AT_ONCE = 32;
 /** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */
@@ -90,23 +89,4 @@ export function hasOtherIds({ members }: FoundLane, home: readonly NodeAt[]): bo
 export function isSameServer(one: AskedNode, other: AskedNode): boolean {
   const [a, b] = [one, other].map(({ reply }) => (reply.outcome === 'accepted' ? serverOf(reply.value.runId) : ''));
   return one.url === other.url || (a !== '' && a === b);
-}
-
-/** Throws LANES_LEFT, with `next`, while a lane counts the server that the default lane has for node `id`. */
-export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string, next: NextStep[]): Promise<void> {
-  const server = (await findLane(at, '')).members.find((member) => member.id === id);
-  if (server === undefined) return;
-  const counting = await inTurns(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
-    const found = await findLane(at, lane);
-    return !hasNoMembers(found) && found.members.some((member) => isSameServer(member, server)) ? [lane] : [];
-  });
-  const left = counting.flat();
-  if (left.length === 0) return;
-  const lanes = left.length === 1 ? 'lane' : `${left.length} lanes:`;
-  throw lanesLeft(`${server.url} is still a node of ${lanes} ${namesText(left)}`, next);
-}
-
-export function lanesLeft(message: string, next: NextStep[]): SeqError {
-  const why = 'lanes are found through the nodes of the default lane, so the default lane leaves a server last';
-  return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

@@ -1,21 +1,31 @@
 // Which cluster do these nodes belong to? Ids and the cluster's identity are read from the nodes' admission records
 // where nobody configured them (docs/PROTOCOL.md section 2).
-import { advice, seq } from '../../core/base/steps.js';
-import { quorumOf } from '../../core/base/config.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { refuseSameServer } from '../../core/base/unfit-server.js';
-import type { NodeReply, NodeView } from '../../core/protocol/types.js';
-import { clusterOf, configurationAmong, newestOf, type Answer } from '../../core/inspect/view/membership.js';
-import type { Configuration, Member } from '../../core/protocol/configuration.js';
-import type { ClusterSettings, NodeSettings } from './settings.js';
-import type { NodeAddress } from './address.js';
+import { advice, seq } from '../base/steps.js';
+import { quorumOf } from '../base/config.js';
+import { SeqError } from '../base/errors.js';
+import type { NodePort, ClusterIdentity } from '../base/ports.js';
+import { refuseSameServer } from '../base/unfit-server.js';
+import type { NodeReply, NodeView } from '../protocol/types.js';
+import { clusterOf, configurationAmong, newestOf, type Answer } from './membership.js';
+import type { Configuration, Member } from '../protocol/configuration.js';
 
 /**
  * Why the cluster is opened. `read`: when too few nodes answer, the identity stays unknown and later probes decide it.
  * `act`: the identity must be known.
  */
 export type Purpose = 'read' | 'act';
+
+export interface ListedNode {
+  /** Null: it was listed without a name. */
+  id: string | null;
+  url: string;
+}
+
+/** What the operator has named. `cluster` is '' when it is to be discovered. */
+export interface Listing extends ClusterIdentity {
+  nodes: readonly ListedNode[];
+  nodeTimeoutMs: number;
+}
 
 /** What the nodes report about themselves. Lists are in the order of the configured nodes. */
 export interface FoundIdentity {
@@ -38,8 +48,8 @@ const ROUNDS = { read: 2, act: 3 };
 /** Asks every node once; with a purpose, asks silent nodes again. Throws when two addresses are one server. */
 export async function findIdentity(
   nodes: readonly NodePort[],
-  listed: readonly { address: NodeAddress }[],
-  settings: ClusterSettings,
+  listed: readonly { address: { id: string; url: string } }[],
+  settings: Listing,
   purpose: Purpose | undefined,
 ): Promise<FoundIdentity> {
   const replies = await askWhose(nodes, settings.nodeTimeoutMs, purpose === undefined ? 1 : ROUNDS[purpose]);
@@ -89,9 +99,9 @@ async function askWhose(nodes: readonly NodePort[], limitMs: number, rounds: num
 
 /** Refuses every change while no node has reported which cluster it belongs to. */
 function refuseUnnamed(
-  settings: ClusterSettings,
+  settings: Listing,
   replies: readonly NodeReply<NodeView>[],
-  listed: readonly { address: NodeAddress }[],
+  listed: readonly { address: { id: string; url: string } }[],
 ): void {
   if (settings.cluster !== '' || replies.some((reply) => reply.outcome !== 'unknown')) return;
   const silent = replies.map((reply, at) => {
@@ -115,7 +125,7 @@ function refuseUnnamed(
  * address. Else the only remaining member, else the first free name of n1…nN. No name is given twice.
  */
 export function nameNodes(
-  nodes: (Pick<NodeSettings, 'id'> & { url?: string })[],
+  nodes: readonly (Pick<ListedNode, 'id'> & { url?: string })[],
   replies: NodeReply<Pick<NodeView, 'node'>>[],
   members: readonly Pick<Member, 'id' | 'url'>[] = [],
 ): string[] {

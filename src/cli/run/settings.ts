@@ -15,10 +15,9 @@ import type { LogLevel } from '../../core/adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
-import { checkAdvertised } from './advertised-url.js';
+import { checkAdvertised } from '../../core/adapters/serve/advertised-url.js';
 import { agreedGiven } from './agreed-given.js';
-import { checkTarget } from './backups.js';
-import type { BackupSettings } from './run-backup.js';
+import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
 import { parseBound } from '../support/units.js';
 import {
@@ -38,6 +37,13 @@ import type { ClusterSettings } from '../cluster/settings.js';
 
 const BACKUP_EVERY_MS = 60_000;
 const SNAPSHOT_EVERY: SnapshotEvery = { blocks: 100_000, ms: 3_600_000 };
+
+export interface BackupSettings {
+  target: string;
+  everyMs: number;
+  /** Of `--backup-keep`. Infinity: files are only merged. Undefined: nothing is removed. */
+  keepMs?: number | undefined;
+}
 
 export interface RunSettings extends StartSettings {
   listen: Listen | null;

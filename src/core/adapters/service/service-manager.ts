@@ -3,7 +3,7 @@
 // cannot send, and `systemd-notify` can. To start a program costs the main loop a millisecond or more. So one shell is
 // started once, and a message is a line in its pipe. When this process dies, the pipe ends, and the shell with it.
 import { spawn, type ChildProcess } from 'node:child_process';
-import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { HostLog } from '../../base/log.js';
 
 const RELAY = 'while IFS= read -r line; do systemd-notify "$line" || exit 1; done';
 
@@ -15,7 +15,7 @@ export interface ServiceManager {
 }
 
 /** null: no service manager asks. The variables are taken away, so that no child believes that it is asked. */
-export function serviceManager(env: NodeJS.ProcessEnv, log: SeqLog): ServiceManager | null {
+export function serviceManager(env: NodeJS.ProcessEnv, log: HostLog): ServiceManager | null {
   const { NOTIFY_SOCKET: socket, WATCHDOG_USEC: usec, WATCHDOG_PID: pid } = env;
   for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID']) delete env[name];
   if (!socket) return null;
@@ -23,7 +23,7 @@ export function serviceManager(env: NodeJS.ProcessEnv, log: SeqLog): ServiceMana
   return new Notifier(start(socket, env, log), watched ? Number(usec ?? 0) / 1000 : 0);
 }
 
-function start(socket: string, env: NodeJS.ProcessEnv, log: SeqLog): ChildProcess {
+function start(socket: string, env: NodeJS.ProcessEnv, log: HostLog): ChildProcess {
   const relay = spawn('/bin/sh', ['-c', RELAY], {
     stdio: ['pipe', 'ignore', 'ignore'],
     env: { PATH: env['PATH'] ?? '/usr/bin:/bin', NOTIFY_SOCKET: socket },

@@ -1,9 +1,9 @@
 // Determines which cluster a set of nodes belongs to. The cluster is the one that most answers name. When nobody named
 // the cluster beforehand, this file also marks the answers of other clusters. Pure.
-import { quorumOf } from '../../base/config.js';
-import { clusterNamed, familyOf, generationOf } from '../../format/generation.js';
-import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { NodeProbe } from './cluster-view.js';
+import { quorumOf } from '../base/config.js';
+import { clusterNamed, familyOf, generationOf } from '../format/generation.js';
+import type { NodeReply, NodeView } from '../protocol/types.js';
+import type { NodeProbe } from './node-probe.js';
 
 type Named = Pick<NodeView, 'cluster' | 'pending' | 'runId' | 'admittedRunId'>;
 

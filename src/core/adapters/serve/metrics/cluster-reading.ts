@@ -1,21 +1,21 @@
 // What a running sequencer tells a scraper about the nodes: it asks them once, as `seq status` does, and judges the
 // answers by the same rules. So an alert and `seq status` never contradict each other. It runs at a scrape and at no
 // other time.
-import type { HostFacts } from '../../core/format/presence.js';
-import { medianClock, readingOf } from '../../core/nodes/node-clocks.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { newest } from '../../core/protocol/configuration.js';
-import type { NodeProbe, NodeRow } from '../../core/inspect/view/cluster-view.js';
-import { inspectWithProbes } from '../../core/inspect/view/inspect.js';
-import type { ClusterReading, NodeReading } from '../../core/adapters/serve/metrics/cluster-metrics.js';
-import type { Cluster } from './open-cluster.js';
+import type { HostFacts } from '../../../format/presence.js';
+import { medianClock, readingOf } from '../../../nodes/node-clocks.js';
+import type { NodePort, Clock } from '../../../base/ports.js';
+import { newest } from '../../../protocol/configuration.js';
+import type { NodeRow } from '../../../inspect/view/cluster-view.js';
+import type { NodeProbe } from '../../../nodes/node-probe.js';
+import { inspectWithProbes } from '../../../inspect/view/inspect.js';
+import type { ClusterReading, NodeReading } from './cluster-metrics.js';
 
 /**
  * `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. A process
  * of many lanes follows a recovery into its generation, so it gives no `expectedCluster`.
  */
 export function clusterReader(
-  cluster: Cluster,
+  cluster: { clock: Clock; nodeTimeoutMs: number },
   members: () => readonly NodePort[],
   facts: HostFacts,
   expectedCluster = (): string => '',

@@ -1,12 +1,12 @@
 // Finds the members of one lane, and their addresses. Each lane has a configuration of its own (docs/PROTOCOL.md
 // section 8). The nodes of the default lane are only the starting point of the search.
-import { clusterNamed, isOfRemovedLane } from '../../format/generation.js';
-import { bounded } from '../../nodes/ask-all.js';
-import { showsMemory, whichAddress } from '../../nodes/node-address.js';
-import type { Clock, NodePort } from '../../base/ports.js';
-import type { Configuration, Member } from '../../protocol/configuration.js';
-import type { NodeReply, NodeView } from '../../protocol/types.js';
-import { clusterOf, newestOf } from '../../inspect/view/membership.js';
+import { clusterNamed, isOfRemovedLane } from '../format/generation.js';
+import { bounded } from './ask-all.js';
+import { showsMemory, whichAddress } from './node-address.js';
+import type { Clock, NodePort } from '../base/ports.js';
+import type { Configuration, Member } from '../protocol/configuration.js';
+import type { NodeReply, NodeView } from '../protocol/types.js';
+import { clusterOf, newestOf } from './membership.js';
 
 export type NodeAt = Pick<Member, 'id' | 'url'>;
 

@@ -3,11 +3,11 @@
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import { targetOf } from '../../core/base/http-call.js';
-import type { Listen } from '../../core/adapters/serve/listen.js';
-import { isLoopback } from '../../core/base/loopback.js';
+import { advice } from '../../base/steps.js';
+import { SeqError } from '../../base/errors.js';
+import { targetOf } from '../../base/http-call.js';
+import type { Listen } from './listen.js';
+import { isLoopback } from '../../base/loopback.js';
 
 export interface Advertised {
   /** '' when there is none that others could use. */

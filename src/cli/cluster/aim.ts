@@ -2,7 +2,7 @@
 // secret: urls are redacted, and passwords are references.
 import type { Aim } from '../../core/base/step-lines.js';
 import type { NodePort } from '../../core/base/ports.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import type { ClusterSettings } from './settings.js';
 import { withoutSecrets } from '../support/node-url.js';
 import { redisCliLine } from '../support/redis-cli.js';
 

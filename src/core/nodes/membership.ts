@@ -1,7 +1,7 @@
 // Determines the nodes that count: the members of the newest configuration that this cluster's nodes know
 // (docs/PROTOCOL.md section 8, I13), whichever nodes were named by hand. A named node that is no member is a stranger:
 // it is shown but never counted. A member that nobody named counts as a node without an answer. Pure.
-import { clusterNamed, familyOf } from '../../format/generation.js';
+import { clusterNamed, familyOf } from '../format/generation.js';
 import {
   configurationText,
   contradicts,
@@ -12,10 +12,10 @@ import {
   versionText,
   type Configuration,
   type Member,
-} from '../../protocol/configuration.js';
-import type { NodeReply, NodeView } from '../../protocol/types.js';
+} from '../protocol/configuration.js';
+import type { NodeReply, NodeView } from '../protocol/types.js';
 import { commonCluster, generationThatCounts } from './cluster-name.js';
-import type { NodeProbe } from './cluster-view.js';
+import type { NodeProbe } from './node-probe.js';
 
 /** The part of an answer that says which nodes the cluster has. */
 type Told = Pick<NodeView, 'cluster' | 'config' | 'admission' | 'node' | 'pending' | 'runId' | 'admittedRunId'>;

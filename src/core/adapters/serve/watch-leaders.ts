@@ -1,21 +1,21 @@
 // A sequencer that could not forward to its leader says so: in its log, and in its presence record for `seq status`.
 import { setMaxListeners } from 'node:events';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import type { HostFacts } from '../../core/format/presence.js';
-import { LeaderReach } from '../../core/nodes/leader-reach.js';
-import { askStatus } from '../../core/nodes/sequencer-client.js';
-import type { SequencerApi } from '../../core/base/ports.js';
-import type { RunSettings } from './run-settings.js';
+import type { HostLog } from '../../base/log.js';
+import type { HostFacts } from '../../format/presence.js';
+import { LeaderReach } from '../../nodes/leader-reach.js';
+import { askStatus } from '../../nodes/sequencer-client.js';
+import type { SequencerApi } from '../../base/ports.js';
+import { HttpFiles } from './http-files.js';
 
 const EVERY_MS = 5000;
 const LIMIT_MS = 4000;
 
 /** Keeps `facts.unreached` up to date. Returns a function that stops it. */
 export function watchLeaders(
-  { id: own, files }: RunSettings,
+  { id: own, files }: { id: string; files: HttpFiles },
   lanes: () => readonly SequencerApi[],
   facts: HostFacts,
-  log: SeqLog,
+  log: HostLog,
 ): () => void {
   const over = new AbortController();
   setMaxListeners(0, over.signal);

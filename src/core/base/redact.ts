@@ -1,7 +1,7 @@
 // Keeps secrets out of every log line: passwords inside URLs, bearer tokens, and configured secret values. A configured
 // value is masked wherever it occurs, for example in an error message of a library that quotes its input.
-import { printableLines } from '../../base/printable.js';
-import { withoutPasswords } from '../../base/url-password.js';
+import { printableLines } from './printable.js';
+import { withoutPasswords } from './url-password.js';
 
 const BEARER = /\b(bearer\s+)[^\s"',]+/gi;
 const NAMED = /\b((?:password|passwd|token|secret|authorization)["']?\s*[=:]\s*["']?)(?!bearer\b)[^\s"',&]+/gi;

@@ -2,10 +2,10 @@
 // default directory. The nodes may have trimmed those blocks, and without them nobody could lead. So they are copied.
 // The other store is only read, and its process may still run.
 import { existsSync } from 'node:fs';
-import { SeqError } from '../../core/base/errors.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import type { ChainStore } from '../../core/base/ports.js';
-import { openStoreFolder, type StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
+import { SeqError } from '../../base/errors.js';
+import type { HostLog } from '../../base/log.js';
+import type { ChainStore } from '../../base/ports.js';
+import { openStoreFolder, type StoreFolder } from './lmdb-reader.js';
 
 /** One transaction takes at most this much, so that memory does not grow with the chain. */
 const AT_ONCE = { bytes: 16 * 1024 * 1024, blocks: 2000 };
@@ -16,7 +16,7 @@ export interface TakeOverOptions {
   cluster: string;
   generation: number;
   lane: string;
-  log: SeqLog;
+  log: HostLog;
   /** Ends the copy between two transactions. The next start goes on from there. */
   signal: AbortSignal;
   progress(at: { lane: string; done: number; total: number }): void;

@@ -4,8 +4,8 @@
 import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, mergeLanes, type Lanes } from '../../fleet/entries.js';
-import type { LaneAccess } from '../members/find-lane.js';
-import { scanNodes } from '../members/lanes-held.js';
+import type { LaneAccess } from '../../nodes/find-lane.js';
+import { scanNodes } from '../../fleet/lanes-held.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';

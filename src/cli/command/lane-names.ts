@@ -1,0 +1,39 @@
+// The lanes that the arguments of a lane command name.
+import { readFileSync } from 'node:fs';
+import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { asLane } from '../config/settings.js';
+import { usageError } from '../support/failure.js';
+
+/** The names of the command line and of a file, each once. Throws for a name that no lane can have. */
+export function laneNames(
+  given: readonly string[],
+  file: string | undefined,
+  next: readonly NextStep[] = [seq('lane add', 'tile-1', 'tile-2'), advice('--from-file FILE')],
+): string[] {
+  const names = [...given, ...(file === undefined ? [] : namesIn(file))];
+  if (names.length === 0) throw usageError('no lane is named', next);
+  for (const name of names) if (asLane(name, 'LANE') === '') throw usageError('a lane has a name', [seq('lane ls')]);
+  return [...new Set(names)];
+}
+
+/** One name a line. Empty lines and lines that begin with # are left out. */
+function namesIn(path: string): string[] {
+  let text: string;
+  try {
+    text = readFileSync(path === '-' ? 0 : path, 'utf8');
+  } catch (error) {
+    throw usageError(`--from-file: ${path} cannot be read: ${(error as Error).message}`, [
+      advice('--from-file lanes.txt'),
+    ]);
+  }
+  return text
+    .split(/\r?\n/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'));
+}
+
+/** The lane commands are about all lanes: one lane of the flags means nothing to them. */
+export function refuseLaneFlag(flags: { lane?: string | undefined }): void {
+  if (flags.lane !== undefined)
+    throw usageError('--lane names one lane of other commands; here lanes are arguments', [seq('lane ls')]);
+}
