@@ -1,7 +1,7 @@
 // Does the chaos scheduler draw everything from the seed, and does it never let a quorum forget?
 import { describe, expect, test } from 'vitest';
 import type { NodePort } from '../../src/core/base/ports.js';
-import { Memory } from '../../src/lab/chaos/memory.js';
+import { IntactNodes } from '../../src/lab/chaos/intact-nodes.js';
 import { rounds, type Round } from '../../src/lab/chaos/schedule.js';
 
 const FAULTS = ['a', 'b', 'c', 'd', 'e'];
@@ -46,7 +46,7 @@ describe('chaos memory', () => {
         call: () => Promise.resolve({ outcome: 'accepted', incarnation: '', value: { admission } }),
       })) as unknown as NodePort[];
       const restored: string[] = [];
-      const memory = new Memory(nodes, 100, (node) => restored.push(node));
+      const memory = new IntactNodes(nodes, 100, (node) => restored.push(node));
       const gone: (() => void)[] = [];
       for (let at = 0; at < most; at++) {
         expect(memory.mayLose(nodes[at]!.id)).toBe(true);
@@ -72,7 +72,7 @@ describe('chaos memory', () => {
       id,
       call: () => Promise.resolve({ outcome: 'accepted', incarnation: '', value: { admission: 'admitted' } }),
     })) as unknown as NodePort[];
-    const memory = new Memory(nodes, 100, () => undefined);
+    const memory = new IntactNodes(nodes, 100, () => undefined);
     const gone = memory.lose('r1');
     memory.start();
     try {

@@ -30,7 +30,7 @@ const watcher = { signal: new AbortController().signal, progress: () => {} };
 const target = () => folderTarget(at('backup'));
 const FIVE_KEYS: Configuration = {
   version: { epoch: 1, turn: 0 },
-  members: [{ id: 'r1', url: 'redis://127.0.0.1:1', memory: 'n' }],
+  members: [{ id: 'r1', url: 'redis://127.0.0.1:1', incarnation: 'n' }],
   settings: { ...DEFAULT_AGREED, dedupItems: 5 },
 };
 

@@ -190,7 +190,7 @@ describe('status: real servers', () => {
   test('one node emptied, one silent → every verb brings the silent one back before it speaks of a recovery', async () => {
     await writer.bootstrap();
     writer.config = configurationText(
-      firstConfiguration(writer.nodes.map(({ id, url }) => ({ id, url, memory: 'aabb' }))),
+      firstConfiguration(writer.nodes.map(({ id, url }) => ({ id, url, incarnation: 'aabb' }))),
     );
     await writer.lead();
     await writer.write();

@@ -311,7 +311,7 @@ test('a change after DEBUG RELOAD is not vouched for: its data was replaced', as
   expect((await view(node)).admission).toBe('restarted');
 }, 60_000);
 
-test('the witness never writes over another record, nor over an admission under way', async () => {
+test('the data watch never writes over another record, nor over an admission under way', async () => {
   const one = await open();
   const node = nodeAt(one);
   await lead(node, blocks.slice(0, 2));

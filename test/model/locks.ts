@@ -243,7 +243,7 @@ class LockWorld extends VirtualCluster {
 
   private counts({ id, state: { record, runId } }: MemoryServer): boolean {
     const shown = newest(record?.config ?? '');
-    const memory = this.configuration.members.find((member) => member.id === id)?.memory;
+    const memory = this.configuration.members.find((member) => member.id === id)?.incarnation;
     return (
       shown === this.configuration && record?.run === runId && record.pending === '' && record.incarnation === memory
     );

@@ -7,7 +7,7 @@ import {
   configurationText,
   firstConfiguration,
   memberOf,
-  memoryNamed,
+  incarnationNamed,
   parseConfiguration,
   quorumFor,
   withoutMember,
@@ -81,7 +81,7 @@ export function isAdmitted(s: MemoryNodeState, mutant: Mutant = {}): boolean {
 export function firstText(cfg: ModelConfig): string {
   if (!cfg.configured) return '';
   return configurationText(
-    firstConfiguration(memberIds(cfg).map((id) => ({ id, memory: 'boot', url: `redis://${id}` }))),
+    firstConfiguration(memberIds(cfg).map((id) => ({ id, incarnation: 'boot', url: `redis://${id}` }))),
   );
 }
 
@@ -119,7 +119,7 @@ export function knowledgeOf(cfg: ModelConfig, servers: readonly { s: MemoryNodeS
         if (!isAdmitted(s, cfg.mutant) && !cfg.mutant.noAdmissionCheck) return [];
         const vote = { node, epoch: s.epoch ?? 0 };
         if (own === null) return [vote];
-        const named = memoryNamed(own, id);
+        const named = incarnationNamed(own, id);
         const counts = cfg.variation === 'any-memory' ? memberOf(own, id) !== undefined : named !== '';
         const right = cfg.variation === 'any-memory' || named === s.record?.incarnation;
         return counts && right && !isEarlier(own, parseConfiguration(s.record?.config ?? '')) ? [vote] : [];
@@ -148,6 +148,6 @@ function countedBy(cfg: ModelConfig, configuration: Configuration | null, list: 
   const { ids } = listsOf(cfg)[list]!;
   return {
     ...configuration,
-    members: ids.map((id) => memberOf(configuration, id) ?? { id, memory: '', url: `redis://${id}` }),
+    members: ids.map((id) => memberOf(configuration, id) ?? { id, incarnation: '', url: `redis://${id}` }),
   };
 }

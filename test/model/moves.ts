@@ -10,10 +10,10 @@ import type { AdmissionBegun } from '../../src/core/protocol/node-progress.js';
 import {
   configurationText,
   memberOf,
-  memoryNamed,
+  incarnationNamed,
   parseConfiguration,
   quorumFor,
-  withMemory,
+  withIncarnation,
   withoutMember,
   type Configuration,
   type MembersChange,
@@ -839,7 +839,7 @@ function isSeen(cfg: ModelConfig, s: MemoryNodeState, configuration: Configurati
   if (!isAdmitted(s, cfg.mutant)) return false;
   if (configuration === null) return true;
   if (isEarlier(configuration, parseConfiguration(s.record.config))) return false;
-  return cfg.variation === 'any-memory' || memoryNamed(configuration, s.record.node) === s.record.incarnation;
+  return cfg.variation === 'any-memory' || incarnationNamed(configuration, s.record.node) === s.record.incarnation;
 }
 
 /** The first invariant that a node breaks by itself, or ''. */
@@ -873,7 +873,7 @@ function renamed(t: TermState, node: number, nonce: string): { config?: string }
   admission.nonce = nonce;
   const { configuration } = admission;
   if (configuration === null) return {};
-  admission.configuration = withMemory(configuration, t.settings.ids![node]!, nonce, configuration.version);
+  admission.configuration = withIncarnation(configuration, t.settings.ids![node]!, nonce, configuration.version);
   return { config: configurationText(admission.configuration) };
 }
 
@@ -939,7 +939,7 @@ function breaks({ variation }: ModelConfig, t: TermState, event: TermEvent): (ef
         t.change = null;
         t.gateUntil = null;
         t.nodes.forEach((progress, n) => {
-          (progress as { named: string | null }).named = memoryNamed(change.next!, t.settings.ids![n]!);
+          (progress as { named: string | null }).named = incarnationNamed(change.next!, t.settings.ids![n]!);
         });
         const { height, hash } = t.committed;
         (effects as Effect[]).splice(effects.indexOf(end), 1, { type: 'ready', height: height + 1, parent: hash });

@@ -583,7 +583,7 @@ export function printNames(text: string, ids: readonly string[]): { a: number[];
   const version = versionCode(configuration);
   if (version === 0) return null;
   const prints = ids.map((id) => {
-    const memory = configuration!.members.find((member) => member.id === id)?.memory;
+    const memory = configuration!.members.find((member) => member.id === id)?.incarnation;
     const { a, b } = hasher
       .reset(12)
       .add(version)

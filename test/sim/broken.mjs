@@ -141,7 +141,7 @@ export const broken = [
       },
       {
         file: 'nodes/probe.ts',
-        from: 'else if (member && member.memory !== view.incarnation)',
+        from: 'else if (member && member.incarnation !== view.incarnation)',
         to: "else if (member && view.incarnation === '')",
       },
     ],

@@ -5,7 +5,7 @@
 import { generationOf } from '../../src/core/format/generation.js';
 import {
   compareVersions,
-  memoryNamed,
+  incarnationNamed,
   parseConfiguration,
   quorumFor,
   type Configuration,
@@ -50,7 +50,9 @@ export class Servers {
     const inForce = distinct.findIndex((one) => {
       const knows = known.filter(
         ({ id, incarnation, read }) =>
-          incarnation !== '' && memoryNamed(one, id) === incarnation && compareVersions(read.version, one.version) >= 0,
+          incarnation !== '' &&
+          incarnationNamed(one, id) === incarnation &&
+          compareVersions(read.version, one.version) >= 0,
       );
       return knows.length >= quorumFor(one);
     });
@@ -101,7 +103,7 @@ export class Servers {
   /** The admitted server whose memory the newest configuration names. */
   counting(id: string): SimNode | undefined {
     const [configuration] = this.configurations();
-    const named = configuration === undefined ? '' : memoryNamed(configuration, id);
+    const named = configuration === undefined ? '' : incarnationNamed(configuration, id);
     return this.of(id).find(({ server: { state } }) => named !== '' && state.record?.incarnation === named);
   }
 

@@ -33,7 +33,7 @@ export class Votes {
     }
     for (const configuration of configurations.values()) {
       const nodes = configuration.members
-        .filter(({ id, memory }) => memories.some((one) => one.node === id && one.incarnation === memory))
+        .filter(({ id, incarnation: memory }) => memories.some((one) => one.node === id && one.incarnation === memory))
         .map(({ id }) => id);
       if (nodes.length >= quorumFor(configuration)) return nodes;
     }

@@ -79,7 +79,7 @@ export class Lanes {
   source(more: Partial<SourceChain> = {}, names = this.names): BackupSource {
     const config = configurationText({
       version: { epoch: this.level, turn: 0 },
-      members: [{ id: 'r1', url: 'redis://127.0.0.1:1', memory: 'n' }],
+      members: [{ id: 'r1', url: 'redis://127.0.0.1:1', incarnation: 'n' }],
       settings: { ...DEFAULT_AGREED, dedupItems: 5, level: this.level },
     });
     const chains = names.map((lane): SourceChain => {

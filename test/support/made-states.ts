@@ -88,7 +88,7 @@ function presence({ id, state }: MadeSequencer): Presence {
 
 /** Every node knows the members and the memory of each, as after a bootstrap. */
 function configOf(nodes: readonly MadeNode[]): string {
-  return configurationText(firstConfiguration(nodes.map((_, at) => ({ ...addressOf(at), memory: 'boot' }))));
+  return configurationText(firstConfiguration(nodes.map((_, at) => ({ ...addressOf(at), incarnation: 'boot' }))));
 }
 
 const addressOf = (at: number) => ({ id: `r${at + 1}`, url: `redis://127.0.0.1:${7000 + at}` });

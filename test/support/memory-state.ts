@@ -120,7 +120,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
 
 /** The first configuration of these nodes. `memory`: the nonce that the bootstrap gave to each. */
 export function firstConfig(nodes: readonly { id: string; url: string }[], memory = 'boot'): string {
-  return configurationText(firstConfiguration(nodes.map(({ id, url }) => ({ id, memory, url }))));
+  return configurationText(firstConfiguration(nodes.map(({ id, url }) => ({ id, incarnation: memory, url }))));
 }
 
 /** A node right after bootstrap: admitted, floor 0, epoch 0. */

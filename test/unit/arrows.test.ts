@@ -23,14 +23,14 @@ const ARROWS: Record<string, string> = {
   'core/inspect/view': 'core/nodes',
   'core/read': 'core/inspect/view core/nodes',
   'core/fleet': 'core/nodes',
-  'core/inspect': 'core/change core/fleet core/inspect/view core/nodes core/read',
+  'core/inspect': 'core/fleet core/inspect/view core/nodes core/read',
 
   // lead < follow < lane < host: a leader knows nothing of followers, and a lane nothing of its neighbours.
   'core/lane/lead': 'core/nodes',
   'core/lane/follow': 'core/lane/lead core/nodes',
   'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
   'core/host': `
-    core/adapters/log core/adapters/produce core/change core/fleet core/lane core/lane/follow core/lane/lead
+    core/change core/fleet core/lane core/lane/follow core/lane/lead
     core/inspect/view core/nodes`,
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
@@ -45,24 +45,27 @@ const ARROWS: Record<string, string> = {
   'core/adapters/store': '',
   'core/adapters/produce': '',
   'core/adapters/snapshot': '',
-  'core/adapters/serve': 'core/fleet core/host',
+  'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes',
+  'core/adapters/service': '',
   'core/adapters/log': '',
   'core/adapters/lock': '',
-  'core/adapters/bundle': 'core/adapters/log core/inspect/view core/nodes core/read',
+  'core/adapters/bundle': 'core/inspect/view core/nodes core/read',
   'core/adapters/backup': 'core/adapters/snapshot core/fleet core/nodes core/read',
 
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
   'cli/codes': 'core/fuel core/inspect/view',
   'cli/deploy': 'cli/cluster cli/codes cli/support core/inspect/view',
-  'cli/support': 'cli/present core/adapters/log core/nodes',
+  'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
   'cli/present': `
     core/adapters/backup core/adapters/bundle core/bench core/change core/fleet core/fuel core/inspect
     core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/present cli/support',
   'cli/submit': 'cli/present cli/support core/nodes core/submit',
-  'cli/cluster': 'cli/config cli/support core/inspect/view',
+  'cli/cluster': 'cli/config cli/support',
+  'cli/run': 'cli/cluster cli/config cli/support core/adapters/log core/adapters/serve core/fleet core/host',
   'cli/compose': `
+    cli/run core/adapters/service
     core/adapters/lock core/lock
     cli/compose/machine.ts
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
@@ -70,21 +73,21 @@ const ARROWS: Record<string, string> = {
     core/adapters/store core/change
     core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
   'cli/compose/open-cluster.ts': `
-    cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/host core/inspect/view core/nodes`,
+    cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
   'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
   'cli/command': `
     cli/cluster cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/stream cli/support
-    core/adapters/backup core/adapters/log core/change core/fleet core/fuel core/inspect core/inspect/view
+    core/adapters/backup core/change core/fleet core/fuel core/inspect core/inspect/view
     cli/compose/machine.ts core/nodes`,
   'cli/start': `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support
-    core/adapters/log`,
+   `,
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
   lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
   tui: 'core/fleet core/inspect core/inspect/view core/nodes',
   commands: `
-    core/lock
+    core/lock cli/run
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
     cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
     core/adapters/serve core/bench core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes

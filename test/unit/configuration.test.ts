@@ -7,12 +7,12 @@ import {
   contradicts,
   firstConfiguration,
   isNextTo,
-  memoryNamed,
+  incarnationNamed,
   newest,
   parseConfiguration,
   quorumFor,
   withMember,
-  withMemory,
+  withIncarnation,
   withoutMember,
   type Configuration,
 } from '../../src/core/protocol/configuration.js';
@@ -22,7 +22,7 @@ const three = (): Configuration => parseConfiguration(THREE)!;
 
 describe('configuration: text', () => {
   test('configuration: a text is read and written back as it was', () => {
-    expect(three().members.map(({ id, memory }) => `${id}:${memory}`)).toEqual(['r1:a', 'r2:b', 'r3:']);
+    expect(three().members.map(({ id, incarnation }) => `${id}:${incarnation}`)).toEqual(['r1:a', 'r2:b', 'r3:']);
     expect(configurationText({ ...three() })).toBe(THREE);
     expect(quorumFor(three())).toBe(2);
   });
@@ -30,7 +30,7 @@ describe('configuration: text', () => {
   test('configuration: settings of a later version are kept, in order', () => {
     const text = '3.1 dedup-ms=1 dedup-items=2 max-block=4096 zone=b apart=yes | r1=a@redis://x:1';
     expect(configurationText({ ...parseConfiguration(text)! })).toBe(text);
-    expect(configurationText(withMemory(parseConfiguration(text)!, 'r1', 'n', 4))).toBe(
+    expect(configurationText(withIncarnation(parseConfiguration(text)!, 'r1', 'n', 4))).toBe(
       '4.0 dedup-ms=1 dedup-items=2 max-block=4096 zone=b apart=yes | r1=n@redis://x:1',
     );
   });
@@ -78,7 +78,7 @@ describe('configuration: text', () => {
         .uniqueArray(
           fc.record({
             id: word,
-            memory: fc.oneof(
+            incarnation: fc.oneof(
               fc.constant(''),
               word.filter((memory) => memory !== '-'),
             ),
@@ -112,19 +112,19 @@ describe('configuration: text', () => {
 
 describe('configuration: changes', () => {
   test('configuration: a term counts its turns; a later term begins again at 0', () => {
-    const first = withMemory(three(), 'r3', 'n1', 4);
-    const second = withMemory(first, 'r3', 'n2', 4, 'redis://y:9');
-    const later = withMemory(second, 'r1', 'n3', 7);
+    const first = withIncarnation(three(), 'r3', 'n1', 4);
+    const second = withIncarnation(first, 'r3', 'n2', 4, 'redis://y:9');
+    const later = withIncarnation(second, 'r1', 'n3', 7);
     expect([first, second, later].map(({ version }) => `${version.epoch}.${version.turn}`)).toEqual([
       '4.0',
       '4.1',
       '7.0',
     ]);
-    expect(memoryNamed(later, 'r3')).toBe('n2');
-    expect(later.members[2]).toEqual({ id: 'r3', memory: 'n2', url: 'redis://y:9', since: '4.1' });
+    expect(incarnationNamed(later, 'r3')).toBe('n2');
+    expect(later.members[2]).toEqual({ id: 'r3', incarnation: 'n2', url: 'redis://y:9', since: '4.1' });
     expect(configurationText(later)).toContain('r3=n2@redis://y:9#4.1');
     expect(parseConfiguration(configurationText(later))!.members).toEqual(later.members);
-    expect(memoryNamed(later, 'r9')).toBe('');
+    expect(incarnationNamed(later, 'r9')).toBe('');
     expect(compareVersions(second.version, later.version)).toBeLessThan(0);
     expect(newest(first, configurationText(later), 'nonsense', second)).toEqual(later);
     expect(newest('', null)).toBeNull();
@@ -147,14 +147,14 @@ describe('configuration: changes', () => {
   });
 
   test('configuration: one step at a time is next to the last one, two are not', () => {
-    const four = withMember(three(), { id: 'r0', memory: 'z', url: 'u' }, 1);
+    const four = withMember(three(), { id: 'r0', incarnation: 'z', url: 'u' }, 1);
     expect(four.members.map(({ id }) => id)).toEqual(['r0', 'r1', 'r2', 'r3']);
     expect(quorumFor(four)).toBe(3);
     expect(isNextTo(three(), four)).toBe(true);
     expect(isNextTo(four, withoutMember(four, 'r1', 2))).toBe(true);
     expect(isNextTo(three(), withoutMember(four, 'r1', 2))).toBe(false);
-    expect(isNextTo(three(), withMemory(three(), 'r3', 'n', 1))).toBe(true);
-    expect(isNextTo(three(), withMemory(withMemory(three(), 'r3', 'n', 1), 'r1', 'm', 1))).toBe(false);
+    expect(isNextTo(three(), withIncarnation(three(), 'r3', 'n', 1))).toBe(true);
+    expect(isNextTo(three(), withIncarnation(withIncarnation(three(), 'r3', 'n', 1), 'r1', 'm', 1))).toBe(false);
     expect(isNextTo(three(), firstConfiguration(three().members, { ...three().settings, dedupMs: 1 }))).toBe(true);
   });
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   configurationText,
   parseConfiguration,
-  withMemory,
+  withIncarnation,
   withChange,
 } from '../../src/core/protocol/configuration.js';
 import { fenceOf, MAX_FENCE, MAX_FENCE_BASE, nextBase } from '../../src/core/protocol/fence.js';
@@ -45,7 +45,7 @@ test('fence: a re-admission, a removal and a change of settings keep the base', 
   const first = parseConfiguration(configOf('fence=5000@4000 '))!;
   const by = { epoch: 8, turn: 0 };
   const changed = [
-    withMemory(first, 'r1', 'c', by),
+    withIncarnation(first, 'r1', 'c', by),
     withChange(first, { kind: 'remove', id: 'r2', margin: 0 }, '', by),
     withChange(first, { kind: 'set', settings: { dedupMs: 2 } }, '', by),
   ];

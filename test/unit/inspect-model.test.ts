@@ -120,7 +120,7 @@ function node(word: string, index: number): NodeProbe {
 
 /** The configuration of a cluster of these nodes, known by every node that was admitted to it, or by one of them. */
 function knows(words: string, members: string, by?: string, producer = ''): NodeProbe[] {
-  const list = members.split(' ').map((id, at) => ({ id, memory: 'boot', url: `redis://127.0.0.1:${7000 + at}` }));
+  const list = members.split(' ').map((id, at) => ({ id, incarnation: 'boot', url: `redis://127.0.0.1:${7000 + at}` }));
   const first = firstConfiguration(list);
   const config = configurationText({ ...first, settings: { ...first.settings, producer } });
   return words.split(' ').map((word, at) => {
@@ -661,7 +661,7 @@ describe('inspect: the nodes know who the members are → the list decides nothi
   test('inspect: of two configurations the later one counts', () => {
     const probes = knows('x9@3 x9@3 x9@3', 'r1 r2');
     const later = firstConfiguration(
-      ['r1', 'r2', 'r3'].map((id) => ({ id, memory: 'boot', url: 'redis://h' })),
+      ['r1', 'r2', 'r3'].map((id) => ({ id, incarnation: 'boot', url: 'redis://h' })),
       undefined,
       3,
     );
@@ -671,7 +671,11 @@ describe('inspect: the nodes know who the members are → the list decides nothi
 
   test('inspect: a server whose memory another one has replaced → no vote, and it says why', () => {
     const probes = knows('x9@3 x9@3 x9@3', 'r1 r2 r3');
-    const members = ['r1', 'r2', 'r3'].map((id) => ({ id, memory: id === 'r3' ? 'new' : 'boot', url: 'redis://h' }));
+    const members = ['r1', 'r2', 'r3'].map((id) => ({
+      id,
+      incarnation: id === 'r3' ? 'new' : 'boot',
+      url: 'redis://h',
+    }));
     const later = firstConfiguration(members, undefined, 3);
     if (probes[0]?.reply.outcome === 'accepted') probes[0].reply.value.config = configurationText(later);
     expect(shown(probes)).toMatch(/^WARN NODE_NOT_ADMITTED 3\/3 quorum=2 margin=0 .* r1:OK r2:OK r3:OUT$/);

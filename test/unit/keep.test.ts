@@ -97,7 +97,7 @@ test.each([
 });
 
 describe('the keeper', () => {
-  const members = ['r1', 'r2', 'r3'].map((id) => ({ id, memory: 'n', url: `redis://${id}` }));
+  const members = ['r1', 'r2', 'r3'].map((id) => ({ id, incarnation: 'n', url: `redis://${id}` }));
   const config = configurationText({ version: { epoch: 1, turn: 0 }, members, settings: DEFAULT_AGREED });
 
   interface World {

@@ -330,7 +330,7 @@ describe('ledger: what a follower counts by, when the members changed (I10)', ()
       const node = followed(entries, at);
       if (shown === undefined) return node;
       const [epoch, ids] = SHOWN[shown]!;
-      const members = ids.split(' ').map((id) => ({ id, memory: `m-${id}`, url: `redis://${id}` }));
+      const members = ids.split(' ').map((id) => ({ id, incarnation: `m-${id}`, url: `redis://${id}` }));
       return {
         ...node,
         shown: {
@@ -353,9 +353,9 @@ describe('ledger: what a follower counts by, when the members changed (I10)', ()
       ...followed(entries, at),
       shown: {
         configuration: firstConfiguration([
-          { id: 'r1', memory: 'm1', url: 'redis://r1' },
-          { id: 'r2', memory: 'm2', url: 'redis://r2' },
-          { id: 'r3', memory: 'm3', url: 'redis://r3' },
+          { id: 'r1', incarnation: 'm1', url: 'redis://r1' },
+          { id: 'r2', incarnation: 'm2', url: 'redis://r2' },
+          { id: 'r3', incarnation: 'm3', url: 'redis://r3' },
         ]),
         incarnation: ['m1', 'other', 'm3'][at]!,
         epoch: 9,

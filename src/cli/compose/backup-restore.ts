@@ -2,8 +2,13 @@
 import { eachAhead, fewAtOnce } from '../../core/adapters/backup/ahead.js';
 import { readCatalog, requireCatalog, type Catalog } from '../../core/adapters/backup/catalog.js';
 import { floorOf } from '../../core/adapters/backup/chain-state.js';
-import { backupDamaged, backupNotFound, keysMissing, laneName } from '../../core/adapters/backup/errors.js';
-import type { Damage } from '../../core/adapters/backup/errors.js';
+import {
+  backupDamaged,
+  backupNotFound,
+  keysMissing,
+  laneName,
+  type Damage,
+} from '../../core/adapters/backup/errors.js';
 import { headOf } from '../../core/adapters/backup/holdings.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
@@ -99,7 +104,7 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
   const { target, signal } = request;
   const refuse = async (damages: Damage[]): Promise<void> => {
     if (damages.length === 0) return;
-    const { chains } = await readCatalog(target, { lane: catalog.lane, memory: catalog.memory });
+    const { chains } = await readCatalog(target, { lane: catalog.lane, cache: catalog.cache });
     const floors = new Map(chains.map((chain) => [chain.folder, chain.floor]));
     const isOvertaken = ({ chain }: PlannedLane): boolean =>
       damages.some(({ lane }) => lane === chain.lane) &&

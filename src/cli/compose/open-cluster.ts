@@ -7,7 +7,7 @@ import { type FoundCluster, acceptedViews } from '../../core/nodes/found-cluster
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import { continues, familyOf } from '../../core/format/generation.js';
 import { generationThatCounts } from '../../core/nodes/cluster-name.js';
-import { shownAsOther, showsMemory, whichAddress } from '../../core/nodes/node-address.js';
+import { shownAsOther, showsIncarnation, whichAddress } from '../../core/nodes/node-address.js';
 import type { BenchServer, Clock, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
 import type { NodeReply, NodeView } from '../../core/protocol/types.js';
 import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
@@ -205,7 +205,7 @@ class Opening {
     if (member === undefined || this.port(entry).url === member.url) return entry;
     const { cluster } = this.identity;
     const listed = this.views.get(id) ?? null;
-    if (showsMemory(listed, member, cluster)) return entry;
+    if (showsIncarnation(listed, member, cluster)) return entry;
     if (!this.seeksNodes && listed?.outcome === 'unknown' && member.since === undefined) return entry;
     const address = await addressOf({ id, url: member.url, ...this.settings.unlisted }, id, env);
     const other: Entry = { address, listed: entry.listed, guessed: false };
@@ -224,7 +224,7 @@ class Opening {
       entries.map(async (entry, at) => {
         const member = memberOf(configuration, entry.address.id);
         const there = member && entries[shownAsOther(member, cluster, replies)];
-        if (!there || there === entry || showsMemory(replies[at] ?? null, member, cluster)) return entry;
+        if (!there || there === entry || showsIncarnation(replies[at] ?? null, member, cluster)) return entry;
         const other = { ...entry, address: { ...there.address, id: member.id } };
         await this.open([other]);
         this.views.set(member.id, await this.port(other).call({ script: 'inspect' }, this.settings.nodeTimeoutMs));

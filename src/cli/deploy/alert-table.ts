@@ -23,7 +23,7 @@ const see = (page: string | null, severity: FindingAlert['severity'], next = seq
 /** Prometheus fills in the code. */
 const EXPLAIN = seq('explain', blank('{{ $labels.code }}'));
 
-const MEMORY_LOST = 'A node was wiped, or restored from an old dump';
+const DATA_LOST = 'A node was wiped, or restored from an old dump';
 
 /** The findings of `seq status`: the metric `seq_finding` has their codes. */
 export const FINDING_ALERTS = {
@@ -46,7 +46,7 @@ export const FINDING_ALERTS = {
   NODE_DOWN: see('A slow or hanging node', 'warning'),
   NODE_REFUSED: see('A slow or hanging node', 'warning'),
   NODE_DENIED: see(null, 'critical', seq('doctor')),
-  NODE_NOT_ADMITTED: see(MEMORY_LOST, 'warning'),
+  NODE_NOT_ADMITTED: see(DATA_LOST, 'warning'),
   NODE_FOREIGN: see(null, 'warning', seq('config show')),
   NOT_MEMBER: see(null, 'warning', seq('config show')),
   NODE_LAGGING: see('A slow or hanging node', 'warning'),

@@ -96,7 +96,7 @@ export default class ClusterRecover extends ChangeCommand {
       insteadOf: (why, lane) => insteadOfRecovery(why, lane, command),
     };
     const plan = await planRecovery(request);
-    if (flags.lanes !== undefined) requireFit(plan.witnesses.names, flags.lanes);
+    if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
     else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(plan.lanes, shellLine(command));
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);

@@ -1,4 +1,5 @@
-// What a sequencer says about its child. format/child-report.ts reads it from a presence record, and puts it into words.
+// What a sequencer says about its child. format/child-report.ts reads it from a presence record, and puts it into
+// words.
 import type { Rewrite } from './state-history.js';
 
 /** What `seq replay` needs to give a child the same blocks again. */

@@ -47,8 +47,8 @@ export function refuseUnsupported(server: { id: string; url: string }, reply: No
  */
 export function refuseSameServer(views: Iterable<{ url: string; runId: string }>): void {
   const seen = new Map<string, string>();
-  for (const { url, runId: memory } of views) {
-    const runId = serverOf(memory);
+  for (const { url, runId: dataId } of views) {
+    const runId = serverOf(dataId);
     if (runId === '') continue;
     const first = seen.get(runId);
     if (first !== undefined) {

@@ -4,7 +4,14 @@
 // next one. No progress is stored: a second run finds on the nodes what is done.
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
-import { planLanes, changeEveryLane, type EveryLaneDone, type EveryLaneOptions, type LaneOutcome, type LanePlan } from './members/every-lane.js';
+import {
+  planLanes,
+  changeEveryLane,
+  type EveryLaneDone,
+  type EveryLaneOptions,
+  type LaneOutcome,
+  type LanePlan,
+} from './members/every-lane.js';
 import { findLane, memberViews, openFound, type FoundLane } from '../nodes/find-lane.js';
 import type { SharedOptions } from './members/lane-changes.js';
 import { hasNoMembers } from '../fleet/lanes-held.js';
@@ -16,7 +23,7 @@ import { auditChange } from '../nodes/audit-record.js';
 import { changeMembers } from './operate/change-members.js';
 import type { NodePort } from '../base/ports.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
-import { memoryNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
+import { incarnationNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
 import { absentSequencers } from '../inspect/view/presence.js';
@@ -114,7 +121,7 @@ function countingViews(found: FoundLane): NodeView[] {
   refuseNewerNodes(views, members.length);
   const counting = views.filter(
     ({ admission, node, incarnation }) =>
-      admission === 'admitted' && (configuration === null || memoryNamed(configuration, node) === incarnation),
+      admission === 'admitted' && (configuration === null || incarnationNamed(configuration, node) === incarnation),
   );
   const quorum = configuration === null ? quorumOf(members.length) : quorumFor(configuration);
   if (counting.length < quorum)

@@ -10,7 +10,14 @@ import { serverOf, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
 import { inTurns } from '../nodes/in-turns.js';
 import type { RegistryNodes } from './registry.js';
-import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess, type NodeAt } from '../nodes/find-lane.js';
+import {
+  findLane,
+  memberViews,
+  type AskedNode,
+  type FoundLane,
+  type LaneAccess,
+  type NodeAt,
+} from '../nodes/find-lane.js';
 
 export const LANES_AT_ONCE = 32;
 /** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */

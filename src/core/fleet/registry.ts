@@ -7,7 +7,7 @@ import { SeqError } from '../base/errors.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
 import type { Clock, NodePort } from '../base/ports.js';
-import { memoryNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
+import { incarnationNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
 import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';
 import {
@@ -116,11 +116,11 @@ async function otherPorts(
   asked: ReadonlyMap<string, { port: NodePort; reply: Reply }>,
 ): Promise<NodePort[]> {
   if (openMember === undefined || configuration === null) return [];
-  const elsewhere = configuration.members.filter(({ id, url, memory }) => {
+  const elsewhere = configuration.members.filter(({ id, url, incarnation }) => {
     const one = asked.get(id);
     if (one === undefined) return true;
     const { port, reply } = one;
-    return port.url !== url && !(reply.outcome === 'accepted' && reply.incarnation === memory);
+    return port.url !== url && !(reply.outcome === 'accepted' && reply.incarnation === incarnation);
   });
   // A member that cannot be opened has not answered. The others decide.
   const opened = await Promise.allSettled(elsewhere.map((member) => openMember(member)));
@@ -137,7 +137,7 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
   if (stray !== '' || configuration === null) return stray;
   const version = versionText(configuration.version);
   if (config.split(' ', 1)[0] !== version) return `it has not noted configuration ${version} yet`;
-  if (memoryNamed(configuration, id) !== reply.incarnation) return `another memory counts as ${id}`;
+  if (incarnationNamed(configuration, id) !== reply.incarnation) return `another memory counts as ${id}`;
   return '';
 }
 

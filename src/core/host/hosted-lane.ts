@@ -71,7 +71,7 @@ export class HostedLane implements RunningLane {
     this.generation = generationOf(seat.identity.cluster);
     this.parts = partsOf(options);
     this.parts.lossless = seat.agreed.lossless;
-    const members = seat.nodes.map(({ id, url }) => ({ id, url, memory: '' }));
+    const members = seat.nodes.map(({ id, url }) => ({ id, url, incarnation: '' }));
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings, seat.nodes));

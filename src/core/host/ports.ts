@@ -89,7 +89,6 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }
 
-
 export interface HostPorts extends LanePorts {
   cluster: HostCluster;
   log: HostLog;

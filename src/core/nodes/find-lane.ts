@@ -2,7 +2,7 @@
 // section 8). The nodes of the default lane are only the starting point of the search.
 import { clusterNamed, isOfRemovedLane } from '../format/generation.js';
 import { bounded } from './ask-all.js';
-import { showsMemory, whichAddress } from './node-address.js';
+import { showsIncarnation, whichAddress } from './node-address.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import type { Configuration, Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
@@ -52,7 +52,7 @@ export async function findLane(access: LaneAccess, lane: string): Promise<FoundL
   let configuration: Configuration | null = null;
   for (let round = 0, known = 0; round < ROUNDS && known < asked.size; round += 1) {
     known = asked.size;
-    const all = (await Promise.all(asked.values())).map(asWitness);
+    const all = (await Promise.all(asked.values())).map(withClusterNamed);
     configuration = newestOf(all, '') ?? configuration;
     if (configuration === null) break;
     const cluster = clusterOf(all);
@@ -88,7 +88,7 @@ async function askNode(access: LaneAccess, lane: string, node: NodeAt): Promise<
 }
 
 /** A retired server has no vote, but it still knows who the members were. */
-function asWitness(node: AskedNode): AskedNode {
+function withClusterNamed(node: AskedNode): AskedNode {
   const { reply } = node;
   if (reply.outcome !== 'accepted') return node;
   const cluster = clusterNamed(reply.value.cluster);
@@ -102,7 +102,7 @@ async function whereIs(
   ask: (node: NodeAt) => Promise<AskedNode>,
 ): Promise<AskedNode> {
   const here = listed.find(({ id }) => id === member.id);
-  if (here !== undefined && showsMemory(here.reply, member, cluster)) return here;
+  if (here !== undefined && showsIncarnation(here.reply, member, cluster)) return here;
   if (here?.reply.outcome === 'unknown' && !seeks && member.since === undefined) return here;
   const there = await ask(member);
   if (here === undefined || (there.reply.outcome === 'accepted' && isOfRemovedLane(there.reply.value))) return there;

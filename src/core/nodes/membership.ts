@@ -6,7 +6,7 @@ import {
   configurationText,
   contradicts,
   memberOf,
-  memoryNamed,
+  incarnationNamed,
   newest,
   NO_TERM_MADE_IT,
   versionText,
@@ -86,7 +86,7 @@ export function membershipOf(probes: readonly NodeProbe[], expectedCluster?: str
     const id = namedBy(probe);
     const counts = memberOf(configuration, id) !== undefined && !seen.has(id);
     if (counts) seen.add(id);
-    if (counts) members.push(underNamedMemory(withoutRival(probe, configuration), id, configuration));
+    if (counts) members.push(underNamedIncarnation(withoutRival(probe, configuration), id, configuration));
     else strangers.push(probe);
   }
   const missing = configuration.members.filter(({ id }) => !seen.has(id)).map(notAsked);
@@ -97,10 +97,10 @@ export function membershipOf(probes: readonly NodeProbe[], expectedCluster?: str
  * A server counts as a member only with the memory that the configuration names (docs/PROTOCOL.md section 8, I13). One
  * that is admitted with another memory was replaced: somebody still uses its address. It is shown as no vote.
  */
-function underNamedMemory(probe: NodeProbe, id: string, configuration: Configuration): NodeProbe {
+function underNamedIncarnation(probe: NodeProbe, id: string, configuration: Configuration): NodeProbe {
   const { reply } = probe;
   if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return probe;
-  if (reply.value.incarnation === memoryNamed(configuration, id)) return probe;
+  if (reply.value.incarnation === incarnationNamed(configuration, id)) return probe;
   const admissionWhy = `another memory counts as ${id} now, on another server or made since`;
   return { ...probe, reply: { ...reply, value: { ...reply.value, admission: 'restarted', admissionWhy } } };
 }

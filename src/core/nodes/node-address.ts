@@ -22,7 +22,7 @@ export function whichAddress(member: Member, cluster: string, shown: Record<Whic
 }
 
 /** The node itself, with the memory that counts. */
-export function showsMemory(shown: Shown, member: Member, cluster: string): boolean {
+export function showsIncarnation(shown: Shown, member: Member, cluster: string): boolean {
   return fitness(shown, member, cluster, true) === 4;
 }
 
@@ -38,7 +38,7 @@ export function shownAsOther(
   return answers.findIndex((answer) => {
     if (answer?.outcome !== 'accepted' || answer.value.admission !== 'foreign') return false;
     const { node, incarnation, runId, admittedRunId } = answer.value;
-    const bears = answer.value.cluster === cluster && node === member.id && incarnation === member.memory;
+    const bears = answer.value.cluster === cluster && node === member.id && incarnation === member.incarnation;
     // A copy bears the same record on another server.
     return bears && runId === admittedRunId;
   });
@@ -53,7 +53,7 @@ function fitness(shown: Shown, member: Member, cluster: string, hasTheSay: boole
   const ours = admission !== 'foreign' && node === member.id && familyOf(named) === familyOf(cluster);
   // A replica has no memory of its own.
   if (!ours || runId === '') return 0;
-  const bears = member.memory !== '' && (incarnation === member.memory || pending === member.memory);
+  const bears = member.incarnation !== '' && (incarnation === member.incarnation || pending === member.incarnation);
   if (bears) return admission === 'admitted' ? 4 : 3;
   // Another memory: its server was replaced, if a leader has given the node another address.
   return hasTheSay || member.since === undefined ? 2 : 0;

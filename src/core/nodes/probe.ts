@@ -131,9 +131,9 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
       const member = configuration && memberOf(configuration, name);
       if (view.newer) reasons.push(`${name}: ${view.admissionWhy}`);
       else if (view.admission !== 'admitted') reasons.push(`${name} is not admitted (${view.admission})`);
-      else if (member && member.memory !== view.incarnation)
+      else if (member && member.incarnation !== view.incarnation)
         reasons.push(
-          `${name} has another memory (${view.incarnation}) than the one that counts (${member.memory || 'none'})`,
+          `${name} has another memory (${view.incarnation}) than the one that counts (${member.incarnation || 'none'})`,
         );
       else if (isNearEnd(view)) reasons.push(`${name} has an epoch that nobody can have reached, ${view.epoch}`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))

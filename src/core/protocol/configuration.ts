@@ -18,7 +18,7 @@ export interface Version {
 export interface Member {
   id: string;
   /** The incarnation that counts; '': none does yet. */
-  memory: string;
+  incarnation: string;
   /** The address, without secrets. It is only a hint, unless a leader gave it to the node. */
   url: string;
   /** The version that gave the node this address: it was replaced, or joined. Absent: it is a node from the start. */
@@ -133,9 +133,9 @@ function readText(text: string): Configuration | null {
   if (epoch === undefined || bar < 1 || Number(epoch) > MAX_NUMBER) return null;
   const settings = settingsOf(words.slice(1, bar));
   const members = words.slice(bar + 1).map((word) => {
-    const [, id, memory, url, since] = MEMBER.exec(word) ?? [];
+    const [, id, incarnation, url, since] = MEMBER.exec(word) ?? [];
     if (id === undefined) return null;
-    const member: Member = { id, memory: memory === '-' ? '' : memory!, url: url! };
+    const member: Member = { id, incarnation: incarnation === '-' ? '' : incarnation!, url: url! };
     return since === undefined ? member : { ...member, since };
   });
   if (settings === null || members.length === 0 || members.length > MAX_MEMBERS) return null;
@@ -218,8 +218,8 @@ export function configurationText(configuration: Configuration): string {
     settingsText(settings),
     '|',
     ...members.map(
-      ({ id, memory, url, since }) =>
-        `${id}=${memory === '' ? '-' : memory}@${url}${since === undefined ? '' : `#${since}`}`,
+      ({ id, incarnation, url, since }) =>
+        `${id}=${incarnation === '' ? '-' : incarnation}@${url}${since === undefined ? '' : `#${since}`}`,
     ),
   ];
   const text = words.join(' ');
@@ -320,10 +320,10 @@ function writable(member: Member): Member {
  * The configuration in which another memory counts for this id; '' means none yet. `url` gives the node another
  * address.
  */
-export function withMemory(
+export function withIncarnation(
   configuration: Configuration,
   id: string,
-  memory: string,
+  incarnation: string,
   by: Epoch | Version,
   url?: string,
 ): Configuration {
@@ -333,7 +333,7 @@ export function withMemory(
     version,
     settings: configuration.settings,
     members: configuration.members.map((member) =>
-      member.id === id ? writable({ ...member, memory, ...moved }) : member,
+      member.id === id ? writable({ ...member, incarnation, ...moved }) : member,
     ),
   };
 }
@@ -370,11 +370,11 @@ export type MembersChange =
 export function withChange(
   configuration: Configuration,
   change: MembersChange,
-  memory: string,
+  incarnation: string,
   by: Version,
 ): Configuration {
   if (change.kind === 'remove') return withoutMember(configuration, change.id, by);
-  if (change.kind === 'add') return withMember(configuration, { id: change.id, memory, url: change.url }, by);
+  if (change.kind === 'add') return withMember(configuration, { id: change.id, incarnation, url: change.url }, by);
   return { ...configuration, version: by, settings: withSettings(configuration.settings, change.settings) };
 }
 
@@ -399,8 +399,8 @@ export function quorumFor(configuration: Configuration): number {
 }
 
 /** The memory of this node that counts; '' when none does, or it is no member. */
-export function memoryNamed(configuration: Configuration, id: string): string {
-  return configuration.members.find((member) => member.id === id)?.memory ?? '';
+export function incarnationNamed(configuration: Configuration, id: string): string {
+  return configuration.members.find((member) => member.id === id)?.incarnation ?? '';
 }
 
 export function memberOf(configuration: Configuration | null, id: string): Member | undefined {
@@ -432,7 +432,7 @@ export function isNextTo(a: Configuration, b: Configuration): boolean {
   const won = b.members.filter(({ id }) => memberOf(a, id) === undefined).length;
   const changed = a.members.filter((member) => {
     const there = memberOf(b, member.id);
-    return there !== undefined && there.memory !== member.memory;
+    return there !== undefined && there.incarnation !== member.incarnation;
   }).length;
   return lost + won + changed <= 1;
 }

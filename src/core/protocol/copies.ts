@@ -34,9 +34,9 @@ export function enoughCopies(shown: ReadonlyMap<string, Shown | null>, n: number
     if (among === null) return commits(holders.length, n);
     if (among.version.epoch > epoch) return false;
     const counted = holders.filter((id) => {
-      const memory = memberOf(among, id)?.memory;
+      const named = memberOf(among, id)?.incarnation;
       const known = shown.get(id);
-      return memory !== undefined && memory === known?.incarnation && epoch <= known.epoch;
+      return named !== undefined && named === known?.incarnation && epoch <= known.epoch;
     });
     return counted.length >= quorumFor(among);
   };

@@ -2,7 +2,14 @@
 // epoch. A worker per node (pump) brings that node up from its own head, so that no node ever waits for another. Keeps
 // I2 (one proposal per epoch and height), I5 (H+1 only after H), I6 (contiguity) and I8 (only an accepted write renews
 // the lease of a term that has work).
-import { nodeName } from './term-state.js';
+import {
+  nodeName,
+  type Inflight,
+  type LocalChain,
+  type StepContext,
+  type TermEvent,
+  type TermState,
+} from './term-state.js';
 import {
   backOff,
   callAnswered,
@@ -36,13 +43,12 @@ import {
   wantsProof,
 } from './admission.js';
 import { end, endIfStale, setStanding } from './ending.js';
-import { anotherMemory, configurationOf, isCandidate, isMember, membersOf } from './members.js';
+import { anotherIncarnation, configurationOf, isCandidate, isMember, membersOf } from './members.js';
 import { nextToSettle, startBlock } from './adoption.js';
 import { noteChange } from './reconfigure.js';
 import { fencedOut } from './quorum.js';
 import { refusalText } from './refusals.js';
 import type { TermAlarmCode } from './term-codes.js';
-import type { Inflight, LocalChain, StepContext, TermEvent, TermState } from './term-state.js';
 import {
   MAX_EPOCH_LEAP,
   type Block,
@@ -495,7 +501,7 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   if (!isNamed(progress, view.incarnation)) {
     // The node is intact, but the configuration names another memory. The node is filled and admitted as if it had
     // none.
-    anotherMemory(context, node);
+    anotherIncarnation(context, node);
     if (mayReadmit(state, 'damaged')) beginAdmission(context, node, view, view.incarnation);
     return;
   }
@@ -543,7 +549,7 @@ export function onRegained(context: StepContext, node: NodeIndex, id: number, re
     setStanding(context, node, 'unclaimed', refusalText(reply));
     return endIfStale(context, node, reply);
   }
-  if (!isNamed(progress, reply.incarnation)) return anotherMemory(context, node);
+  if (!isNamed(progress, reply.incarnation)) return anotherIncarnation(context, node);
   regained(progress, reply.value, reply.incarnation);
   state.uneven = true;
   proves(state, node, id, 'claim');

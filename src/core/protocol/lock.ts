@@ -1,7 +1,7 @@
 // What the replies of the nodes say about a lock of `seq lock` (docs/PROTOCOL.md section 13). A lock has no membership
 // of its own: it counts the memories that the default lane's configuration names. Keeps I14 (one holder at a time) and
 // I15 (fences grow). Pure.
-import { memoryNamed, parseConfiguration, quorumFor, versionText, type Configuration } from './configuration.js';
+import { incarnationNamed, parseConfiguration, quorumFor, versionText, type Configuration } from './configuration.js';
 import { advancedBase, highest, medianTime } from './fence.js';
 import type { LockLease, LockNodeFacts, LocksView, NodeCall, NodeReply, Owner } from './types.js';
 
@@ -30,8 +30,9 @@ export function agreedAmong<T extends LockNodeFacts>(answers: readonly NodeAnswe
   for (const { id, reply } of answers) {
     if (reply.outcome !== 'accepted') continue;
     const configuration = parseConfiguration(reply.value.config);
-    if (configuration === null || memoryNamed(configuration, id) !== reply.incarnation) continue;
-    const key = `${versionText(configuration.version)} ${configuration.members.map(({ memory }) => memory).join(' ')}`;
+    if (configuration === null || incarnationNamed(configuration, id) !== reply.incarnation) continue;
+    const incarnations = configuration.members.map(({ incarnation }) => incarnation);
+    const key = `${versionText(configuration.version)} ${incarnations.join(' ')}`;
     const group = byVersion.get(key) ?? { configuration, nodes: [] };
     group.nodes.push({ id, incarnation: reply.incarnation, value: reply.value });
     byVersion.set(key, group);

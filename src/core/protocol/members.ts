@@ -6,7 +6,7 @@ import {
   configurationText,
   MAX_TURN,
   memberOf,
-  withMemory,
+  withIncarnation,
   type Configuration,
   type Version,
 } from './configuration.js';
@@ -14,7 +14,7 @@ import { setStanding } from './ending.js';
 import {
   configurationChanged,
   counts,
-  memoryNamed,
+  incarnationNamed,
   newProgress,
   type NodeIndex,
   type NodeProgress,
@@ -50,13 +50,13 @@ export function isMember({ configuration, settings }: TermState, node: NodeIndex
 export function nodeOpened(state: TermState, id: string): void {
   const { configuration, settings, inflight, extending } = state;
   const member = memberOf(configuration, id);
-  state.nodes.push(newProgress(configuration && (member?.memory ?? ''), configuration !== null && !member));
+  state.nodes.push(newProgress(configuration && (member?.incarnation ?? ''), configuration !== null && !member));
   if (settings.ids) state.settings = { ...settings, ids: [...settings.ids, id] };
   for (const asked of [inflight, extending]) if (asked) asked.ackedAt[state.nodes.length - 1] = -1;
 }
 
 /** The node is intact, but its memory does not count. */
-export function anotherMemory(context: StepContext, node: NodeIndex): void {
+export function anotherIncarnation(context: StepContext, node: NodeIndex): void {
   const { named } = context.state.nodes[node]!;
   const which = named === '' ? 'none does yet' : String(named);
   setStanding(context, node, 'unclaimed', `its memory is not the one that counts (${which})`);
@@ -70,12 +70,12 @@ export function anotherMemory(context: StepContext, node: NodeIndex): void {
 export function nextConfiguration(
   state: TermState,
   node: NodeIndex,
-  memory: string,
+  incarnation: string,
   url?: string,
 ): Configuration | null {
   const { configuration, settings } = state;
   const version = nextVersionOf(state);
-  return version && withMemory(configuration!, settings.ids![node]!, memory, version, url);
+  return version && withIncarnation(configuration!, settings.ids![node]!, incarnation, version, url);
 }
 
 /** The version of the next configuration of this term. Null: only a renewed term can make one. */
@@ -104,8 +104,8 @@ export function claimedUnder(
 /** Whether this node is claimed under the memory that the configuration names. */
 export function countsUnder(state: TermState, configuration: Configuration, node: NodeIndex): boolean {
   const { standing, incarnation } = state.nodes[node]!;
-  const memory = memberOf(configuration, state.settings.ids![node]!)?.memory;
-  return standing === 'claimed' && !!memory && memory === incarnation;
+  const named = memberOf(configuration, state.settings.ids![node]!)?.incarnation;
+  return standing === 'claimed' && !!named && named === incarnation;
 }
 
 /**
@@ -129,7 +129,7 @@ export function adoptConfiguration(state: TermState, configuration: Configuratio
   state.configuration = configuration;
   state.configurationFrom = state.nextId;
   state.nodes.forEach((progress, node) => {
-    memoryNamed(progress, memberOf(configuration, state.settings.ids![node]!)?.memory ?? '');
+    incarnationNamed(progress, memberOf(configuration, state.settings.ids![node]!)?.incarnation ?? '');
     if (node !== changed && isMember(state, node)) configurationChanged(progress);
   });
 }

@@ -243,7 +243,7 @@ export function configurationNoted(p: Progress): void {
 }
 
 /** From now on another memory of this node counts. */
-export function memoryNamed(p: Progress, named: Incarnation): void {
+export function incarnationNamed(p: Progress, named: Incarnation): void {
   p.named = named;
 }
 

@@ -2,7 +2,7 @@
 // once per node). The claim makes epochs unique and the returned heads trustworthy. It goes only to the nodes that
 // acknowledged their promotion before the first claim is sent. A wiped node that "joined late" would otherwise carry a
 // promise that it never made.
-import { nodeName } from './term-state.js';
+import { nodeName, type StepContext, type TermState } from './term-state.js';
 import {
   callSent,
   clearFailures,
@@ -15,8 +15,7 @@ import {
   type NodeIndex,
 } from './node-progress.js';
 import { end, endIfStale, setStanding } from './ending.js';
-import { anotherMemory, configurationOf, countingNodes, isMember } from './members.js';
-import type { StepContext, TermState } from './term-state.js';
+import { anotherIncarnation, configurationOf, countingNodes, isMember } from './members.js';
 import type { Epoch, HeadFacts, NodeReply } from './types.js';
 import { refusalText } from './refusals.js';
 
@@ -51,7 +50,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
   const { state, now } = context;
   const progress = state.nodes[node]!;
   if (reply.outcome === 'accepted' && !isNamed(progress, reply.incarnation)) {
-    anotherMemory(context, node);
+    anotherIncarnation(context, node);
   } else if (reply.outcome === 'accepted') {
     if (state.phase !== 'promoting') {
       // Too late for the claim. The node's lock is ours, but the node may only come back by regaining, as a follower of

@@ -271,5 +271,5 @@ export function newTerm(settings: TermSettings, chain: LocalChain): TermState {
 function progressOf({ configuration, ids }: TermSettings, node: NodeIndex): NodeProgress {
   if (configuration === undefined) return newProgress();
   const member = memberOf(configuration, ids![node]!);
-  return newProgress(member?.memory ?? '', member === undefined);
+  return newProgress(member?.incarnation ?? '', member === undefined);
 }

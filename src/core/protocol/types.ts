@@ -533,8 +533,8 @@ export function sequencerOf(owner: Owner): string {
 }
 
 /** The run id of the server process, taken from the name of a memory. That name is in the form of a view's `runId`. */
-export function serverOf(memory: string): string {
-  return memory.split(/[+/]/, 1)[0]!;
+export function serverOf(dataId: string): string {
+  return dataId.split(/[+/]/, 1)[0]!;
 }
 
 /** The number as the scripts read it: 0 for a number that no cluster can have reached. */

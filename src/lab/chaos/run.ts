@@ -15,7 +15,7 @@ import type { Healing } from './history.js';
 import { Lane } from './lane.js';
 import { OtherLanes } from './other-lanes.js';
 import { countsOf, healingTimes, readHistories, readLogs, type ChaosReport, type FaultCount } from './report.js';
-import { Memory } from './memory.js';
+import { IntactNodes } from './intact-nodes.js';
 import { LoopLag } from './loop-lag.js';
 import type { OpenStore } from './outcome.js';
 import { readFeedOf, readHeads, readNodes, readStatus, rest } from './readers.js';
@@ -193,7 +193,7 @@ class Run {
   private readonly beginning = new Set<Promise<void>>();
   private readonly standing = new Set<Stood>();
   private readonly locks = new Set<string>();
-  private readonly memory: Memory;
+  private readonly intact: IntactNodes;
   private readonly setting: Setting;
   private readonly clients: Client[];
   private readonly big: Client;
@@ -241,13 +241,13 @@ class Run {
       record.note(`${node} was re-admitted`);
     };
     const fleet = options.lanes > 0 ? lanes.map((lane) => lane.nodes) : [];
-    this.memory = new Memory(nodes, 1000, readmitted, fleet, (name) => ofLane('', name));
+    this.intact = new IntactNodes(nodes, 1000, readmitted, fleet, (name) => ofLane('', name));
     this.clients = Array.from({ length: KEYED_CLIENTS }, (_, at) => this.client(`client-${at + 1}`));
     this.big = this.client('big');
     this.others = new OtherLanes(lanes.slice(1), (lane) => this.client(lane.name, lane));
     this.setting = {
       cluster,
-      memory: this.memory,
+      intact: this.intact,
       ttlMs,
       nodeTimeoutMs,
       leader: () =>
@@ -260,7 +260,7 @@ class Run {
   }
 
   async all(): Promise<ChaosReport> {
-    const { options, cluster, record, memory } = this;
+    const { options, cluster, record, intact } = this;
     const stop = (): void => {
       this.finish.abort();
       this.giveUp.abort();
@@ -268,7 +268,7 @@ class Run {
     };
     options.signal.addEventListener('abort', stop, { once: true });
     setMaxListeners(0, this.finish.signal, this.giveUp.signal, this.readersEnd.signal);
-    memory.start();
+    intact.start();
     const readers = this.startReaders();
     const clients = [
       ...this.clients.map((client) => client.keyed()),
@@ -302,7 +302,7 @@ class Run {
       this.loopLag.stop();
       stop();
       options.signal.removeEventListener('abort', stop);
-      await Promise.allSettled([...clients, ...readers, this.healAll(), memory.stop()]);
+      await Promise.allSettled([...clients, ...readers, this.healAll(), intact.stop()]);
     }
     return this.conclude();
   }
@@ -345,7 +345,7 @@ class Run {
     const { record, cluster, options } = this;
     const now = record.now();
     const stall = this.stalls.sample(now, record.highestAt, (part) => {
-      if (this.locks.has(part) || this.memory.without.includes(part)) return false;
+      if (this.locks.has(part) || this.intact.without.includes(part)) return false;
       const seenAt = cluster.sequencers.some(({ name }) => name === part) ? (record.answeredAt.get(part) ?? 0) : now;
       return seenAt > (this.unwellUntil.get(part) ?? 0);
     });
@@ -487,8 +487,8 @@ class Run {
       if (record.highest >= target) healing.commitMs ??= since();
       if (behind.length === 0) healing.followersMs ??= since();
       const lacking =
-        this.memory.without.length > 0
-          ? this.memory.without.map((node) => `${node} was not re-admitted`)
+        this.intact.without.length > 0
+          ? this.intact.without.map((node) => `${node} was not re-admitted`)
           : await this.first.nodesBelow(target);
       if (lacking.length === 0) healing.nodesMs ??= since();
       // They are asked last: that takes a while, and the times above are those of the first lane.

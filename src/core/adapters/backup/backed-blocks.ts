@@ -74,9 +74,9 @@ export class BackupReader {
   }
 
   private async list(folder: string): Promise<Surveyed | undefined> {
-    const { target, chains, memory } = await readCatalog(await this.target(), { lane: laneOfFolder(folder) });
+    const { target, chains, cache } = await readCatalog(await this.target(), { lane: laneOfFolder(folder) });
     const chain = chains.find((one) => one.folder === folder && one.note !== undefined && headOf(one) > 0);
-    const log = [...memory.logs.values()].find(({ record }) => record.chains.has(folder));
+    const log = [...cache.logs.values()].find(({ record }) => record.chains.has(folder));
     this.forget(folder);
     if (chain === undefined) return undefined;
     const surveyed = { backup: { target, log }, chain };

@@ -8,12 +8,31 @@ import { heightOfSnapshot } from '../../format/snapshot.js';
 import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
 import { NO_CHAIN, mergeStates, type ChainState } from './chain-state.js';
 import { backupNotFound, laneName, type Damage } from './errors.js';
-import { BACKUP_FORMAT, REGISTRY_FOLDER, ROOT, ROOT_PREFIX, ROUNDS_MARKER, ROUNDS_ROOT } from './files.js';
-import { fileOf, formatOf, laneOfFolder, lanePrefix, matchesName } from './files.js';
-import type { NoteFile, SegmentFile, SnapshotPart } from './files.js';
+import {
+  BACKUP_FORMAT,
+  REGISTRY_FOLDER,
+  ROOT,
+  ROOT_PREFIX,
+  ROUNDS_MARKER,
+  ROUNDS_ROOT,
+  fileOf,
+  formatOf,
+  laneOfFolder,
+  lanePrefix,
+  matchesName,
+  type NoteFile,
+  type SegmentFile,
+  type SnapshotPart,
+} from './files.js';
 import { absencesOf, headOf, type BackedChain, type ListedChain } from './holdings.js';
-import { contentOfNote, decodeChainNote, decodeRegistryNote, mergeRegistries, timeOfNote } from './notes.js';
-import type { RegistryNote } from './notes.js';
+import {
+  contentOfNote,
+  decodeChainNote,
+  decodeRegistryNote,
+  mergeRegistries,
+  timeOfNote,
+  type RegistryNote,
+} from './notes.js';
 import { addRange } from './ranges.js';
 import { RoundListing, RoundLog } from './round-log.js';
 import { roundFileOf } from './rounds.js';
@@ -44,7 +63,7 @@ export interface Catalog {
   /** All files that were listed. */
   files: number;
   /** What a later survey need not read again. */
-  memory: { notes: Map<string, ChainState | RegistryNote>; logs: Map<string, RoundLog> };
+  cache: { notes: Map<string, ChainState | RegistryNote>; logs: Map<string, RoundLog> };
 }
 
 export interface Survey {
@@ -54,19 +73,19 @@ export interface Survey {
   readsAllNotes?: boolean;
   /** A writer loses nothing by missing a lane's newest segments: it writes them again. */
   isWriter?: boolean;
-  memory?: Catalog['memory'] | undefined;
+  cache?: Catalog['cache'] | undefined;
 }
 
 /** Throws FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). A target without a backup has no chains. */
 export async function readCatalog(target: BackupTarget, survey: Survey = {}): Promise<Catalog> {
-  let { memory } = survey;
+  let { cache } = survey;
   let lackedBefore = '[]';
   for (let surveys = 1; ; surveys++) {
-    const catalog = await surveyOnce(target, { ...survey, memory });
+    const catalog = await surveyOnce(target, { ...survey, cache });
     const lacks = JSON.stringify([...catalog.damages, ...catalog.chains.flatMap(absencesOf)]);
     if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) return catalog;
     lackedBefore = lacks;
-    memory = catalog.memory;
+    cache = catalog.cache;
   }
 }
 
@@ -116,9 +135,9 @@ export function addSegment(chain: BackedChain, file: SegmentFile): void {
 }
 
 async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog> {
-  const { lane, memory = { notes: new Map(), logs: new Map<string, RoundLog>() } } = survey;
+  const { lane, cache = { notes: new Map(), logs: new Map<string, RoundLog>() } } = survey;
   // The rounds come first. What their record names was written before it, so the listing of the lanes has it.
-  const logs = await surveyRounds(target, memory.logs);
+  const logs = await surveyRounds(target, cache.logs);
   const chains = new Map<string, BackedChain>();
   for (const { record, surveyed } of logs.values())
     for (const [folder, state] of record.chains) {
@@ -133,7 +152,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   const hasRegistry = [...logs.values()].some(({ record }) => record.registry);
   const isNew = ({ folder, name }: NoteFile): boolean =>
     folder === REGISTRY_FOLDER ? !hasRegistry : timeOfNote(name) > chains.get(folder)!.notedAtMs;
-  const notes = await readNotes(target, survey.readsAllNotes ? listed.notes : listed.notes.filter(isNew), memory.notes);
+  const notes = await readNotes(target, survey.readsAllNotes ? listed.notes : listed.notes.filter(isNew), cache.notes);
   for (const [folder, state] of notes.states) {
     const chain = chains.get(folder)!;
     Object.assign(chain, mergeStates(state, chain));
@@ -180,7 +199,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
     savedLanes,
     loneNotes: notes.lone,
     files: [...logs.values()].reduce((sum, { surveyed }) => sum + surveyed.files, listed.files),
-    memory: { notes: notes.read, logs },
+    cache: { notes: notes.read, logs },
   };
   catalog.damages.push(...damagesOfWhole(catalog));
   return catalog;
@@ -274,8 +293,8 @@ function listTails(target: BackupTarget, chains: readonly BackedChain[]): Promis
   });
 }
 
-async function readNotes(target: BackupTarget, files: NoteFile[], known: Catalog['memory']['notes']) {
-  const read: Catalog['memory']['notes'] = new Map();
+async function readNotes(target: BackupTarget, files: NoteFile[], known: Catalog['cache']['notes']) {
+  const read: Catalog['cache']['notes'] = new Map();
   const damaged: NoteFile[] = [];
   const unread = files.filter(({ name }) => !known.has(name));
   for await (const { file, bytes } of readAhead(target, unread)) {

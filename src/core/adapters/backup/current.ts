@@ -8,14 +8,14 @@ import { headersAt } from './read.js';
 const clusterOf = ({ note }: BackedChain): string | undefined => note && clusterIdOf(note.cluster);
 
 /** Throws BACKUP_FOREIGN (76). One store may hold lanes of several clusters, but never one lane of two. */
-export function mustBeOneCluster({ target, chains, clusters, memory }: Catalog): void {
+export function mustBeOneCluster({ target, chains, clusters, cache }: Catalog): void {
   const ids = clusters.filter(({ hasBlocks }) => hasBlocks).map(({ id }) => id);
   if (ids.length < 2) return;
   const noted = chains.filter(({ note }) => note !== undefined);
   const lanes = new Set(noted.map(({ lane }) => lane));
-  if (memory.logs.size < 2 && new Set(noted.map((one) => `${one.lane} ${clusterOf(one)}`)).size === lanes.size) return;
+  if (cache.logs.size < 2 && new Set(noted.map((one) => `${one.lane} ${clusterOf(one)}`)).size === lanes.size) return;
   const last = noted.filter((chain) => clusterOf(chain) === ids.at(-1));
-  const logs = [...memory.logs.values()].filter(({ record }) => record.chains.has(last[0]!.folder));
+  const logs = [...cache.logs.values()].filter(({ record }) => record.chains.has(last[0]!.folder));
   const folders = [...logs, ...last].map(({ folder }) => folder);
   throw twoClusters(target.name, ids, folders.length > 5 ? [...folders.slice(0, 5), 'and more'] : folders);
 }

@@ -24,7 +24,7 @@ const ROUNDS_LEVEL = 3;
 
 export class Lookout {
   private catalog: Catalog | undefined;
-  private memory: Catalog['memory'] | undefined;
+  private cache: Catalog['cache'] | undefined;
   private roundsToSurvey = 0;
   private hasSeenFiles = false;
   private wasGone = false;
@@ -73,13 +73,13 @@ export class Lookout {
   private async survey(target: BackupTarget, source: BackupSource): Promise<Catalog> {
     const earlier = this.catalog;
     this.catalog = undefined;
-    const catalog = await readCatalog(target, { memory: this.memory, isWriter: true });
+    const catalog = await readCatalog(target, { cache: this.cache, isWriter: true });
     // A directory whose disk is not mounted looks empty. A new backup in it would fill the sequencer's own disk.
     if (catalog.files === 0 && this.hasSeenFiles) {
       this.wasGone = true;
       throw backupVanished(target.name);
     }
-    this.memory = catalog.memory;
+    this.cache = catalog.cache;
     this.roundsToSurvey = Math.ceil(catalog.files / FILES_IN_PAGE);
     if (catalog.log === undefined && (catalog.hasMarker || mayUseRounds(catalog, source)))
       catalog.log = new RoundLog(target, roundsFolder(clusterIdOf(source.chains[0]!.note.cluster)));

@@ -67,7 +67,7 @@ export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<
   const isWhole = [...checks.values()].every((check) => unread(check).length === 0);
   if (isWhole && ofSnapshots.length === 0) return [...damages, ...catalog.chains.flatMap(absences)];
   // A prune may have moved or given up what was not found, so it is looked for once more.
-  const now = await readCatalog(catalog.target, { lane: catalog.lane, memory: catalog.memory });
+  const now = await readCatalog(catalog.target, { lane: catalog.lane, cache: catalog.cache });
   const wants = now.chains.flatMap((chain) => {
     const check = checks.get(chain.folder);
     return check ? unread(check, chain).map((range) => ({ chain, ...range })) : [];

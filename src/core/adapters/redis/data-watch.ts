@@ -6,7 +6,7 @@
 import { serverOf } from '../../protocol/types.js';
 import { send, type Connection } from './connection.js';
 import type { NodeKeys } from './keys.js';
-import { list, memoryOf, parseInfo, resyncEndsWatch, text } from './replies.js';
+import { list, dataIdOf, parseInfo, resyncEndsWatch, text } from './replies.js';
 import type { Wire } from './wire/wire.js';
 
 /** On this connection, WATCH began when the epoch key had this value, under this record. */
@@ -39,7 +39,7 @@ redis.call('HSET', KEYS[1], 'run', run)
 return 1
 `;
 
-export class Witness {
+export class DataWatch {
   private baseline: Baseline | null = null;
   private watching = 0;
   /** The connection whose user lacks the rights for this. */
@@ -101,19 +101,19 @@ export class Witness {
     this.baseline = null;
     const { epoch: epochKey, admission } = this.keys;
     try {
-      const [, , , memory, epoch, record] = await Promise.all(
+      const [, , , dataId, epoch, record] = await Promise.all(
         client.together(() => [
           send(client, 'multi', []),
           send(client, 'exec', []),
           send(client, 'watch', [epochKey]),
-          readMemory(client),
+          readDataId(client),
           send(client, 'get', [epochKey]),
           send(client, 'hmget', [admission, 'run', 'incarnation', 'pending']),
         ]),
       );
       const [run, incarnation, pending] = list(record);
       // A record of the first release names the memory in another way. The node's next claim must rewrite it first.
-      if (epoch === null || run === null || incarnation === null || pending !== null || text(run) !== memory) return;
+      if (epoch === null || run === null || incarnation === null || pending !== null || text(run) !== dataId) return;
       this.baseline = {
         client,
         epoch: Number(text(epoch)),
@@ -129,24 +129,24 @@ export class Witness {
 
   private async prove(client: Wire): Promise<boolean> {
     const { baseline } = this;
-    const [memory, noted] = await Promise.all(
-      client.together(() => [readMemory(client), send(client, 'hget', [this.keys.admission, 'run'])]),
+    const [dataId, noted] = await Promise.all(
+      client.together(() => [readDataId(client), send(client, 'hget', [this.keys.admission, 'run'])]),
     );
     // Another process has proven it already.
-    if (memory !== '' && noted !== null && text(noted) === memory) return true;
+    if (dataId !== '' && noted !== null && text(noted) === dataId) return true;
     if (baseline?.client !== client) return false;
     // EXEC ends the WATCH. A replica, or a server that was started again, is no reason to use up the WATCH.
-    if (memory === '' || memory === baseline.run || serverOf(memory as string) !== serverOf(baseline.run)) return false;
+    if (dataId === '' || dataId === baseline.run || serverOf(dataId as string) !== serverOf(baseline.run)) return false;
     this.baseline = null;
-    if ((await memoryIfUntouched(client)) !== memory) return false;
-    if (!(await noteName(client, this.keys.admission, baseline, memory as string))) return false;
+    if ((await dataIdIfUntouched(client)) !== dataId) return false;
+    if (!(await noteName(client, this.keys.admission, baseline, dataId as string))) return false;
     await this.watch(client);
     return true;
   }
 }
 
 /** Ends the WATCH. Whose memory the server has, if no watched key was touched; null otherwise. */
-export async function memoryIfUntouched(client: Wire): Promise<string | null> {
+export async function dataIdIfUntouched(client: Wire): Promise<string | null> {
   const [, , , , ran] = await Promise.all(
     client.together(() => [
       send(client, 'multi', []),
@@ -158,7 +158,7 @@ export async function memoryIfUntouched(client: Wire): Promise<string | null> {
   );
   if (!Array.isArray(ran)) return null;
   const info = parseInfo(ran.map(text).join('\n'));
-  return resyncEndsWatch(info) || wasNeverReplica(info) ? memoryOf(info) : null;
+  return resyncEndsWatch(info) || wasNeverReplica(info) ? dataIdOf(info) : null;
 }
 
 /**
@@ -175,14 +175,14 @@ export async function noteName(
   client: Wire,
   record: string,
   was: Pick<Baseline, 'run' | 'incarnation'>,
-  memory: string,
+  dataId: string,
 ): Promise<boolean> {
   const sha = text(await send(client, 'script', ['LOAD', NOTE]));
-  return (await send(client, 'evalsha', [sha, 1, record, was.run, memory, was.incarnation])) === 1;
+  return (await send(client, 'evalsha', [sha, 1, record, was.run, dataId, was.incarnation])) === 1;
 }
 
 /** Whose memory the server has at this moment. '' for a replica. Sends its questions at once. */
-export async function readMemory(client: Wire): Promise<string> {
+export async function readDataId(client: Wire): Promise<string> {
   const sections = await Promise.all([send(client, 'info', ['server']), send(client, 'info', ['replication'])]);
-  return memoryOf(parseInfo(sections.map(text).join('\n')));
+  return dataIdOf(parseInfo(sections.map(text).join('\n')));
 }

@@ -16,7 +16,7 @@ const CLUSTER_MODE = /^(CROSSSLOT|CLUSTERDOWN|MOVED|ASK|TRYAGAIN)\b|^ERR SELECT 
 const UNKNOWN_COMMAND = /^ERR unknown command [`']([\w|-]{1,40})[`']/;
 const UNKNOWN_IN_SCRIPT = /^ERR (Unknown (\w+ )?command called from|This \w+ command is not allowed from)/;
 /** From the scripts (lua/common/run_id.lua). */
-const NO_MEMORY_ID = /^UNSUPPORTED no-memory-id (\S+)/;
+const NO_DATA_ID = /^UNSUPPORTED no-memory-id (\S+)/;
 const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 /** In place of the server's own text, which names its remedies after 300 characters. */
 const PROTECTED_MODE = 'it is in protected mode and lets no other host in: set a password on that server (requirepass)';
@@ -37,7 +37,7 @@ export function parseErrorReply(message: string): Refused | Unknown {
 /** A server that answers and cannot be a node, however long one waits. */
 function unsupportedBy(line: string): Refused | null {
   if (CLUSTER_MODE.test(line)) return refusal('UNSUPPORTED', 'it is part of a Redis Cluster', 'cluster-mode');
-  const field = NO_MEMORY_ID.exec(line)?.[1];
+  const field = NO_DATA_ID.exec(line)?.[1];
   if (field !== undefined) return refusal('UNSUPPORTED', `its INFO shows no ${field}`, 'no-memory-id');
   const infoError = NO_INFO.exec(line)?.[1];
   if (infoError !== undefined) {

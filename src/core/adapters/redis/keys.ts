@@ -26,8 +26,8 @@ export interface NodeKeys {
 }
 export type KeyName = keyof NodeKeys;
 
-/** Belongs to no lane. A process of many lanes watches it (shared/server-witness.ts). */
-export const WITNESS_KEY = 'seq:witness';
+/** Belongs to no lane. A process of many lanes watches it (shared/server-watch.ts). */
+export const WATCHED_KEY = 'seq:witness';
 
 const LANE = /^[A-Za-z0-9_.-]{1,64}$/;
 

@@ -57,7 +57,7 @@ import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
 import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
 import { isErrorReply, type Wire } from './wire/wire.js';
-import { readMemory, UNHURRIED_MS, Witness } from './data-watch.js';
+import { readDataId, UNHURRIED_MS, DataWatch } from './data-watch.js';
 import { noAnswer } from '../../protocol/no-answer.js';
 
 export interface RedisNodeOptions extends ServerAccess {
@@ -81,7 +81,7 @@ interface Lines {
   tailing: Connection;
   hints: LaneHints;
   /** Null on shared connections: they have one for all lanes. */
-  witness: Witness | null;
+  dataWatch: DataWatch | null;
   /** Other lanes use these connections, too. */
   shared: SharedLines | null;
 }
@@ -211,7 +211,7 @@ export class RedisNode implements NodePort {
     if (shared !== null) {
       const { calls, writes, bulk, hints } = shared;
       const own = hints.lane(hintChannel, lock);
-      return { address, calls, writes, bulk, shared, tailing: bulk, witness: null, hints: own };
+      return { address, calls, writes, bulk, shared, tailing: bulk, dataWatch: null, hints: own };
     }
     const calls = new Connection(settings);
     const hints = new Hints(settings);
@@ -219,7 +219,7 @@ export class RedisNode implements NodePort {
       address,
       shared,
       calls,
-      witness: new Witness(calls, this.context.keys),
+      dataWatch: new DataWatch(calls, this.context.keys),
       writes: new Connection(settings),
       bulk: new Connection(settings),
       tailing: new Connection(settings),
@@ -228,13 +228,13 @@ export class RedisNode implements NodePort {
   }
 
   /**
-   * A node may say that it was restarted when it was not (witness.ts). It is then asked once more, because a refusal
+   * A node may say that it was restarted when it was not (data-watch.ts). It is then asked once more, because a refusal
    * changes nothing.
    */
   async call<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
     const startedAt = performance.now();
     const reply = await this.once(call, limitMs);
-    const { witness, shared } = this.lines;
+    const { dataWatch, shared } = this.lines;
     const leftMs = (): number => Math.max(0, limitMs - (performance.now() - startedAt));
     if (call.script === 'inspect' && reply.outcome === 'refused' && reply.reason === 'NOPERM')
       return this.withRights(reply, leftMs());
@@ -242,7 +242,7 @@ export class RedisNode implements NodePort {
       this.keepWatching(call, reply);
       return reply;
     }
-    const vouched = await (witness?.vouches(leftMs()) ?? shared?.witness.vouches(this.context.keys, leftMs()));
+    const vouched = await (dataWatch?.vouches(leftMs()) ?? shared?.dataWatch.vouches(this.context.keys, leftMs()));
     return vouched ? this.once(call, leftMs()) : reply;
   }
 
@@ -282,15 +282,15 @@ export class RedisNode implements NodePort {
   }
 
   private keepWatching(call: NodeCall, reply: NodeReply<unknown>): void {
-    const { witness, shared } = this.lines;
+    const { dataWatch, shared } = this.lines;
     if (reply.outcome !== 'accepted') return;
-    if (call.script === 'announce' || call.script === 'claim') shared?.witness.keepWatching();
-    if (witness === null) return;
-    if (call.script === 'claim' || call.script === 'admit') witness.changed();
+    if (call.script === 'announce' || call.script === 'claim') shared?.dataWatch.keepWatching();
+    if (dataWatch === null) return;
+    if (call.script === 'claim' || call.script === 'admit') dataWatch.changed();
     if (call.script !== 'inspect') return;
-    // A command-line process asks once, so a witness is useless to it.
+    // A command-line process asks once, so a data watch is useless to it.
     const { admission, epoch, incarnation } = reply.value as NodeView;
-    if (admission === 'admitted' && this.inspections++ > 0) witness.admitted(epoch, incarnation);
+    if (admission === 'admitted' && this.inspections++ > 0) dataWatch.admitted(epoch, incarnation);
   }
 
   private async run<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
@@ -316,14 +316,14 @@ export class RedisNode implements NodePort {
         });
       })
       .then((answer) => {
-        if (append?.asksAgain() === true) void this.askMemory(append);
+        if (append?.asksAgain() === true) void this.askDataId(append);
         return this.scriptReply('write_block', answer) as WriteReply;
       });
   }
 
   /** Inside its transaction a writer cannot ask whose memory the server has. Another connection asks. */
-  private async askMemory(append: FastAppend): Promise<void> {
-    const answer = await this.calls.run(UNHURRIED_MS, readMemory);
+  private async askDataId(append: FastAppend): Promise<void> {
+    const answer = await this.calls.run(UNHURRIED_MS, readDataId);
     if (answer.answered) append.shown(answer.value);
   }
 

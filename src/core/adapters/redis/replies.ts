@@ -154,12 +154,12 @@ export function parseInfo(raw: string): Record<string, string> {
   return info;
 }
 
-const MEMORY_FIELDS = /^(role|run_id|master_replid2?|second_repl_offset):(.*)/gm;
+const DATA_ID_FIELDS = /^(role|run_id|master_replid2?|second_repl_offset):(.*)/gm;
 
-/** As `parseInfo`, with only the fields that `memoryOf` needs. Every read of a tail brings them. */
-export function parseMemoryInfo(raw: string): Record<string, string> {
+/** As `parseInfo`, with only the fields that `dataIdOf` needs. Every read of a tail brings them. */
+export function parseDataIdInfo(raw: string): Record<string, string> {
   const info: Record<string, string> = {};
-  for (const [, name, value] of raw.matchAll(MEMORY_FIELDS)) info[name!] = value!;
+  for (const [, name, value] of raw.matchAll(DATA_ID_FIELDS)) info[name!] = value!;
   return info;
 }
 
@@ -168,7 +168,7 @@ export function parseMemoryInfo(raw: string): Record<string, string> {
  * for a replica, and for a server that lacks an id. `noted` is the name in a record; a record of the first release has
  * another form.
  */
-export function memoryOf(info: Record<string, string>, noted = '+'): string {
+export function dataIdOf(info: Record<string, string>, noted = '+'): string {
   const { role, run_id: run, master_replid: history } = info;
   if (role !== 'master' || !run || !history) return '';
   if (noted.includes('+')) return `${run}+${history}`;

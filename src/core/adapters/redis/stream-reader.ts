@@ -7,7 +7,7 @@ import { isCut, received, send, unknown, type Answer, type Connection } from './
 import { parseEntries } from './entries.js';
 import { readInPieces } from './read-in-pieces.js';
 import { ReadSize } from './read-size.js';
-import { list, memoryOf, parseMemoryInfo, readOrUnknown, text } from './replies.js';
+import { list, dataIdOf, parseDataIdInfo, readOrUnknown, text } from './replies.js';
 import type { ScriptContext } from './scripts.js';
 import type { SharedLines } from './shared/lines.js';
 import type { TailQuestion, TailRead } from './shared/tail.js';
@@ -160,7 +160,7 @@ export class StreamReader {
       }
       const info = infoOf(server, replication);
       const admitted =
-        incarnation !== null && pending === null && run !== null && text(run) === memoryOf(info, text(run));
+        incarnation !== null && pending === null && run !== null && text(run) === dataIdOf(info, text(run));
       return {
         outcome: 'accepted',
         incarnation: admitted ? text(incarnation) : '',
@@ -175,7 +175,7 @@ let lastInfo: { server: unknown; info: Record<string, string> } | undefined;
 /** All lanes of one shared read bring the same answer of INFO. It is parsed once. */
 function infoOf(server: unknown, replication: unknown): Record<string, string> {
   if (lastInfo === undefined || lastInfo.server !== server || !Buffer.isBuffer(server))
-    lastInfo = { server, info: parseMemoryInfo(`${text(server)}\n${text(replication)}`) };
+    lastInfo = { server, info: parseDataIdInfo(`${text(server)}\n${text(replication)}`) };
   return lastInfo.info;
 }
 

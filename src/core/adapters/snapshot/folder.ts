@@ -7,9 +7,28 @@ import { mkdir, open, readdir, readFile, rename, rm, stat, statfs, writeFile, ty
 import { dirname, join, resolve } from 'node:path';
 import { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
-import type { SnapshotDraft, SnapshotFolder, SnapshotSource, SnapshotFile, SnapshotManifest } from '../../base/snapshots.js';
+import type {
+  SnapshotDraft,
+  SnapshotFolder,
+  SnapshotSource,
+  SnapshotFile,
+  SnapshotManifest,
+} from '../../base/snapshots.js';
 import { formatNewer } from '../../format/newer.js';
-import { MOST_MANIFEST_BYTES, SNAPSHOTS_FOLDER, bytesOf, decodeManifest, encodeManifest, givenOut, isSnapshotId, newestFirst, proveContent, provenContent, quoted, snapshotDamaged } from '../../format/snapshot.js';
+import {
+  MOST_MANIFEST_BYTES,
+  SNAPSHOTS_FOLDER,
+  bytesOf,
+  decodeManifest,
+  encodeManifest,
+  givenOut,
+  isSnapshotId,
+  newestFirst,
+  proveContent,
+  provenContent,
+  quoted,
+  snapshotDamaged,
+} from '../../format/snapshot.js';
 import { STATE_FORMAT, isDispute } from '../../format/state-record.js';
 import type { Dispute } from '../../protocol/divergence.js';
 import { chunksOf, describeFile, listTree, sync } from './files.js';

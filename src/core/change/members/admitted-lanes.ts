@@ -1,7 +1,7 @@
 // `seq node admit` in the lanes besides the home lane. Each lane admits a node by itself, so a server is safely back
 // only when it counts in all of them: a rolling restart that goes on earlier takes the quorum of the slower lanes.
 import { seq } from '../../base/steps.js';
-import { showsMemory } from '../../nodes/node-address.js';
+import { showsIncarnation } from '../../nodes/node-address.js';
 import { awaitAdmission, type AwaitAdmissionOptions } from '../operate/await-admission.js';
 import { memberOf } from '../../protocol/configuration.js';
 import { planLanes, requireFinished, type LaneOutcome, type LaneScope } from './every-lane.js';
@@ -18,7 +18,7 @@ export async function admittedInLanes(
   const wait = async (found: FoundLane): Promise<null> => {
     const wanted = found.members.filter(({ id, reply }) => {
       const member = memberOf(found.configuration, id);
-      return options.wanted.includes(id) && !(member && showsMemory(reply, member, found.cluster));
+      return options.wanted.includes(id) && !(member && showsIncarnation(reply, member, found.cluster));
     });
     if (found.lane === scope.home || wanted.length === 0 || hasNoMembers(found) || hasOtherIds(found, access.nodes))
       return null;

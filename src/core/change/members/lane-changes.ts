@@ -1,7 +1,7 @@
 // `node replace`, `cluster resize` and `cluster set` as changes of a set of lanes (every-lane.ts): whether a lane still
 // needs the change, and the use case for one lane on that lane's own members.
 import { quorumOf } from '../../base/config.js';
-import { showsMemory } from '../../nodes/node-address.js';
+import { showsIncarnation } from '../../nodes/node-address.js';
 import { changeMembers, type ChangeDone, type ChangeMembersOptions } from '../operate/change-members.js';
 import { requireLeaderReaches } from '../operate/new-server.js';
 import { refused } from '../operate/operator-change.js';
@@ -74,7 +74,7 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
       const member = memberOf(configuration, to.id);
       const found = members.find(({ id }) => id === to.id);
       if (member === undefined || found === undefined) return configuration !== null;
-      return [found.url, member.url].includes(to.url) && showsMemory(found.reply, member, cluster);
+      return [found.url, member.url].includes(to.url) && showsIncarnation(found.reply, member, cluster);
     },
     run: async (options, open, planned) => {
       const successor = await open(to);

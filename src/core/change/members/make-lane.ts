@@ -107,7 +107,7 @@ function howToBegin({ lane, members }: FoundLane, registry: Registry, options: M
 /** An earlier run was interrupted. Its configuration says which members it left out; without one, all must answer. */
 function howToFinish({ members, configuration }: FoundLane): Omit<MadeLane, 'how'> {
   const isLeftOut = (id: string): boolean =>
-    configuration?.version.epoch === 0 && memberOf(configuration, id)?.memory === '';
+    configuration?.version.epoch === 0 && memberOf(configuration, id)?.incarnation === '';
   return { isAnew: false, absent: members.map(({ id }) => id).filter(isLeftOut) };
 }
 

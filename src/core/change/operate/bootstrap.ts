@@ -135,7 +135,7 @@ function firstOf(prepared: ReadonlyMap<string, NodeView>, nonce: string, options
     firstConfiguration(
       [...options.nodes, ...(options.absent ?? [])].map(({ id, url }) => {
         const mark = prepared.has(id) ? markOf(prepared.get(id)!) : '';
-        return { id, memory: nonceOf(mark) === nonce ? mark : '', url };
+        return { id, incarnation: nonceOf(mark) === nonce ? mark : '', url };
       }),
       options.settings ?? { ...DEFAULT_AGREED, level: FORMAT_LEVEL },
     ),
@@ -381,7 +381,7 @@ function chainExists(ids: readonly string[], who: string): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
     message: `the nodes are empty, but ${who}`,
-    why: 'the nodes have lost their memory: a new cluster on them would be another chain beside the old one',
+    why: 'the nodes have lost their incarnation: a new cluster on them would be another chain beside the old one',
     changed: 'nothing',
     next: [
       seq('cluster recover', { 'dry-run': true }),

@@ -9,7 +9,7 @@ import { requireExpected } from '../../nodes/change-all.js';
 import type { NodePort } from '../../base/ports.js';
 import {
   memberOf,
-  memoryNamed,
+  incarnationNamed,
   newest,
   parseConfiguration,
   quorumFor,
@@ -297,7 +297,7 @@ function isNoted(
   const noters = replies.filter(({ node: { id }, reply }) => {
     if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return false;
     const known = parseConfiguration(reply.value.config);
-    return known !== null && isDone(known, change) && memoryNamed(configuration, id) === reply.value.incarnation;
+    return known !== null && isDone(known, change) && incarnationNamed(configuration, id) === reply.value.incarnation;
   });
   return noters.length >= quorumFor(configuration);
 }

@@ -66,7 +66,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
     const changes = request.replies.map(({ node, reply }) => changeOf(node, reply));
     requireAccepted(changes, quorum, 'the request', [status]);
     const asked = { id: request.id, leader: leader.id, done: plan.nodes.slice(0, at).map((node) => node.id) };
-    if (!(await unlessRefused(options, asked, (over) => hasNewMemory(options, { id, incarnation }, over)))) {
+    if (!(await unlessRefused(options, asked, (over) => hasNewIncarnation(options, { id, incarnation }, over)))) {
       await withdrawRequest(options, request.id);
       throw new SeqError({
         code: 'REQUEST_UNANSWERED',
@@ -85,7 +85,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
 }
 
 /** Undefined: it still has the old one at the timeout. */
-function hasNewMemory(
+function hasNewIncarnation(
   options: AskReplacementOptions,
   { id, incarnation }: ReplacementPlan['nodes'][number],
   over: AbortSignal,

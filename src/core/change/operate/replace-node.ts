@@ -48,7 +48,7 @@ export interface ReplacePlan {
   to: string;
   /** retire: it answers, and is told to retire for good. gone: it does not answer. done: it is retired already. */
   old: 'retire' | 'gone' | 'done';
-  oldMemory: string;
+  oldIncarnation: string;
   /** The new server is empty, or its admission has begun already. */
   successor: 'empty' | 'begun';
   version: string;
@@ -82,7 +82,7 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
     { ...options, nodes },
     {
       what: 'node replace',
-      before: `${id} at ${plan.from}, memory ${plan.oldMemory || 'unknown'}`,
+      before: `${id} at ${plan.from}, memory ${plan.oldIncarnation || 'unknown'}`,
       after: `${id} at ${plan.to}, memory ${view.incarnation}`,
       outcome: `admitted at height ${view.head}`,
       plan: plan.digest,
@@ -120,7 +120,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     reply.value.admission === 'admitted' &&
     member?.url === successor.url &&
     member.since !== undefined &&
-    member.memory === reply.value.incarnation;
+    member.incarnation === reply.value.incarnation;
   const leader = counts ? view.leader : leaderThatAdmits(view, id);
   const fresh = requireAnswer(successor, reply);
   const was = probes.find((one) => one.id === id)!.reply;
@@ -147,7 +147,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     from: old.url,
     to: successor.url,
     old: state,
-    oldMemory: was.outcome === 'accepted' ? was.value.pending || was.value.incarnation : '',
+    oldIncarnation: was.outcome === 'accepted' ? was.value.pending || was.value.incarnation : '',
     successor: begun ? ('begun' as const) : ('empty' as const),
     version: fresh.info['redis_version'] ?? '',
     leader: leader?.id ?? '',
@@ -157,7 +157,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
   return {
     ...plan,
     digest: createHash('sha256')
-      .update(JSON.stringify([plan.id, plan.from, plan.to, plan.old, plan.oldMemory, fresh.runId]))
+      .update(JSON.stringify([plan.id, plan.from, plan.to, plan.old, plan.oldIncarnation, fresh.runId]))
       .digest('hex'),
   };
 }
@@ -227,7 +227,7 @@ async function retire({ nodes, id, limitMs, clock, step }: ReplaceOptions, plan:
   const old = nodes.find((node) => node.id === id)!;
   step(`retiring ${id} at ${plan.from}`);
   const reply = await bounded(
-    old.call({ script: 'retire_node', expect: plan.oldMemory, movedTo: plan.to }, limitMs),
+    old.call({ script: 'retire_node', expect: plan.oldIncarnation, movedTo: plan.to }, limitMs),
     limitMs,
     clock,
   );

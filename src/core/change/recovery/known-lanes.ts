@@ -17,7 +17,7 @@ import type { Retention, StoreEvidence } from './evidence.js';
 import type { KnownStore, ReadHere } from './known-stores.js';
 import type { FolderAtHand } from './read-store.js';
 
-export interface WitnessOptions {
+export interface LaneSearch {
   stores: readonly FolderAtHand[];
   /** Stores that were not given. */
   known?: readonly KnownStore[] | undefined;
@@ -36,7 +36,7 @@ export interface WitnessOptions {
   };
 }
 
-export interface Witnesses {
+export interface KnownLanes {
   /** Without the default lane, sorted. */
   names: string[];
   /** The newest entry of each lane that a node or a store of this cluster has. */
@@ -48,7 +48,7 @@ export interface Witnesses {
   warnings: string[];
 }
 
-export const NO_WITNESSES: Witnesses = {
+export const NO_KNOWN_LANES: KnownLanes = {
   names: [],
   registry: () => new Map(),
   processes: new Map(),
@@ -62,11 +62,11 @@ const MAX_LIST_BYTES = 8 * 1024 * 1024;
 const LANE_NAME = /^[a-z0-9-]{1,32}$/;
 
 /** Reads only. `cluster`: of the default lane; '' when nobody has named it yet. */
-export async function findWitnesses(
+export async function findKnownLanes(
   at: LaneAccess & RegistryNodes,
   cluster: string,
-  options: WitnessOptions,
-): Promise<Witnesses> {
+  options: LaneSearch,
+): Promise<KnownLanes> {
   const [scanned, fleet] = await Promise.all([scanOrWarn(at), findProcesses(at, options)]);
   const { known = [] } = options;
   const folders = [...options.stores, ...known.flatMap(({ folder }) => folder ?? [])];
@@ -107,9 +107,9 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
 
 async function findProcesses(
   at: LaneAccess,
-  options: WitnessOptions,
-): Promise<Pick<Witnesses, 'processes' | 'announcedOn'>> {
-  if (options.vouched) return NO_WITNESSES;
+  options: LaneSearch,
+): Promise<Pick<KnownLanes, 'processes' | 'announcedOn'>> {
+  if (options.vouched) return NO_KNOWN_LANES;
   const { nodes, limitMs, clock } = at;
   const shown = await Promise.all(
     nodes.map(async (node) => {
@@ -129,7 +129,7 @@ async function findProcesses(
 }
 
 /** Null: no process of many lanes answers at this address. */
-async function lanesOf(url: string, { http, signal }: WitnessOptions): Promise<Set<string> | null> {
+async function lanesOf(url: string, { http, signal }: LaneSearch): Promise<Set<string> | null> {
   const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: MAX_LIST_BYTES };
   const answer = await httpCall({ url, path: '/v1/lanes', ...http, ...limits, signal });
   if (answer.outcome !== 'answered' || answer.status !== 200) return null;

@@ -47,7 +47,7 @@ export function nextConfiguration(
   next: { cluster: string; epoch: Epoch; top: { height: Height; hash: Hash } },
 ): Configuration {
   const { nodes, ours, configuration, roster, emptyChain } = scene;
-  const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, memory: '', url }));
+  const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, incarnation: '', url }));
   const level = levelOf(ours.map(({ view }) => view));
   const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
   const { lossless: before, ...kept } = withSettings(known, { level });
@@ -93,6 +93,6 @@ function nextFenceBase({ ours, stores, roster, fenceAbove = 0n }: Scene): FenceB
 function membersOf(members: readonly Member[], nodes: readonly { id: string; url: string }[]): Member[] {
   return members.map((member) => {
     const url = nodes.find(({ id }) => id === member.id)?.url ?? member.url;
-    return url === member.url ? { ...member, memory: '' } : { id: member.id, memory: '', url };
+    return url === member.url ? { ...member, incarnation: '' } : { id: member.id, incarnation: '', url };
   });
 }

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { advice } from '../../base/steps.js';
 import { familyOf, losslessSince } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
-import { displaced, memoryNamed, type Configuration } from '../../protocol/configuration.js';
+import { displaced, incarnationNamed, type Configuration } from '../../protocol/configuration.js';
 import type { Seat } from '../../protocol/roster.js';
 import {
   MAX_EPOCH_LEAP,
@@ -205,7 +205,7 @@ function notNeeded({ cluster, newest, ours, quorum, roster, configuration }: Sce
     ({ id, view }) =>
       view.admission === 'admitted' &&
       view.cluster === current &&
-      (configuration === null || memoryNamed(configuration, id) === view.incarnation),
+      (configuration === null || incarnationNamed(configuration, id) === view.incarnation),
   );
   if (admitted.length < quorum) return null;
   const behind = ours.filter((node) => node.view.cluster !== '' && node.view.cluster !== current);

@@ -14,11 +14,11 @@ import type { Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
 import { membersOf, rememberedConfiguration } from './remembered-members.js';
-import type { WitnessOptions } from './known-lanes.js';
+import type { LaneSearch } from './known-lanes.js';
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
 
-export interface ProbeOptions extends Omit<WitnessOptions, 'peers'>, Pick<Evidence, 'fenceAbove'> {
+export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 'fenceAbove'> {
   access: LaneAccess;
   /** Nodes of which the operator says that no other server runs for them than the listed one. */
   oldGone: readonly string[];

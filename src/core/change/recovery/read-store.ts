@@ -18,7 +18,7 @@ const HTTP_MS = 2000;
 const MOST_AT_HAND = 10_000;
 
 export interface StoreReading {
-  /** The lane that is recovered; the default lane when absent. A sequencer of another lane is no witness. */
+  /** The lane that is recovered; the default lane when absent. A sequencer of another lane does not count. */
   lane?: string;
   /** Token and certificates for the sequencers. */
   http?: SequencerAccess;

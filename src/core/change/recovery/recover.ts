@@ -53,7 +53,10 @@ export async function carryOut(
   const named = new Set(work.map(({ one }) => one.id));
   const config = configurationText({
     ...plan.configuration,
-    members: plan.configuration.members.map((member) => ({ ...member, memory: named.has(member.id) ? nonce : '' })),
+    members: plan.configuration.members.map((member) => ({
+      ...member,
+      incarnation: named.has(member.id) ? nonce : '',
+    })),
   });
 
   step('marking every node with the new generation');

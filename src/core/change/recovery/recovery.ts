@@ -33,7 +33,7 @@ import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from '
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
 import { evidenceOf, type KnownRoster } from './roster-evidence.js';
-import { findWitnesses, NO_WITNESSES, type Witnesses } from './known-lanes.js';
+import { findKnownLanes, NO_KNOWN_LANES, type KnownLanes } from './known-lanes.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
   /** `nodes`: the members of the home lane. Unless that is the default lane, no other lane is covered. */
@@ -66,7 +66,7 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   doubts: string[];
   /** The nodes have forgotten the lane registry, and get it back. */
   relists: boolean;
-  witnesses: Witnesses;
+  knownLanes: KnownLanes;
 }
 
 /** Reads only. Throws a lane's error when a lane needs a recovery and none can have one. */
@@ -75,13 +75,13 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   // Every HTTP call listens to the signal, in many lanes at once.
   setMaxListeners(0, signal);
   step('gathering what every node and store holds');
-  const witnesses = home === '' ? await findWitnesses(await seeking(request), cluster, request) : NO_WITNESSES;
-  const options = await laneOptions(request, witnesses);
+  const knownLanes = home === '' ? await findKnownLanes(await seeking(request), cluster, request) : NO_KNOWN_LANES;
+  const options = await laneOptions(request, knownLanes);
   const lanes = await planLanes(options);
   // Old servers that may still run concern every lane: no lane goes ahead before that is settled.
   const forks = lanes.filter(({ state, error }) => state === 'refused' && error?.exit === EXIT.safety);
   if (forks.length > 0) requireFinished(lanes, options.again, forks);
-  refuseOtherFleet(lanes, witnesses, request);
+  refuseOtherFleet(lanes, knownLanes, request);
   const last = lanes.at(-1)!;
   const relists = home === '' && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
@@ -91,22 +91,22 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     lanes,
     recovers,
     relists,
-    witnesses,
+    knownLanes,
     digest: recovers.length === 1 ? recovers[0]!.digest! : digestOf(recovers),
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
       doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
     ),
-    warnings: [...witnesses.warnings, ...cautions(recovers, witnesses, request)],
+    warnings: [...knownLanes.warnings, ...cautions(recovers, knownLanes, request)],
   };
 }
 
 /** Throws PLAN_STALE for a lane whose evidence has changed, and PARTIAL when only some lanes are recovered. */
 export async function applyRecovery(plan: Recovery, request: RecoveryRequest): Promise<Recovery> {
-  const options = await laneOptions(request, plan.witnesses);
+  const options = await laneOptions(request, plan.knownLanes);
   const { lanes, warnings } = await applyLanes(plan.lanes, options);
   const home = lanes.at(-1)!;
   if (request.home === '' && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
-    warnings.push(...(await relistLanes(options.access, lanes, { ...request, witnesses: plan.witnesses })));
+    warnings.push(...(await relistLanes(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
   requireFinished(lanes, options.again);
   if (
     !request.vouched &&
@@ -124,7 +124,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
  */
 function refuseOtherFleet(
   lanes: readonly LaneOutcome<LaneDecision>[],
-  witnesses: Witnesses,
+  knownLanes: KnownLanes,
   { home, stores, command }: RecoveryRequest,
 ): void {
   const { result } = lanes.at(-1)!;
@@ -133,7 +133,7 @@ function refuseOtherFleet(
   // A lane that `cluster init --lane` made has a cluster of its own, and is in no fleet.
   const inFleet = (lane: string): boolean =>
     stores.some(({ registry }) => registry?.entries.some(({ name }) => name === lane)) ||
-    [...witnesses.processes.values()].some((names) => names.has(lane));
+    [...knownLanes.processes.values()].some((names) => names.has(lane));
   const planned = lanes.flatMap((one) => (one.result?.outcome === 'plan' && inFleet(one.lane) ? one.result : []));
   const stored = result.outcome === 'not-needed' ? stores.flatMap((one) => one.chainOf('')?.cluster ?? []) : [];
   const theirs = [...planned.map(clusterAfter), ...stored].map(clusterIdOf).find((id) => id !== ours);
@@ -160,14 +160,13 @@ async function seeking({ access, listed, oldGone }: RecoveryRequest): Promise<La
   return { ...access, nodes: await Promise.all(nodes) };
 }
 
-async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Promise<EveryLaneOptions<LaneDecision>> {
+async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Promise<EveryLaneOptions<LaneDecision>> {
   const access = await seeking(request);
   const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
     const { lane, members, cluster } = found;
-    const isWitnessed = witnesses.names.includes(lane) || witnesses.registry(cluster).size > 0;
-    const existed =
-      isWitnessed || (lane === '' && (request.roster?.stores.size ?? 0) + witnesses.announcedOn.length > 0);
-    const running = [...witnesses.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
+    const isKnown = knownLanes.names.includes(lane) || knownLanes.registry(cluster).size > 0;
+    const existed = isKnown || (lane === '' && (request.roster?.stores.size ?? 0) + knownLanes.announcedOn.length > 0);
+    const running = [...knownLanes.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
     const { vouched } = request;
     const known = {
@@ -187,7 +186,7 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
         listed,
         members: request.access.nodes,
         emptyChain,
-        announcedOn: witnesses.announcedOn,
+        announcedOn: knownLanes.announcedOn,
       };
     }
     const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
@@ -196,14 +195,14 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
   return {
     ...request,
     access,
-    names: witnesses.names,
+    names: knownLanes.names,
     again: shellLine(`${request.command} --dry-run`),
     change: {
       plan: async (found, others) =>
         request.vouched?.lanes.includes(found.lane) === false ||
-        (found.lane !== request.home && wasRemoved(found, witnesses, request))
+        (found.lane !== request.home && wasRemoved(found, knownLanes, request))
           ? null
-          : withProbe(sought(found, emptyChainOf(found, others, request, witnesses)), request, planOf),
+          : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), request, planOf),
       make: (found, planned) => {
         const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.assumed : undefined;
         return withProbe(sought(found, emptyChain), request, (probe) => recoverLane(probe, planned, request));
@@ -218,8 +217,8 @@ async function laneOptions(request: RecoveryRequest, witnesses: Witnesses): Prom
  * A store keeps the chain of a removed lane, and its copy of the registry may say only that the removal has begun. A
  * stray entry hides no lane that a quorum of nodes still has.
  */
-function wasRemoved(found: FoundLane, witnesses: Witnesses, { cluster }: RecoveryRequest): boolean {
-  const state = witnesses.registry(cluster).get(found.lane)?.state ?? 'open';
+function wasRemoved(found: FoundLane, knownLanes: KnownLanes, { cluster }: RecoveryRequest): boolean {
+  const state = knownLanes.registry(cluster).get(found.lane)?.state ?? 'open';
   return (
     isRemoved(found) || ((state === 'closed' || state === 'removed') && whatLaneShows(found, found.cluster) !== 'made')
   );
@@ -233,15 +232,15 @@ function emptyChainOf(
   found: FoundLane,
   others: readonly LaneOutcome<LaneDecision>[],
   { stores, cluster: named, vouched, roster }: RecoveryRequest,
-  witnesses: Witnesses,
+  knownLanes: KnownLanes,
 ): Evidence['emptyChain'] {
   if (vouched) return neverWritten(found, named, vouched.birth, roster?.home.config ?? '');
   const sequencers = memberViews(found).flatMap((view) => view.sequencers);
   if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
   // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
   const isOfFleet = (lane: string): boolean =>
-    witnesses.registry(named).has(lane) ||
-    witnesses.announcedOn.length > 0 ||
+    knownLanes.registry(named).has(lane) ||
+    knownLanes.announcedOn.length > 0 ||
     stores.some((one) => one.lanes.includes(lane));
   const clusters = others.flatMap(({ lane, result }) => (result && isOfFleet(lane) ? clusterAfter(result) : []));
   const [id, ...more] = new Set(clusters.map(clusterIdOf));
@@ -349,18 +348,18 @@ async function recoverLane(
 /** What the evidence does not tell, although no block depends on it. */
 function cautions(
   recovers: readonly LaneOutcome<LaneDecision>[],
-  witnesses: Witnesses,
+  knownLanes: KnownLanes,
   { stores }: RecoveryRequest,
 ): string[] {
   const plans = recovers.flatMap(({ lane, result }) => (result?.outcome === 'plan' ? [{ lane, ...result.plan }] : []));
   const unset = plans.filter(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain === undefined);
   const unlisted = plans.filter(
     ({ lane, cluster, nodes }) =>
-      witnesses.names.includes(lane) &&
+      knownLanes.names.includes(lane) &&
       stores.some(({ lanes }) => lanes.includes(lane)) &&
       nodes.every(({ action }) => action === 'refill' || action === 'left-out') &&
-      !witnesses.registry(cluster).has(lane) &&
-      ![...witnesses.processes.values()].some((lanes) => lanes.has(lane)),
+      !knownLanes.registry(cluster).has(lane) &&
+      ![...knownLanes.processes.values()].some((lanes) => lanes.has(lane)),
   );
   const shortOfKeys = plans.filter(({ lane, top }) =>
     stores.some((store) => (store.chainOf(lane)?.keysWholeAt?.() ?? 0) > top.height),

@@ -12,12 +12,12 @@ import type { Operator } from '../../nodes/audit-record.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import type { Random } from '../../base/ports.js';
 import type { RecoveryDecision } from './plan.js';
-import type { Witnesses } from './known-lanes.js';
+import type { KnownLanes } from './known-lanes.js';
 
 type Outcome = LaneOutcome<Exclude<RecoveryDecision, { outcome: 'impossible' }>>;
 
 interface RelistOptions {
-  witnesses: Witnesses;
+  knownLanes: KnownLanes;
   operator: Operator;
   random: Random;
 }
@@ -29,9 +29,9 @@ export function isRegistryForgotten(access: LaneAccess): Promise<boolean> {
 /** `lanes`: the default lane is the last, and has a quorum again. Returns warnings. */
 export function relistLanes(access: LaneAccess, lanes: readonly Outcome[], options: RelistOptions): Promise<string[]> {
   return withRegistry(access, async (at, registry, cluster) => {
-    const { operator, random, witnesses } = options;
+    const { operator, random, knownLanes } = options;
     const stamp = { writer: random.hex(8), by: operator.by, atMs: Math.floor(access.clock.wall()) };
-    const known = witnesses.registry(cluster);
+    const known = knownLanes.registry(cluster);
     // Version 0 loses against any real entry that a running process writes back.
     const guessed = lanes
       .filter((one) => one.lane !== '' && !known.has(one.lane) && belongsTo(cluster, one))

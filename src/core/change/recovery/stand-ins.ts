@@ -23,11 +23,11 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
     return view.cluster !== '' || view.sequencers.length > 0 || hearsProcess
       ? ''
       : `${id} at ${url} is empty, and no node knows where ${id} was`;
-  const bears = member.memory !== '' && [view.incarnation, view.pending].includes(member.memory);
+  const bears = member.incarnation !== '' && [view.incarnation, view.pending].includes(member.incarnation);
   if (bears && view.runId === view.admittedRunId) return '';
   if (url !== member.url && !isAlsoAtAgreed) return `${id} is asked at ${url}, and the cluster has it at ${member.url}`;
-  const isLeftBehind = !bears && member.memory !== '' && view.cluster !== '' && view.pending === '';
-  return isLeftBehind && !member.memory.startsWith(RECOVERY_NONCE)
+  const isLeftBehind = !bears && member.incarnation !== '' && view.cluster !== '' && view.pending === '';
+  return isLeftBehind && !member.incarnation.startsWith(RECOVERY_NONCE)
     ? `${id} at ${url} has another memory than the one that counted`
     : '';
 }

@@ -7,7 +7,7 @@ import type { ErrorCode } from '../../base/error-codes.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
-import { memoryNamed, newest } from '../../protocol/configuration.js';
+import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
@@ -126,7 +126,8 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
 
   const configuration = newest(...nodes.map((node) => (node.view?.admission === 'admitted' ? node.view.config : '')));
   const counts = ({ id, view: shown }: EvidenceNode): boolean =>
-    shown?.admission === 'admitted' && (configuration === null || memoryNamed(configuration, id) === shown.incarnation);
+    shown?.admission === 'admitted' &&
+    (configuration === null || incarnationNamed(configuration, id) === shown.incarnation);
   const steps: RepairStep[] = [];
   for (const node of nodes) {
     const open = openQuestion(node, view) ?? writtenByHand(node, view);

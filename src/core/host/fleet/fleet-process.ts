@@ -24,7 +24,7 @@ import { Beats, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
-import { Roster } from './known-processes.js';
+import { KnownProcesses } from './known-processes.js';
 import { Start, type StartOptions } from './start.js';
 
 export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, StartOptions {
@@ -66,7 +66,7 @@ const TURNS_A_LEASE = 12;
 const LAGS_A_TURN = 8;
 
 export class FleetProcess {
-  private readonly roster: Roster;
+  private readonly known: KnownProcesses;
   private readonly mover: Mover;
   private readonly nodes: ProcessNodes;
   private readonly beats: Beats;
@@ -88,13 +88,13 @@ export class FleetProcess {
     this.startedAtMs = clock.wall();
     this.turnedAt = clock.now();
     this.duplicates = new DuplicateIdWatch({ id, instance: options.instance, startedAtMs: this.startedAtMs });
-    this.roster = new Roster(id);
+    this.known = new KnownProcesses(id);
     this.start = new Start(options);
     const handed: MoverOptions['handed'] = (lane, result) => {
       if (result.outcome === 'moved') this.pace.laneChanges();
       options.handed(lane, result);
     };
-    this.mover = new Mover({ ...options, handed }, this.roster);
+    this.mover = new Mover({ ...options, handed }, this.known);
     this.nodes = new ProcessNodes(options);
     this.beats = new Beats(clock, timing.blockTimeMs, watchTickMs(timing));
     const times = sharedLaneTimes(timing);
@@ -102,7 +102,7 @@ export class FleetProcess {
     this.pace = new Pace(clock, options.busyLanes);
     this.shared = {
       ...this.pace.gates,
-      isGone: (other) => this.heardQuorum && this.roster.isGone(other),
+      isGone: (other) => this.heardQuorum && this.known.isGone(other),
       tick: this.beats.tick,
       times,
       tracedBlocks: 128,
@@ -126,14 +126,14 @@ export class FleetProcess {
       ...this.shared,
       beat: this.beats.next(),
       restBeat: this.restBeats.next(),
-      isStandby: (views) => this.roster.isStandby(lane, views),
-      turnMs: (views) => this.waitMs(this.roster.turns(lane, views)),
+      isStandby: (views) => this.known.isStandby(lane, views),
+      turnMs: (views) => this.waitMs(this.known.turns(lane, views)),
     };
   }
 
   /** What the registry says now. */
   takeLanes(lanes: Lanes): void {
-    this.roster.takeLanes(lanes);
+    this.known.takeLanes(lanes);
   }
 
   /**
@@ -223,7 +223,7 @@ export class FleetProcess {
     this.heardQuorum = views.length >= this.nodes.quorum;
     const live = liveProcesses(views);
     const own = memberOf({ ...this.record(), pttlMs: 0 })!;
-    this.roster.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
+    this.known.takeMembers([own, ...live.filter((one) => one.id !== id)], clock.now());
     this.handleOrders(views);
     const other = live.find((one) => one.id === id && one.instance !== instance);
     if (other !== undefined) this.handleDuplicate(other.record);
@@ -274,7 +274,7 @@ export class FleetProcess {
       format: FORMAT_LEVEL,
       draining: this.draining.aborted,
       starting: !this.start.isOver,
-      ranksBy: this.roster.ranksBy,
+      ranksBy: this.known.ranksBy,
     };
     const role = this.ended.signal.aborted ? 'stopping' : 'follower';
     return presenceRecord({ id, role, pid, facts, height: 0, version: '', url: this.options.url(), configDigest: '' });

@@ -14,7 +14,7 @@ const NEW_LANE_TURNS = 8;
 /** Each start may bring a new id. Only those that have just gone still hold leases. */
 const MOST_GONE = 64;
 
-export class Roster {
+export class KnownProcesses {
   private members: readonly FleetMember[] = [];
   /** Ids that were members, and are none now. */
   private readonly gone = new Set<string>();
@@ -111,7 +111,7 @@ export class Roster {
   }
 
   /** True when it has changed. */
-  private note(part: keyof Roster['digests'], lines: string[]): boolean {
+  private note(part: keyof KnownProcesses['digests'], lines: string[]): boolean {
     const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);
     if (digest === this.digests[part]) return false;
     this.digests[part] = digest;

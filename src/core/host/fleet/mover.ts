@@ -6,7 +6,7 @@ import type { Clock } from '../../base/ports.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
-import type { Roster } from './known-processes.js';
+import type { KnownProcesses } from './known-processes.js';
 
 /** The sequencer of one lane. */
 export interface MovableLane {
@@ -53,7 +53,7 @@ export class Mover {
 
   constructor(
     private readonly options: MoverOptions,
-    private readonly roster: Roster,
+    private readonly known: KnownProcesses,
   ) {}
 
   /** The default lane is held, not served. It is neither counted nor moved. */
@@ -81,16 +81,16 @@ export class Mover {
 
   /** Tries every lane once. False: no other process runs any of them. */
   async drain(over: AbortSignal): Promise<boolean> {
-    const { roster } = this;
+    const { known } = this;
     const { clock } = this.options;
-    const lanes = this.held().filter(({ name }) => roster.order(name).length > 0);
-    const starting = (id: string): number => Number(roster.member(id)?.starting);
+    const lanes = this.held().filter(({ name }) => known.order(name).length > 0);
+    const starting = (id: string): number => Number(known.member(id)?.starting);
     const hand = async ({ name, sequencer }: (typeof lanes)[number]): Promise<void> => {
       const seat = this.seatOf(name, sequencer);
       if (over.aborted || clock.now() < seat.notBefore) return;
       await pause(clock, HOST_TIMES.handOverStepMs - (clock.now() % HOST_TIMES.handOverStepMs));
       if (over.aborted) return;
-      const candidates = [...roster.order(name)].sort((a, b) => starting(a) - starting(b));
+      const candidates = [...known.order(name)].sort((a, b) => starting(a) - starting(b));
       this.note(name, seat, await sequencer.handOver(candidates, 'this process is drained', false));
     };
     // The first hand-overs run cold code, here and in the successors. A small first batch keeps that delay to a few
@@ -106,7 +106,7 @@ export class Mover {
     const to = this.dueTo(name, sequencer);
     if (to === null) return;
     const seat = this.seatOf(name, sequencer);
-    const version = this.roster.versionOf(name);
+    const version = this.known.versionOf(name);
     const result = await sequencer.handOver([to.id], `${to.id} ${COMES_FIRST}`, true);
     this.note(name, seat, result);
     if (result.outcome !== 'kept') {
@@ -128,21 +128,21 @@ export class Mover {
   /** Brings the lane's seat up to date, and returns the process that is to get the lane now. */
   private dueTo(name: string, sequencer: MovableLane): { id: string; instance: string } | null {
     const { id, clock, timing } = this.options;
-    const { roster } = this;
+    const { known } = this;
     const seat = this.seatOf(name, sequencer);
     const now = clock.now();
     const holds = name !== '' && sequencer.holds;
     if (!holds && seat.last && now - seat.last.at > STAYED_LEASES * timing.ttlMs) seat.last = null;
-    const first = holds ? roster.member(roster.order(name)[0] ?? id) : undefined;
+    const first = holds ? known.member(known.order(name)[0] ?? id) : undefined;
     if (first === undefined || first.id === id) {
-      seat.served = roster.versionOf(name);
+      seat.served = known.versionOf(name);
       return null;
     }
     const misplaced = {
-      agreed: first.ranksBy === roster.ranksBy,
-      ordered: seat.served !== roster.versionOf(name),
+      agreed: first.ranksBy === known.ranksBy,
+      ordered: seat.served !== known.versionOf(name),
       starting: first.starting,
-      steadyMs: now - roster.changedAt,
+      steadyMs: now - known.changedAt,
       ledMs: now - sequencer.heldSince,
       returns: returnsOf(seat, first),
     };
@@ -152,7 +152,7 @@ export class Mover {
   private seatOf(name: string, sequencer: MovableLane): Seat {
     let seat = this.seats.get(sequencer);
     if (seat === undefined) {
-      seat = { served: this.roster.versionOf(name), notBefore: -Infinity, last: null };
+      seat = { served: this.known.versionOf(name), notBefore: -Infinity, last: null };
       this.seats.set(sequencer, seat);
     }
     return seat;

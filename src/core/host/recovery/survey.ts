@@ -3,7 +3,7 @@
 import { memberViews, type FoundLane } from '../../nodes/find-lane.js';
 import { isRemoved } from '../../fleet/lanes-held.js';
 import { clusterIdOf, clusterNamed, continues, generationOf } from '../../format/generation.js';
-import { memoryNamed } from '../../protocol/configuration.js';
+import { incarnationNamed } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isGivenUp, type Roster } from '../../protocol/roster.js';
 
@@ -25,7 +25,7 @@ export function stateOf(found: FoundLane, cluster: string, roster: Roster): Lane
     (view) =>
       view.admission === 'admitted' &&
       view.cluster === found.cluster &&
-      (configuration === null || memoryNamed(configuration, view.node) === view.incarnation),
+      (configuration === null || incarnationNamed(configuration, view.node) === view.incarnation),
   );
   if (counting.length >= quorum) return 'whole';
   return counting.length + members.length - views.length < quorum ? 'lost' : 'short';

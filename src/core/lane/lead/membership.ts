@@ -9,7 +9,7 @@ import {
   configurationText,
   firstConfiguration,
   memberOf,
-  memoryNamed,
+  incarnationNamed,
   newest,
   parseVersion,
   quorumFor,
@@ -17,7 +17,7 @@ import {
   type Configuration,
   type Version,
 } from '../../protocol/configuration.js';
-import { shownAsOther, showsMemory } from '../../nodes/node-address.js';
+import { shownAsOther, showsIncarnation } from '../../nodes/node-address.js';
 import { settingsFrom, type ChosenSettings } from '../../protocol/open-settings.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
@@ -107,7 +107,7 @@ export class Membership {
     nodes.forEach((port, at) => {
       const member = memberOf(this.configuration, port.id);
       const url = member && nodes[shownAsOther(member, cluster, replies)]?.url;
-      if (url && url !== port.url && !showsMemory(replies[at] ?? null, member, cluster)) moves.push({ port, url });
+      if (url && url !== port.url && !showsIncarnation(replies[at] ?? null, member, cluster)) moves.push({ port, url });
     });
     for (const { port, url } of moves) port.moveTo?.(url);
     return moves.map(({ port }) => port.id);
@@ -146,7 +146,7 @@ export class Membership {
       const port = this.options.nodes[at];
       if (!port?.moveTo || port.url === url) return [];
       // The address of the list may be another name of the same server.
-      if (showsMemory(seen?.replies[at] ?? null, memberOf(configuration, id)!, this.options.cluster)) return [];
+      if (showsIncarnation(seen?.replies[at] ?? null, memberOf(configuration, id)!, this.options.cluster)) return [];
       port.moveTo(url);
       return [id];
     });
@@ -154,7 +154,7 @@ export class Membership {
 
   /** Whether this memory of the node is the one that counts. Without a configuration, nobody compares memories. */
   counts(id: string, incarnation: string): boolean {
-    return this.configuration === null || memoryNamed(this.configuration, id) === incarnation;
+    return this.configuration === null || incarnationNamed(this.configuration, id) === incarnation;
   }
 
   /** A member that is not in this process's node list is opened at the address in the configuration. */
@@ -191,7 +191,7 @@ export class Membership {
       if (reply?.outcome !== 'accepted') return [];
       const { admission, cluster, incarnation } = reply.value;
       const { id, url } = this.options.nodes[i]!;
-      return admission === 'admitted' && cluster === this.options.cluster ? [{ id, memory: incarnation, url }] : [];
+      return admission === 'admitted' && cluster === this.options.cluster ? [{ id, incarnation, url }] : [];
     });
     this.adopted = members.length === this.options.nodes.length;
     const { chosen } = this.options;

@@ -2,7 +2,7 @@
 // than the cluster, and an agreed address may not be reached from here. So both are asked from time to time, and the
 // port moves to the server that is the node (nodes/node-address.ts).
 import type { EmitEvent } from '../../base/events.js';
-import { showsMemory, whichAddress } from '../../nodes/node-address.js';
+import { showsIncarnation, whichAddress } from '../../nodes/node-address.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberOf, type Configuration, type Member } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
@@ -54,7 +54,7 @@ export class NodeAddresses {
     const { url } = port;
     const isListed = url === listed;
     const here = await this.ask(port);
-    if (showsMemory(here, member, this.options.cluster)) return;
+    if (showsIncarnation(here, member, this.options.cluster)) return;
     const there = await this.askAt(port, isListed ? member.url : listed);
     const shown = isListed ? { listed: here, agreed: there } : { listed: there, agreed: here };
     if (!isListed) this.told.delete(port.id);
@@ -63,7 +63,7 @@ export class NodeAddresses {
     // It was moved meanwhile, or another address was agreed: the answers are out of date.
     if (this.stopped || better === url || port.url !== url || this.isPast(member)) return;
     port.moveTo?.(better);
-    const why = `it is asked at ${better}: ${url} does not show the memory that counts as ${port.id}`;
+    const why = `it is asked at ${better}: ${url} does not show the incarnation that counts as ${port.id}`;
     this.options.emit({ type: 'node', node: port.id, state: 'moved', why });
   }
 
@@ -77,9 +77,9 @@ export class NodeAddresses {
     this.options.emit({ type: 'alarm', code: 'NODE_ADDRESS', node: id, reason });
   }
 
-  private isPast({ id, memory, url }: Member): boolean {
+  private isPast({ id, incarnation, url }: Member): boolean {
     const now = memberOf(this.options.configuration(), id);
-    return now === undefined || now.url !== url || now.memory !== memory;
+    return now === undefined || now.url !== url || now.incarnation !== incarnation;
   }
 
   private ask(port: NodePort): Promise<NodeReply<NodeView>> {

@@ -4,7 +4,7 @@
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
-import { memoryNamed, type Configuration } from '../../protocol/configuration.js';
+import { incarnationNamed, type Configuration } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch } from '../../protocol/types.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 import { TIMES } from '../../base/times.js';
@@ -53,7 +53,7 @@ export class Renewals {
     const forgetful = seen.replies.flatMap((reply, i) => {
       if (reply?.outcome !== 'accepted') return [];
       const { admission, incarnation, epoch } = reply.value;
-      const named = configuration === null ? incarnation : memoryNamed(configuration, nodes[i]!.id);
+      const named = configuration === null ? incarnation : incarnationNamed(configuration, nodes[i]!.id);
       const lost = ['wiped', 'restarted', 'damaged', 'admitting'].includes(admission);
       return lost || (admission === 'admitted' && incarnation !== named) ? [epoch] : [];
     });

@@ -3,10 +3,26 @@
 // the state that it was made from is not in doubt.
 import { SeqError } from '../../base/errors.js';
 import type { Cancel } from '../../base/schedule.js';
-import type { ChildState, SnapshotApi, SnapshotDraft, SnapshotInfo, SnapshotOffer, SnapshotPorts, SnapshotManifest } from '../../base/snapshots.js';
+import type {
+  ChildState,
+  SnapshotApi,
+  SnapshotDraft,
+  SnapshotInfo,
+  SnapshotOffer,
+  SnapshotPorts,
+  SnapshotManifest,
+} from '../../base/snapshots.js';
 import { seq } from '../../base/steps.js';
 import { TIMES } from '../../base/times.js';
-import { bytesOf, decodeManifest, heightOfSnapshot, noSnapshots, provenContent, snapshotDamaged, snapshotFailed } from '../../format/snapshot.js';
+import {
+  bytesOf,
+  decodeManifest,
+  heightOfSnapshot,
+  noSnapshots,
+  provenContent,
+  snapshotDamaged,
+  snapshotFailed,
+} from '../../format/snapshot.js';
 import { pause } from '../../nodes/pause.js';
 import { isOpen, mayLead } from '../../protocol/divergence.js';
 import type { Hash, Height } from '../../protocol/types.js';

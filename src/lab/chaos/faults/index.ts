@@ -11,7 +11,7 @@ import { DEPLOYMENT_FAULTS } from './deployment.js';
 import { MEMBER_FAULTS } from './members.js';
 import { POWER_CUT } from './power-cut.js';
 import { RESIZE } from './resize.js';
-import type { Memory } from '../memory.js';
+import type { IntactNodes } from '../intact-nodes.js';
 import type { Prng } from '../prng.js';
 import { aNode, aNodeThatMayForget, aPlace, aSequencer, proxiesAt, revive, sleep, type Fault } from './targets.js';
 
@@ -55,8 +55,8 @@ export const FAULTS: readonly Fault[] = [
     name: 'kill-node',
     help: 'SIGKILL of a Redis server, started again with its data',
     aim: aNodeThatMayForget,
-    begin: async ({ cluster, memory, ttlMs }, target, prng) => {
-      await endNode(cluster, memory, target);
+    begin: async ({ cluster, intact, ttlMs }, target, prng) => {
+      await endNode(cluster, intact, target);
       return {
         what: `kill -9 ${target}, its data kept`,
         holdMs: prng.between(0, 4 * ttlMs),
@@ -68,8 +68,8 @@ export const FAULTS: readonly Fault[] = [
     name: 'truncate-node',
     help: 'SIGKILL of a Redis server, started again with the end of its append-only file cut off',
     aim: aNodeThatMayForget,
-    begin: async ({ cluster, memory, ttlMs }, target, prng) => {
-      await endNode(cluster, memory, target);
+    begin: async ({ cluster, intact, ttlMs }, target, prng) => {
+      await endNode(cluster, intact, target);
       const cut = truncateAppendOnly(cluster.dataDirectory(target), prng);
       return {
         what: `kill -9 ${target}, ${cut}`,
@@ -82,8 +82,8 @@ export const FAULTS: readonly Fault[] = [
     name: 'wipe-node',
     help: 'SIGKILL of a Redis server, started again without its data',
     aim: aNodeThatMayForget,
-    begin: async ({ cluster, memory, ttlMs }, target, prng) => {
-      await endNode(cluster, memory, target);
+    begin: async ({ cluster, intact, ttlMs }, target, prng) => {
+      await endNode(cluster, intact, target);
       cluster.removeData(target);
       return {
         what: `kill -9 ${target}, its data removed`,
@@ -356,8 +356,8 @@ function cleanEnd(proxies: readonly TcpProxy[]): void {
   }
 }
 
-async function endNode(cluster: PrivateCluster, memory: Memory, target: string): Promise<void> {
-  const gone = memory.lose(target);
+async function endNode(cluster: PrivateCluster, intact: IntactNodes, target: string): Promise<void> {
+  const gone = intact.lose(target);
   await cluster.kill(target, 'SIGKILL');
   gone();
 }

@@ -11,8 +11,8 @@ export const MEMBER_FAULTS: readonly Fault[] = [
       'the address of one node leads some or all sequencers to another server, an empty one or a ' +
       'promoted replica of it',
     aim: aNodeThatMayForget,
-    begin: async ({ cluster, memory, ttlMs }, target, prng) => {
-      const gone = memory.lose(target);
+    begin: async ({ cluster, intact, ttlMs }, target, prng) => {
+      const gone = intact.lose(target);
       const replica = prng.chance(0.5);
       const port = await startOther(cluster, target, replica).catch((error: unknown) => {
         gone();
@@ -56,10 +56,10 @@ export const MEMBER_FAULTS: readonly Fault[] = [
         ? sequencer
         : { target: `${sequencer.target}/${node.target}`, locks: [...sequencer.locks, ...node.locks] };
     },
-    begin: async ({ cluster, memory, ttlMs }, aimed, prng) => {
+    begin: async ({ cluster, intact, ttlMs }, aimed, prng) => {
       const [target, contested] = aimed.split('/') as [string, string | undefined];
       const kind = contested === undefined ? 'part' : prng.pick(['elsewhere', 'elsewhere', 'part', 'more']);
-      const gone = kind === 'elsewhere' ? memory.lose(contested!) : () => undefined;
+      const gone = kind === 'elsewhere' ? intact.lose(contested!) : () => undefined;
       const replica = kind === 'elsewhere' && prng.chance(0.5);
       const port =
         contested === undefined || kind === 'part'

@@ -14,14 +14,14 @@ export const POWER_CUT: Fault = {
   }),
   weight: 3,
   displaces: true,
-  begin: async ({ cluster, memory, power, logPipes, ttlMs }, _target, prng) => {
+  begin: async ({ cluster, intact, power, logPipes, ttlMs }, _target, prng) => {
     const share = prng.pick([0, 0.5, 1]);
     const away = cluster.sequencers.length > 1 && prng.chance(0.35) ? prng.pick(cluster.sequencers).name : null;
     const holdMs = ttlMs * prng.between(0, away === null ? 1 : 4);
     // Spare servers are members during a resize.
     const servers = cluster.servers.map(({ name }) => name).filter((name) => cluster.state(name) !== 'dead');
     const all = [...servers, ...cluster.sequencers.map(({ name }) => name)];
-    const losses = cluster.nodes.map(({ name }) => memory.lose(name));
+    const losses = cluster.nodes.map(({ name }) => intact.lose(name));
     await Promise.all(all.map((name) => cluster.kill(name))).finally(() => losses.forEach((gone) => gone()));
     for (const pipe of logPipes.values()) pipe.copy();
     const stored = await power.noteCut();

@@ -4,7 +4,7 @@ import type { PrivateCluster } from '../../private-cluster.js';
 import type { TcpProxy } from '../../tcp-proxy.js';
 import type { Client } from '../clients.js';
 import type { Prng } from '../prng.js';
-import type { Memory } from '../memory.js';
+import type { IntactNodes } from '../intact-nodes.js';
 import type { Credentials } from './credentials.js';
 import type { LogPipe } from './log-pipe.js';
 import type { Power } from '../power.js';
@@ -12,7 +12,7 @@ import type { SmallDisk } from './small-disk.js';
 
 export interface Setting {
   cluster: PrivateCluster;
-  memory: Memory;
+  intact: IntactNodes;
   power: Power;
   ttlMs: number;
   nodeTimeoutMs: number;
@@ -75,8 +75,8 @@ export function aNodeThatMayForget(
   prng: Prng,
 ): { target: string; locks: string[] } | { skip: string } {
   const aimed = aNode(setting, prng);
-  if ('skip' in aimed || setting.memory.mayLose(aimed.target)) return aimed;
-  return { skip: `a quorum must keep its memory; without: ${setting.memory.without.join(', ')}` };
+  if ('skip' in aimed || setting.intact.mayLose(aimed.target)) return aimed;
+  return { skip: `a quorum must keep its memory; without: ${setting.intact.without.join(', ')}` };
 }
 
 /** A link, all links of a sequencer, or all links of a node. */

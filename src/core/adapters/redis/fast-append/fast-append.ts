@@ -11,7 +11,7 @@
 import { encoded, type Piece } from '../own-resp/encode.js';
 import type { OwnWire } from '../own-resp/own-wire.js';
 import { ReplyError } from '../own-resp/reply-parser.js';
-import { memoryOf, parseInfo, resyncEndsWatch } from '../replies.js';
+import { dataIdOf, parseInfo, resyncEndsWatch } from '../replies.js';
 import { keysAndArguments, scriptText, type ScriptContext } from '../scripts.js';
 import { TransactionEncoder } from './transaction.js';
 import {
@@ -114,8 +114,8 @@ export class FastAppend {
    * The memory differs from the known one. The next block goes through the script, which says whether that memory
    * counts.
    */
-  shown(memory: string): void {
-    if (memory !== this.runId) this.runId = '';
+  shown(dataId: string): void {
+    if (dataId !== this.runId) this.runId = '';
   }
 
   private async script(call: WriteCall, load?: string): Promise<unknown> {
@@ -160,7 +160,7 @@ export class FastAppend {
         const [server, replication] = asks ? answers.slice(count) : [];
         if (Buffer.isBuffer(server) && Buffer.isBuffer(replication)) {
           const info = parseInfo(`${server.toString()}\n${replication.toString()}`);
-          if (resyncEndsWatch(info)) this.runId = memoryOf(info);
+          if (resyncEndsWatch(info)) this.runId = dataIdOf(info);
           else this.scriptsOnly = true;
         }
         const at = answers.length - WATCHING;

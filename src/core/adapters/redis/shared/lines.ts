@@ -6,7 +6,7 @@ import { Connection, type ConnectionSettings } from '../connection.js';
 import { BatchedCalls } from './batched-calls.js';
 import { Hints } from '../hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
-import { ServerWitness } from './server-watch.js';
+import { ServerWatch } from './server-watch.js';
 import { SharedTail } from './tail.js';
 
 /**
@@ -30,7 +30,7 @@ export class SharedLines {
   readonly bulk: Connection;
   readonly tail: SharedTail;
   readonly hints: Hints;
-  readonly witness: ServerWitness;
+  readonly dataWatch: ServerWatch;
   private readonly all: Connection[];
   private readonly batches: { calls: BatchedCalls; writes: BatchedCalls };
   private preparedAt = -Infinity;
@@ -47,7 +47,7 @@ export class SharedLines {
     this.batches = { calls: new BatchedCalls(this.calls), writes: new BatchedCalls(this.writes) };
     this.tail = new SharedTail(busy, quiet);
     this.hints = new Hints(settings);
-    this.witness = new ServerWitness(this.calls);
+    this.dataWatch = new ServerWatch(this.calls);
   }
 
   get generation(): number {

@@ -1,16 +1,16 @@
-// The witness (../witness.ts) for all lanes on one shared connection. It watches a key of its own, which nothing but a
-// replacement of the server's data touches. So it knows the earlier replication ids of the data that the server still
-// holds. A lane whose record has such an id has lost nothing (docs/PROTOCOL.md section 8, "Whose memory").
+// The data watch (../data-watch.ts) for all lanes on one shared connection. It watches a key of its own, which nothing
+// but a replacement of the server's data touches. So it knows the earlier replication ids of the data that the server
+// still holds. A lane whose record has such an id has lost nothing (docs/PROTOCOL.md section 8, "Whose memory").
 import { send, type Connection } from '../connection.js';
-import { WITNESS_KEY, type NodeKeys } from '../keys.js';
+import { WATCHED_KEY, type NodeKeys } from '../keys.js';
 import { list, text } from '../replies.js';
 import type { Wire } from '../wire/wire.js';
-import { memoryIfUntouched, noteName, readMemory, RENEW_MS, UNHURRIED_MS } from '../data-watch.js';
+import { dataIdIfUntouched, noteName, readDataId, RENEW_MS, UNHURRIED_MS } from '../data-watch.js';
 
 /** A lane that runs notes each new name within a poll, so few are ever needed. */
 const NAMES_KEPT = 16;
 
-export class ServerWitness {
+export class ServerWatch {
   /** The names of one memory, the newest first, and the connection that has watched it since. */
   private watched: { client: Wire; names: string[] } | null = null;
   private renewal: Promise<void> | null = null;
@@ -26,7 +26,7 @@ export class ServerWitness {
     void this.calls.run(UNHURRIED_MS, (client) => this.renew(client));
   }
 
-  /** As `Witness.vouches`, for the lane with these keys. */
+  /** As `DataWatch.vouches`, for the lane with these keys. */
   async vouches({ admission }: NodeKeys, limitMs: number): Promise<boolean> {
     if (this.watched === null) return false;
     const answer = await this.calls.run(limitMs, async (client) => {
@@ -47,23 +47,23 @@ export class ServerWitness {
 
   private async watchAgain(client: Wire): Promise<void> {
     // A replica has no name. The WATCH goes on, and shows later whether its data was replaced.
-    if ((await readMemory(client)) === '') return;
+    if ((await readDataId(client)) === '') return;
     const before = this.watched;
     const names = before?.names ?? [];
     try {
-      const [untouched, , , exists, memory] = await Promise.all(
+      const [untouched, , , exists, dataId] = await Promise.all(
         client.together(() => [
-          memoryIfUntouched(client),
-          send(client, 'set', [WITNESS_KEY, '1', 'NX']),
-          send(client, 'watch', [WITNESS_KEY]),
+          dataIdIfUntouched(client),
+          send(client, 'set', [WATCHED_KEY, '1', 'NX']),
+          send(client, 'watch', [WATCHED_KEY]),
           // Redis touches only keys that exist when it empties a database.
-          send(client, 'exists', [WITNESS_KEY]),
-          readMemory(client),
+          send(client, 'exists', [WATCHED_KEY]),
+          readDataId(client),
         ]),
       );
-      const isSame = memory === names[0] || (before?.client === client && untouched === memory);
-      const known = [...new Set([memory as string, ...(isSame ? names : [])])].slice(0, NAMES_KEPT);
-      this.watched = exists === 1 && memory !== '' ? { client, names: known } : null;
+      const isSame = dataId === names[0] || (before?.client === client && untouched === dataId);
+      const known = [...new Set([dataId as string, ...(isSame ? names : [])])].slice(0, NAMES_KEPT);
+      this.watched = exists === 1 && dataId !== '' ? { client, names: known } : null;
     } catch (error) {
       this.watched = null;
       throw error;

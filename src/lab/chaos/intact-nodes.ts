@@ -5,7 +5,7 @@ import { quorumOf } from '../../core/base/config.js';
 import { surveyRegistry } from '../../core/fleet/registry.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { NodePort } from '../../core/base/ports.js';
-import { memoryNamed, newest } from '../../core/protocol/configuration.js';
+import { incarnationNamed, newest } from '../../core/protocol/configuration.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 
 const PROBE_EVERY_MS = 100;
@@ -17,7 +17,7 @@ interface Loss {
   lanesBack: number;
 }
 
-export class Memory {
+export class IntactNodes {
   private readonly losses = new Map<string, Loss>();
   private stopped = false;
   private loop: Promise<void> | null = null;
@@ -99,7 +99,7 @@ export class Memory {
     const configuration = newest(...views.map((one) => one?.config ?? ''));
     const view = views[lane.findIndex((node) => node.id === id)];
     if (view?.admission !== 'admitted') return false;
-    return configuration === null || memoryNamed(configuration, id) === view.incarnation;
+    return configuration === null || incarnationNamed(configuration, id) === view.incarnation;
   }
 }
 
