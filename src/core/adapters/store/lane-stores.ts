@@ -7,16 +7,7 @@ import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
 import { proofAtOpening, type GenerationProof } from '../../protocol/provenance.js';
-import {
-  META,
-  claimFor,
-  readAbout,
-  readRetained,
-  requireOwn,
-  verifiedHead,
-  written,
-  type ChainFile,
-} from './chain-file.js';
+import { META, claimFor, readAbout, requireOwn, verifiedHead, written, type ChainFile } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { markFleet } from './fleet-mark.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
@@ -86,7 +77,7 @@ export class LaneStores {
         this.open.delete(store);
         return closed();
       };
-      const store = new LmdbStore(file, forget, { ...options, dir: this.dir }, head, readRetained(file));
+      const store = new LmdbStore(file, forget, { ...options, dir: this.dir }, head);
       store.proof = proof;
       this.open.add(store);
       if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);

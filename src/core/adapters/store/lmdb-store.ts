@@ -3,26 +3,19 @@
 // resolves only once that transaction is synced. Appends made while a sync runs share the next one. Readers here see
 // appended blocks at once.
 import { blockHash, genesisHash } from '../../format/block.js';
-import { keyNamesOf, keysOf } from '../../format/items.js';
+import { keysOf } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import { configurationText, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import { isWorthKeeping, type GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { META, commitReason, readBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
+import { META, commitReason, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
 import { FirstBlock } from './first-block.js';
-import {
-  decodeReceipt,
-  encodeHeader,
-  encodeReceipt,
-  heightKey,
-  type KeyWindow,
-  type StoredHeader,
-  type StoredReceipt,
-} from './records.js';
+import { KeyIndex, type AddedKeys, type KeyLimits } from './key-index.js';
+import { encodeHeader, heightKey, type StoredHeader } from './records.js';
 import { closed, writeFailed } from './store-errors.js';
 import { ProvenBlocks } from './proven.js';
-import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
+import type { Remembered } from './proven-keys.js';
 import { RetainedFloor } from './retained-floor.js';
 import { Scrub } from './scrub.js';
 import { StoredHistory } from './stored-history.js';
@@ -34,10 +27,7 @@ export interface StoreOptions {
   lane: string;
   /** The newest known generation of the cluster. */
   generation?: number;
-  /**
-   * The de-duplication window ends at the limit that is reached first. It holds whole blocks. Its time is the time of
-   * the blocks.
-   */
+  /** The limits of the de-duplication window (key-index.ts). */
   keepItems?: number;
   keepMs?: number;
 }
@@ -47,23 +37,11 @@ const KEEP_MS = 24 * 3600 * 1000;
 
 /** Most bytes in one transaction. A long backlog must not become one huge write. */
 const TRANSACTION_BYTES = 64 * 1024 * 1024;
-/**
- * Keys that one transaction removes, beyond twice the number of keys that it adds. The next transaction removes the
- * rest.
- */
-const PRUNE_KEYS = 10_000;
-const PRUNE_BLOCKS = 10_000;
-/** Blocks without keys that one append moves out of the window. */
-const KEYLESS_AT_ONCE = 1000;
-/** Keys that one transaction puts back when the table of keys is made anew. */
-const REBUILT_AT_ONCE = 4096;
 
 interface Pending {
   block: CommittedBlock;
   header: StoredHeader;
-  receipts: Map<string, StoredReceipt>;
-  /** The de-duplication window once this block is the head. */
-  window: KeyWindow;
+  keys: AddedKeys;
   synced: () => void;
   failed: (error: unknown) => void;
 }
@@ -73,27 +51,20 @@ export class LmdbStore implements ChainStore {
   proof: GenerationProof | undefined;
   readonly history: StoredHistory;
   private readonly genesis: string;
-  private keepItems: number;
-  private keepMs: number;
+  private readonly keys: KeyIndex;
   private readonly floors: RetainedFloor;
   private readonly firstBlock: FirstBlock;
-  /** Blocks that are appended but not synced yet, by height in order and by item key. */
+  /** Blocks that are appended but not synced yet, by height in order. */
   private readonly pending = new Map<Height, Pending>();
-  private readonly pendingKeys = new Map<string, StoredReceipt>();
-  /** The header at which the window began at its last check. */
-  private oldest: StoredHeader | undefined;
   private unsent: Pending[] = [];
   private writing: Promise<void> | null = null;
-  private prunedTo: Height;
   private failure: unknown = null;
   private isClosed = false;
   private readonly proven: ProvenBlocks;
   private readonly damageListeners: ((damaged: DamagedBlock) => void)[] = [];
   private readonly keyListeners: ((height: Height, what: string) => void)[] = [];
   private readonly doubtListeners: (() => void)[] = [];
-  private readonly provenKeys: ProvenKeys;
   private readonly scrubber: Scrub;
-  private rebuilding = false;
   private beginning = false;
   private scrubbing: Promise<boolean> = Promise.resolve(false);
 
@@ -102,31 +73,38 @@ export class LmdbStore implements ChainStore {
     private readonly onClosed: () => Promise<void>,
     private readonly options: StoreOptions,
     private top: StoredHeader | undefined,
-    private window: KeyWindow,
   ) {
     this.history = new StoredHistory(file);
     this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const stored = (height: Height): CommittedBlock | undefined =>
       this.holds(height) && !this.pending.has(height) ? this.proven.read(height) : undefined;
-    this.provenKeys = new ProvenKeys(stored, () => this.doubtListeners.forEach((tell) => tell()));
+    const chain = {
+      file,
+      stored,
+      header: (height: Height) => this.storedHeader(height),
+      storedHeight: () => this.syncedHeight(),
+      inDoubt: () => this.doubtListeners.forEach((tell) => tell()),
+      closed: () => this.isClosed,
+    };
+    this.keys = new KeyIndex(chain, {
+      dedupItems: options.keepItems ?? KEEP_ITEMS,
+      dedupMs: options.keepMs ?? KEEP_MS,
+    });
     this.scrubber = new Scrub({
       file,
-      keys: this.provenKeys,
+      keys: this.keys.proven,
       read: stored,
       first: () => this.first(),
-      windowFrom: () => this.window.from,
+      windowFrom: () => this.keys.from,
       synced: () => this.syncedHeight(),
       repaired: (height, receipts) =>
         this.tellRepaired(height, `${receipts} of its receipts ${receipts === 1 ? 'was' : 'were'} wrong`),
       rebuild: (height) => this.rebuildKeys(height),
-      windowDamaged: () => [...this.proven.damaged.keys()].some((height) => height >= this.window.from),
+      windowDamaged: () => [...this.proven.damaged.keys()].some((height) => height >= this.keys.from),
       closed: () => this.isClosed,
     });
     this.genesis = genesisHash(options.cluster, options.lane);
-    this.keepItems = options.keepItems ?? KEEP_ITEMS;
-    this.keepMs = options.keepMs ?? KEEP_MS;
-    this.prunedTo = window.prunedTo;
     this.keysWholeAt = readKeysWholeAt(file);
     this.floors = new RetainedFloor((height) => this.storedHeader(height).size);
   }
@@ -147,7 +125,7 @@ export class LmdbStore implements ChainStore {
 
   /** A key leaves the disk by the block that names it, so the block stays until then. */
   keysFrom(): Height {
-    return this.prunedTo + 1;
+    return this.keys.prunedTo + 1;
   }
 
   async trim(first: Height): Promise<void> {
@@ -166,25 +144,22 @@ export class LmdbStore implements ChainStore {
     invariant(height > this.head().height + 1, `I5: a store whose head is ${this.head().height} begins at ${height}`);
     invariant(blockHash(block) === block.hash, `I6: block ${height} does not match its hash ${block.hash}`);
     const header: StoredHeader = { ...rest, height, size: data.length, keyed: keysOf(data).length };
-    const window: KeyWindow = { from: height, keyed: header.keyed, prunedTo: height - 1 };
+    const keys = this.keys.beginAt(header);
     const { root, meta, headers, blocks } = this.file;
     const transaction = root.batch(() => {
       void blocks.put(heightKey(height), asBuffer(data));
       void headers.put(heightKey(height), encodeHeader(header));
-      void meta.put(META.window, Buffer.from(JSON.stringify(window)));
       void meta.put(META.head, Buffer.from(String(height)));
       void meta.put(META.keysWholeAt, Buffer.from(String(keysWholeAt)));
-      // The keys of the old blocks must go, also when the process dies in between.
-      void meta.put(META.rebuild, Buffer.from('1'));
+      keys.put();
       this.firstBlock.record(height);
     });
     await written(this.options.dir, transaction);
     this.top = header;
-    this.window = window;
-    this.prunedTo = window.prunedTo;
+    keys.done();
     this.beginning = false;
     this.keysWholeAt = keysWholeAt;
-    await Promise.all([this.trim(height), this.makeKeysAnew()]);
+    await Promise.all([this.trim(height), this.keys.rebuild()]);
   }
 
   /** The highest synced block. */
@@ -226,11 +201,11 @@ export class LmdbStore implements ChainStore {
 
   /** True while the key index is being rebuilt. Until then, a missing key does not prove that the item is new. */
   get keysInDoubt(): boolean {
-    return this.rebuilding;
+    return this.keys.isRebuilding;
   }
 
   get unprovenKeys(): number {
-    return this.provenKeys.unproven.size;
+    return this.keys.proven.unproven.size;
   }
 
   async repair(block: CommittedBlock): Promise<boolean> {
@@ -287,13 +262,7 @@ export class LmdbStore implements ChainStore {
     invariant(block.timestamp >= head.timestamp, `I5: block ${block.height} is older than its parent`);
     invariant(blockHash(block) === block.hash, `I6: block ${block.height} does not match its hash ${block.hash}`);
 
-    const receipts = new Map<string, StoredReceipt>();
     const keyed = keysOf(block.data);
-    for (const { key, digest, index } of keyed) {
-      // The first receipt is valid as long as it is in the window, even when a later block has the same key.
-      if (receipts.has(key) || this.remembered(key) !== undefined) continue;
-      receipts.set(key, { height: block.height, index, epoch: block.epoch, digest });
-    }
     const { data } = block;
     const header = {
       height: block.height,
@@ -304,12 +273,11 @@ export class LmdbStore implements ChainStore {
       size: data.length,
       keyed: keyed.length,
     };
+    const keys = this.keys.add(header, keyed);
     return new Promise<void>((synced, failed) => {
-      const pending: Pending = { block, header, receipts, window: this.window, synced, failed };
+      const pending: Pending = { block, header, keys, synced, failed };
       this.pending.set(block.height, pending);
-      for (const [key, receipt] of receipts) this.pendingKeys.set(key, receipt);
       this.top = header;
-      pending.window = this.window = this.slide(header);
       this.unsent.push(pending);
       // In a microtask: all appends of this turn of the event loop go into one transaction.
       this.writing ??= Promise.resolve().then(() => this.write());
@@ -344,66 +312,23 @@ export class LmdbStore implements ChainStore {
     return id === undefined ? undefined : { id, height: Number(height) };
   }
 
-  keepKeys({ dedupMs, dedupItems }: { dedupMs: number; dedupItems: number }): void {
-    this.keepMs = dedupMs;
-    this.keepItems = dedupItems;
+  keepKeys({ dedupMs, dedupItems }: KeyLimits): void {
+    this.keys.limits = { dedupMs, dedupItems };
   }
 
   receipt(key: string): Remembered {
     this.mustBeOpen();
-    const found = this.remembered(key);
-    return found === undefined && this.rebuilding ? 'unproven' : found;
-  }
-
-  private remembered(key: string): Remembered {
-    const found = this.pendingKeys.get(key) ?? this.storedReceipt(key);
-    return found === undefined || found === 'unproven' || found.height >= this.window.from ? found : undefined;
+    return this.keys.receipt(key);
   }
 
   private tellRepaired(height: Height, what: string): void {
     for (const tell of this.keyListeners) tell(height, what);
   }
 
-  /**
-   * Makes the table of keys anew from the blocks of the window. Until it is done, nobody can say of a key that it is
-   * unknown. What was appended meanwhile is in the table, and an earlier block with the same key takes its place.
-   */
   async rebuildKeys(height: Height): Promise<void> {
-    await this.makeKeysAnew();
+    await this.keys.rebuild();
     if (!this.isClosed)
       this.tellRepaired(height, 'a key was missing, so that all of them were taken from the blocks anew');
-  }
-
-  private async makeKeysAnew(): Promise<void> {
-    const { meta, keys, root } = this.file;
-    this.rebuilding = true;
-    await meta.put(META.rebuild, Buffer.from('1'));
-    await keys.clearAsync();
-    this.provenKeys.allSettled();
-    for (
-      let at = this.window.from;
-      at <= this.syncedHeight() && !this.isClosed;
-      at = Math.max(at + 1, this.window.from)
-    ) {
-      const block = this.pending.has(at) ? undefined : this.proven.read(at);
-      if (block === undefined) continue;
-      const own = new KeysOfBlock(block);
-      for (let from = 0; from < own.names.length; from += REBUILT_AT_ONCE) {
-        const missing = own.names.slice(from, from + REBUILT_AT_ONCE).filter((name) => this.isLater(name, at));
-        await root.batch(() => {
-          for (const name of missing) void keys.put(Buffer.from(name), encodeReceipt(own.receipt(name)!));
-        });
-      }
-    }
-    if (this.isClosed) return;
-    await meta.remove(META.rebuild);
-    this.rebuilding = false;
-  }
-
-  /** There is no record of this key, or one of a later block. */
-  private isLater(name: string, height: Height): boolean {
-    const bytes = this.file.keys.get(Buffer.from(name));
-    return bytes === undefined || (decodeReceipt(bytes)?.height ?? Infinity) > height;
   }
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {
@@ -436,37 +361,6 @@ export class LmdbStore implements ChainStore {
     return header;
   }
 
-  private storedReceipt(key: string): Remembered {
-    const bytes = this.file.keys.get(Buffer.from(key));
-    return bytes && this.provenKeys.prove(key, decodeReceipt(bytes) ?? null, this.window.from);
-  }
-
-  /** Whether the record of this key leaves the disk with the block at this height. */
-  private leavesWith(key: Buffer, height: Height): boolean {
-    const bytes = this.file.keys.get(key);
-    if (bytes === undefined) return false;
-    const record = decodeReceipt(bytes);
-    return record === undefined || record.height <= height;
-  }
-
-  /**
-   * Computes the de-duplication window after `head`. Blocks that are too old, or not needed to cover `keepItems`, leave
-   * it. So do blocks without keys at its start: they would keep the store from being trimmed.
-   */
-  private slide(head: StoredHeader): KeyWindow {
-    let { from, keyed } = this.window;
-    keyed += head.keyed;
-    for (let keyless = 0; from < head.height;) {
-      if (this.oldest?.height !== from) this.oldest = this.storedHeader(from);
-      const { oldest } = this;
-      const isInside = oldest.timestamp >= head.timestamp - this.keepMs && keyed - oldest.keyed < this.keepItems;
-      if (isInside && (oldest.keyed > 0 || ++keyless > KEYLESS_AT_ONCE)) break;
-      keyed -= oldest.keyed;
-      from++;
-    }
-    return { from, keyed, prunedTo: this.window.prunedTo };
-  }
-
   /** Writes all appended blocks, one transaction after another. */
   private async write(): Promise<void> {
     while (this.unsent.length > 0) {
@@ -482,8 +376,6 @@ export class LmdbStore implements ChainStore {
       }
       for (const pending of batch) {
         this.pending.delete(pending.block.height);
-        for (const [key, receipt] of pending.receipts)
-          if (this.pendingKeys.get(key) === receipt) this.pendingKeys.delete(key);
         pending.synced();
       }
     }
@@ -500,24 +392,19 @@ export class LmdbStore implements ChainStore {
   }
 
   private async commit(batch: Pending[]): Promise<void> {
-    const { meta, headers, blocks, keys, root } = this.file;
+    const { meta, headers, blocks, root } = this.file;
     const last = batch[batch.length - 1]!;
-    const added = batch.reduce((sum, pending) => sum + pending.receipts.size, 0);
-    const gone = this.expired(last.window.from, 2 * added + PRUNE_KEYS);
+    const keys = this.keys.writesOf(batch.map((pending) => pending.keys));
     const release = this.file.reserve(batch.reduce((sum, { header }) => sum + header.size, 0));
     let historySynced = (): void => {};
     try {
       await root.batch(() => {
-        // Removals go first: a key that left the window may come again in this very batch.
-        for (const key of gone.keys) void keys.remove(key);
-        for (const { block, header, receipts } of batch) {
+        keys.put();
+        for (const { block, header } of batch) {
           const height = heightKey(block.height);
           void blocks.put(height, asBuffer(block.data));
           void headers.put(height, encodeHeader(header));
-          for (const [key, receipt] of receipts) void keys.put(Buffer.from(key), encodeReceipt(receipt));
         }
-        const window: KeyWindow = { from: last.window.from, keyed: last.window.keyed, prunedTo: gone.to };
-        void meta.put(META.window, Buffer.from(JSON.stringify(window)));
         void meta.put(META.head, Buffer.from(String(last.block.height)));
         historySynced = this.history.join();
       });
@@ -526,26 +413,8 @@ export class LmdbStore implements ChainStore {
     } finally {
       release();
     }
-    this.prunedTo = gone.to;
+    keys.done();
     historySynced();
-  }
-
-  /** Keys on disk of blocks below the retained range, up to about `limit` of them. */
-  private expired(windowFrom: Height, limit: number): { keys: Buffer[]; to: Height } {
-    const gone: Buffer[] = [];
-    let to = this.prunedTo;
-    const furthest = Math.min(windowFrom - 1, to + PRUNE_BLOCKS);
-    while (to < furthest && gone.length < limit) {
-      // An unsynced block has no keys on disk yet; a later transaction removes them.
-      if (this.pending.has(to + 1)) break;
-      to++;
-      if (this.storedHeader(to).keyed === 0) continue;
-      for (const key of keyNamesOf(readBlock(this.file, to)?.data ?? new Uint8Array(0))) {
-        const name = Buffer.from(key);
-        if (this.leavesWith(name, to)) gone.push(name);
-      }
-    }
-    return { keys: gone, to };
   }
 }
 

@@ -1,7 +1,7 @@
 // Reads the whole store slowly in the background, so that damage is found before the data is needed (docs/PROTOCOL.md
 // section 7). It goes through the blocks, those of the de-duplication window first, and proves each by its hash. In the
 // window it looks for every key, too, and corrects wrong receipts. A missing key means that a flipped bit has turned it
-// into another key. The table may then be out of order, so it is rebuilt (lmdb-store.ts). Other threads bring pages
+// into another key. The table may then be out of order, so it is rebuilt (key-index.ts). Other threads bring pages
 // into memory first: a disk that hangs must not stop the main loop.
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';

@@ -1,0 +1,224 @@
+// The remembered keys of one chain: the de-duplication window, and the first receipt of each key in it. The table of
+// keys holds those of the blocks that LMDB has. Those of newer blocks are kept in memory until their transaction.
+import { keyNamesOf, type keysOf } from '../../format/items.js';
+import type { CommittedBlock } from '../../base/ports.js';
+import type { Height } from '../../protocol/types.js';
+import { META, readBlock, readRetained, type ChainFile } from './chain-file.js';
+import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
+import { decodeReceipt, encodeReceipt, type KeyWindow, type StoredHeader, type StoredReceipt } from './records.js';
+
+/** The window ends at the limit that is reached first. It holds whole blocks. Its time is the time of the blocks. */
+export interface KeyLimits {
+  dedupItems: number;
+  dedupMs: number;
+}
+
+/** What one block adds to the index. */
+export interface AddedKeys {
+  height: Height;
+  receipts: Map<string, StoredReceipt>;
+  /** The window once this block is the head. */
+  window: Omit<KeyWindow, 'prunedTo'>;
+}
+
+/** One part of a transaction. `put` runs inside it, and `done` once it is synced. */
+export interface Writes {
+  put(): void;
+  done(): void;
+}
+
+export interface IndexedChain {
+  file: ChainFile;
+  /** Of any block that the chain holds. */
+  header(height: Height): StoredHeader;
+  /** A proven block of LMDB; undefined when it is damaged or not there. */
+  stored(height: Height): CommittedBlock | undefined;
+  /** The highest block that LMDB has. */
+  storedHeight(): Height;
+  inDoubt(): void;
+  closed(): boolean;
+}
+
+/**
+ * Keys that one transaction removes, beyond twice the number of keys that it adds. The next transaction removes the
+ * rest.
+ */
+const PRUNE_KEYS = 10_000;
+const PRUNE_BLOCKS = 10_000;
+/** Blocks without keys that one append moves out of the window. */
+const KEYLESS_AT_ONCE = 1000;
+/** Keys that one transaction puts back when the table of keys is made anew. */
+const REBUILT_AT_ONCE = 4096;
+
+export class KeyIndex {
+  readonly proven: ProvenKeys;
+  /** Keys of blocks up to this height have been removed from the table. */
+  prunedTo: Height;
+  /** While the table is rebuilt, a missing key may still be a duplicate. */
+  isRebuilding = false;
+  private window: AddedKeys['window'];
+  private readonly unstored = new Map<string, StoredReceipt>();
+  /** The header at which the window began at its last check. */
+  private oldest: StoredHeader | undefined;
+
+  constructor(
+    private readonly chain: IndexedChain,
+    public limits: KeyLimits,
+  ) {
+    const { from, keyed, prunedTo } = readRetained(chain.file);
+    this.window = { from, keyed };
+    this.prunedTo = prunedTo;
+    this.proven = new ProvenKeys(chain.stored, chain.inDoubt);
+  }
+
+  /** The first block of the window. */
+  get from(): Height {
+    return this.window.from;
+  }
+
+  receipt(key: string): Remembered {
+    const found = this.remembered(key);
+    return found === undefined && this.isRebuilding ? 'unproven' : found;
+  }
+
+  /** Takes the keys of the chain's next block. */
+  add(head: StoredHeader, keyed: ReturnType<typeof keysOf>): AddedKeys {
+    const { height, epoch } = head;
+    const receipts = new Map<string, StoredReceipt>();
+    for (const { key, digest, index } of keyed) {
+      // The first receipt is valid as long as it is in the window, even when a later block has the same key.
+      if (receipts.has(key) || this.remembered(key) !== undefined) continue;
+      receipts.set(key, { height, index, epoch, digest });
+    }
+    this.window = this.slide(head);
+    for (const [key, receipt] of receipts) this.unstored.set(key, receipt);
+    return { height, receipts, window: this.window };
+  }
+
+  /** Moves the keys of the next blocks into the table, and removes those that have left the window. */
+  writesOf(blocks: readonly AddedKeys[]): Writes {
+    const { keys, meta } = this.chain.file;
+    const { window } = blocks.at(-1)!;
+    const added = blocks.reduce((sum, { receipts }) => sum + receipts.size, 0);
+    const gone = this.expired(window.from, 2 * added + PRUNE_KEYS);
+    return {
+      put() {
+        // Removals go first: a key that left the window may come again in this very batch.
+        for (const key of gone.keys) void keys.remove(key);
+        for (const { receipts } of blocks)
+          for (const [key, receipt] of receipts) void keys.put(Buffer.from(key), encodeReceipt(receipt));
+        void meta.put(META.window, Buffer.from(JSON.stringify({ ...window, prunedTo: gone.to })));
+      },
+      done: () => {
+        this.prunedTo = gone.to;
+        for (const { receipts } of blocks)
+          for (const [key, receipt] of receipts) if (this.unstored.get(key) === receipt) this.unstored.delete(key);
+      },
+    };
+  }
+
+  /** For a chain that gives up all its blocks, and begins with this one. `rebuild` must follow. */
+  beginAt({ height, keyed }: StoredHeader): Writes {
+    const { meta } = this.chain.file;
+    const window = { from: height, keyed };
+    return {
+      put() {
+        void meta.put(META.window, Buffer.from(JSON.stringify({ ...window, prunedTo: height - 1 })));
+        // The keys of the old blocks must go, also when the process dies in between.
+        void meta.put(META.rebuild, Buffer.from('1'));
+      },
+      done: () => {
+        this.window = window;
+        this.prunedTo = height - 1;
+      },
+    };
+  }
+
+  /**
+   * Makes the table anew from the blocks of the window. What was appended meanwhile is in the table, and an earlier
+   * block with the same key takes its place.
+   */
+  async rebuild(): Promise<void> {
+    const { chain } = this;
+    const { meta, keys, root } = chain.file;
+    this.isRebuilding = true;
+    await meta.put(META.rebuild, Buffer.from('1'));
+    await keys.clearAsync();
+    this.proven.allSettled();
+    for (let at = this.from; at <= chain.storedHeight() && !chain.closed(); at = Math.max(at + 1, this.from)) {
+      const block = chain.stored(at);
+      if (block === undefined) continue;
+      const own = new KeysOfBlock(block);
+      const { names } = own;
+      for (let from = 0; from < names.length; from += REBUILT_AT_ONCE) {
+        const missing = names.slice(from, from + REBUILT_AT_ONCE).filter((name) => this.isLater(name, at));
+        await root.batch(() => {
+          for (const name of missing) void keys.put(Buffer.from(name), encodeReceipt(own.receipt(name)!));
+        });
+      }
+    }
+    if (chain.closed()) return;
+    await meta.remove(META.rebuild);
+    this.isRebuilding = false;
+  }
+
+  private remembered(key: string): Remembered {
+    const found = this.unstored.get(key) ?? this.storedReceipt(key);
+    return found === undefined || found === 'unproven' || found.height >= this.from ? found : undefined;
+  }
+
+  private storedReceipt(key: string): Remembered {
+    const bytes = this.chain.file.keys.get(Buffer.from(key));
+    return bytes && this.proven.prove(key, decodeReceipt(bytes) ?? null, this.from);
+  }
+
+  /** There is no record of this key, or one of a later block. */
+  private isLater(name: string, height: Height): boolean {
+    const bytes = this.chain.file.keys.get(Buffer.from(name));
+    return bytes === undefined || (decodeReceipt(bytes)?.height ?? Infinity) > height;
+  }
+
+  /** Whether the record of this key leaves the table with the block at this height. */
+  private leavesWith(key: Buffer, height: Height): boolean {
+    const bytes = this.chain.file.keys.get(key);
+    if (bytes === undefined) return false;
+    const record = decodeReceipt(bytes);
+    return record === undefined || record.height <= height;
+  }
+
+  /**
+   * Computes the window after `head`. Blocks that are too old, or not needed to cover `dedupItems`, leave it. So do
+   * blocks without keys at its start: they would keep the store from being trimmed.
+   */
+  private slide(head: StoredHeader): AddedKeys['window'] {
+    const { dedupItems, dedupMs } = this.limits;
+    let { from, keyed } = this.window;
+    keyed += head.keyed;
+    for (let keyless = 0; from < head.height;) {
+      if (this.oldest?.height !== from) this.oldest = this.chain.header(from);
+      const { oldest } = this;
+      const isInside = oldest.timestamp >= head.timestamp - dedupMs && keyed - oldest.keyed < dedupItems;
+      if (isInside && (oldest.keyed > 0 || ++keyless > KEYLESS_AT_ONCE)) break;
+      keyed -= oldest.keyed;
+      from++;
+    }
+    return { from, keyed };
+  }
+
+  /** Keys in the table of blocks below the window, up to about `limit` of them. */
+  private expired(windowFrom: Height, limit: number): { keys: Buffer[]; to: Height } {
+    const gone: Buffer[] = [];
+    let to = this.prunedTo;
+    // A block that LMDB lacks has no keys in the table yet; a later transaction removes them.
+    const furthest = Math.min(windowFrom - 1, to + PRUNE_BLOCKS, this.chain.storedHeight());
+    while (to < furthest && gone.length < limit) {
+      to++;
+      if (this.chain.header(to).keyed === 0) continue;
+      for (const key of keyNamesOf(readBlock(this.chain.file, to)?.data ?? new Uint8Array(0))) {
+        const name = Buffer.from(key);
+        if (this.leavesWith(name, to)) gone.push(name);
+      }
+    }
+    return { keys: gone, to };
+  }
+}
