@@ -24,6 +24,8 @@ const WIDE = `[${'{},'.repeat(200_000)}0]`;
 test.each([
   ['a deep query', 'query', 'application/json', DEEP, 400],
   ['a deep query that never closes', 'query', 'application/json', DEEP.slice(0, 400_000), 400],
+  ['a wide query, where no child answers', 'query', 'application/json', WIDE, 501],
+  ['a wide query that ends wrongly', 'query', 'application/json', `${WIDE}]`, 400],
   ['a deep line', 'submit', 'application/x-ndjson', `{"data":${DEEP}}`, 400],
   ['a wide line', 'submit', 'application/x-ndjson', `{"data":${WIDE}}`, 400],
   ['too many lines', 'submit', 'application/x-ndjson', `{"data":"${'x'.repeat(200_000)}"}${'\n1'.repeat(20_000)}`, 413],
@@ -71,6 +73,38 @@ test('pace: three workers that never wait → they take turns, and the event loo
   await Promise.all(['a', 'b', 'c'].map(work));
   isOver = true;
   expect(order.join('')).toBe('a|b|c|a|b|c');
+});
+
+test('pace: a turn of the event loop was long → the next work waits for a timer, and then goes on', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const pace = new Pace(5);
+  const worked = vi.fn();
+  expect(pace.turn()).toBeUndefined();
+  vi.advanceTimersByTime(300);
+  const next = pace.turn()!.then(worked);
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+  expect(worked).not.toHaveBeenCalled();
+  vi.runAllTimers();
+  await next;
+});
+
+test.each([
+  ['is taken whole', '/v1/submit', 200],
+  ['is read behind its refusal', '/v1/nowhere', 404],
+])('load: a body of one chunk for each byte → it takes turns, and %s', async (_, path, status) => {
+  const api = new FakeSequencer();
+  const { port } = await serveLanes(api);
+  const turns = vi.spyOn(Pace.prototype, 'turn');
+  onTestFinished(() => turns.mockRestore());
+  const text = '0123456789'.repeat(5000);
+  const head = `POST ${path} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n`;
+  const socket = call(port, `${head}${text.replace(/./g, '1\r\n$&\r\n')}0\r\n\r\n${get('/livez')}`);
+  let said = '';
+  socket.on('data', (chunk: Buffer) => (said += chunk.toString()));
+  await until(() => said.includes('"live"') && turns.mock.calls.length >= 48, 'the next answer, and the turns');
+  expect(said.slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
+  expect(api.calls.flat().map(({ data }) => Buffer.from(data).toString())).toEqual(status === 200 ? [text] : []);
 });
 
 test('load: a feed passes over blocks without items, which never end → other requests are answered', async () => {

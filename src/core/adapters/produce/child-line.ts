@@ -1,5 +1,6 @@
 // Turns one line of a child into its fields. JSON.parse takes seconds and gigabytes for 16 MiB of brackets, and the
 // lease would run out meanwhile. So such a line is cut up first, and what is too large to be passed on is not parsed.
+import { syntaxFaultOf } from '../../format/json-syntax.js';
 import { excessOf, partsOf } from '../../format/json-text.js';
 import { MAX_RESULT_BYTES } from '../../format/state-history.js';
 import { MAX_ANSWER_BYTES } from './queries.js';
@@ -36,7 +37,7 @@ function valueOf(name: unknown, json: string): unknown {
 
 /** What a caller may get must be JSON. */
 function checked(json: string, mostBytes: number): null {
-  if (json.length <= mostBytes) JSON.parse(json);
+  if (json.length <= mostBytes && syntaxFaultOf(json) !== undefined) throw new SyntaxError('a value is not JSON');
   return null;
 }
 

@@ -13,11 +13,22 @@ export interface BodyLane {
   limits: Pick<HttpLimits, 'maxBodyBytes' | 'maxHeldBytes'>;
 }
 
+/** What the refusals say about each kind of body. */
+const WORDS = {
+  submissions: { held: 'a request is held in memory until it is committed', less: 'send fewer items per request' },
+  queries: { held: 'a query is held in memory until it is answered', less: 'ask for less' },
+};
+/** A chunk costs far more memory and time than its bytes, and a caller may send each byte as a chunk of its own. */
+const CHUNKS_AT_ONCE = 1024;
+
 export class BodyReader {
   readonly #shares = new Shares();
 
   /** `pace`: many bodies may be complete at one moment, and are then used one after the other. */
-  constructor(private readonly pace?: Pace) {}
+  constructor(
+    private readonly pace?: Pace,
+    private readonly kind: keyof typeof WORDS = 'submissions',
+  ) {}
 
   get heldBytes(): number {
     return this.#shares.total;
@@ -31,12 +42,13 @@ export class BodyReader {
     if (length !== undefined && !/^\d{1,15}$/.test(length))
       throw malformed('Content-Length is not a number', 'decimal digits are needed');
     const declared = length === undefined ? undefined : Number(length);
-    if (declared !== undefined && declared > maxBodyBytes) throw tooLarge(maxBodyBytes);
+    if (declared !== undefined && declared > maxBodyBytes) throw this.#tooLarge(maxBodyBytes);
     this.#needRoom(to, declared ?? 0);
     let mine = 0;
     try {
+      if (this.pace) paceChunks(request, this.pace);
       const body = await arrived(request, (bytes) => {
-        if (mine + bytes > maxBodyBytes) throw tooLarge(maxBodyBytes);
+        if (mine + bytes > maxBodyBytes) throw this.#tooLarge(maxBodyBytes);
         this.#needRoom(to, bytes);
         this.#shares.add(to.lane, bytes);
         mine += bytes;
@@ -52,10 +64,34 @@ export class BodyReader {
     if (this.#shares.hasRoom(lane, bytes, limits.maxHeldBytes)) return;
     throw unavailable(
       'BUSY',
-      'too many submissions are being held',
-      `request bodies waiting for their commit fill this lane's share of memory, at most ${limits.maxHeldBytes} bytes`,
+      `too many ${this.kind} are being held`,
+      `request bodies that wait for their answer fill this lane's share of memory, at most ${limits.maxHeldBytes} bytes`,
     );
   }
+
+  #tooLarge(limit: number): HttpError {
+    return new HttpError({
+      status: 413,
+      code: 'BODY_TOO_LARGE',
+      message: `the body is larger than ${limit} bytes`,
+      why: WORDS[this.kind].held,
+      next: [WORDS[this.kind].less],
+      retryable: false,
+      facts: { limit },
+    });
+  }
+}
+
+/** Lets a body of many small chunks take turns with other work. It starts the reading of that body. */
+export function paceChunks(request: IncomingMessage, pace: Pace): void {
+  if (request.headers['transfer-encoding'] === undefined) return;
+  let chunks = 0;
+  request.on('data', () => {
+    const turn = ++chunks % CHUNKS_AT_ONCE === 0 ? pace.turn() : undefined;
+    if (turn === undefined) return;
+    request.pause();
+    void turn.then(() => request.resume());
+  });
 }
 
 /**
@@ -65,10 +101,12 @@ export class BodyReader {
 function arrived(request: IncomingMessage, count: (bytes: number) => void): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
+    let merged = 0;
     const keep = (chunk: Buffer): void => {
       try {
         count(chunk.length);
         chunks.push(chunk);
+        if (chunks.length - merged === CHUNKS_AT_ONCE) merged = chunks.push(joined(chunks.splice(merged)));
       } catch (error) {
         fail(error as Error);
       }
@@ -94,16 +132,4 @@ function joined(chunks: Buffer[]): Buffer {
 function exactly(body: Buffer, declared: number): Buffer {
   if (body.length !== declared) throw malformed('the body ended early', `${body.length} of ${declared} bytes arrived`);
   return body;
-}
-
-function tooLarge(limit: number): HttpError {
-  return new HttpError({
-    status: 413,
-    code: 'BODY_TOO_LARGE',
-    message: `the body is larger than ${limit} bytes`,
-    why: 'a request is held in memory until it is committed',
-    next: ['send fewer items per request'],
-    retryable: false,
-    facts: { limit },
-  });
 }

@@ -4,6 +4,7 @@ import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { MIB } from '../../base/config.js';
+import { paceChunks } from './body.js';
 import { unavailable } from './envelope.js';
 import { laneInPath } from './lanes.js';
 import type { Pace } from './pace.js';
@@ -62,6 +63,14 @@ export function paceCostlyRoutes(app: FastifyInstance, pace: Pace): void {
       if (request.raw.socket.destroyed) reply.hijack();
       done();
     });
+  });
+}
+
+/** The body of a request that is answered without it is still read, and dropped. */
+export function paceUnreadBodies(app: FastifyInstance, pace: Pace): void {
+  app.addHook('onSend', ({ raw }, _reply, payload, done) => {
+    if (raw.readableFlowing === null) paceChunks(raw, pace);
+    done(null, payload);
   });
 }
 

@@ -1,8 +1,14 @@
 // The renewal of a lease shares the event loop with every request. Work that callers can ask for in any amount takes
 // turns here: together it gets one slice of time in each turn of the loop, in the order in which it began to wait.
+
+/** A renewal needs several turns of the loop. So after a turn this long, as on a busy machine, the work rests. */
+const LONG_TURN_MS = 200;
+const REST_MS = 20;
+
 export class Pace {
   /** Undefined until somebody works in this turn of the event loop. */
   #endsAt: number | undefined;
+  #rest: Promise<void> | undefined;
   readonly #waiting: (() => void)[] = [];
 
   constructor(private readonly sliceMs: number) {}
@@ -16,13 +22,22 @@ export class Pace {
 
   readonly #release = (): void => {
     if (this.#hasTime()) this.#waiting.shift()!();
+    else if (this.#rest) void this.#rest.then(() => setImmediate(this.#release));
     else setImmediate(this.#release);
   };
 
   #hasTime(): boolean {
-    if (this.#endsAt !== undefined) return performance.now() < this.#endsAt;
-    this.#endsAt = performance.now() + this.sliceMs;
-    setImmediate(() => (this.#endsAt = undefined));
+    if (this.#rest) return false;
+    const now = performance.now();
+    if (this.#endsAt !== undefined) return now < this.#endsAt;
+    this.#endsAt = now + this.sliceMs;
+    setImmediate(() => this.#endTurn(now));
     return true;
+  }
+
+  #endTurn(beganAt: number): void {
+    this.#endsAt = undefined;
+    if (performance.now() - beganAt < LONG_TURN_MS) return;
+    this.#rest = new Promise((done) => setTimeout(done, REST_MS)).then(() => (this.#rest = undefined));
   }
 }

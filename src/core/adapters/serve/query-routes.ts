@@ -5,10 +5,11 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
 import { parseCursor } from '../../format/cursor.js';
+import { syntaxFaultOf } from '../../format/json-syntax.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
 import type { BodyReader } from './body.js';
-import { HttpError, malformed, unavailable, type HttpFailure } from './envelope.js';
+import { HttpError, malformed, type HttpFailure } from './envelope.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from './read-index.js';
 import type { Shares } from './shares.js';
@@ -103,22 +104,19 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
 
   app.post(`${prefix}/query`, (request, reply) =>
     counted(request, ({ machine }, lane) =>
-      bodies
-        .hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
-          // A slow body may have outlived its token.
-          options.authorize(request);
-          const json = queryOf(body);
-          if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
-          const { after } = request.query as { after?: unknown };
-          const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
-          if (outcome.outcome !== 'answered') throw failure(lane, outcome);
-          // With `after` it answers, so that an operator can see which state is right.
-          if (after === undefined && machine.doubted)
-            throw failure(lane, { outcome: 'diverged', why: machine.doubted });
-          reply.type('application/json');
-          return `{"height":${outcome.height},"answer":${outcome.json}}`;
-        })
-        .catch(inWordsOfQueries),
+      bodies.hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
+        // A slow body may have outlived its token.
+        options.authorize(request);
+        const json = queryOf(body);
+        if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
+        const { after } = request.query as { after?: unknown };
+        const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
+        if (outcome.outcome !== 'answered') throw failure(lane, outcome);
+        // With `after` it answers, so that an operator can see which state is right.
+        if (after === undefined && machine.doubted) throw failure(lane, { outcome: 'diverged', why: machine.doubted });
+        reply.type('application/json');
+        return `{"height":${outcome.height},"answer":${outcome.json}}`;
+      }),
     ),
   );
 }
@@ -139,10 +137,10 @@ function queryOf(body: Buffer): string {
   const text = withoutByteOrderMark(body).toString('utf8');
   if (excessOf(text, { depth: MOST_DEPTH }) !== undefined)
     throw malformed('the query is nested too deeply', `at most ${MOST_DEPTH} levels are passed to the child`);
-  try {
-    JSON.parse(text);
-  } catch (error) {
-    throw malformed('the query is not JSON', (error as Error).message.slice(0, 200), [
+  const faultAt = syntaxFaultOf(text);
+  if (faultAt !== undefined) {
+    const found = faultAt < text.length ? JSON.stringify(text.slice(faultAt, faultAt + 20)) : 'end';
+    throw malformed('the query is not JSON', `unexpected ${found} at position ${faultAt}`, [
       'send one JSON value; a text needs its quotes: "book"',
     ]);
   }
@@ -155,14 +153,4 @@ function queryOf(body: Buffer): string {
 
 function failure({ id }: LaneReads, { outcome, why }: Exclude<QueryOutcome, { outcome: 'answered' }>): HttpError {
   return new HttpError({ ...FAILURES[outcome], message: `${id} ${FAILURES[outcome].message}`, why });
-}
-
-/** The reader of bodies speaks of submissions. */
-function inWordsOfQueries(error: unknown): never {
-  const { failure: told } = error as Partial<HttpError>;
-  if (told?.code === 'BODY_TOO_LARGE')
-    throw new HttpError({ ...told, why: 'a query is held in memory until it is answered', next: ['ask for less'] });
-  if (told?.code === 'BUSY' && told.message.includes('submissions'))
-    throw unavailable('BUSY', 'too many queries are being held', `they may take ${BODY_LIMITS.maxHeldBytes} bytes`);
-  throw error;
 }

@@ -19,7 +19,7 @@ import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { feedRoutes } from './feed-routes.js';
 import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
-import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes } from './load.js';
+import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
 import { openApiText } from './openapi/document.js';
 import { Pace } from './pace.js';
 import { readIndexes } from './read-index.js';
@@ -162,12 +162,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const app = createApp(options, access, bounds, true);
   const pace = new Pace(READING_SLICE_MS);
   paceCostlyRoutes(app, pace);
+  paceUnreadBodies(app, pace);
   const feeds = { open: 0, shares: new Shares() };
   // A lane that is alone has nobody to leave connections to.
   const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
   const submissions = { shares: new Shares(WAITING_GREED), items: new Shares(), mostOfLane, answeredAt: -Infinity };
   const bodies = new BodyReader(new Pace(SUBMISSION_SLICE_MS));
-  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS));
+  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS), 'queries');
   const recent = new RecentSubmissions();
   const outgoing = {
     connectMs: bounds.connectMs,

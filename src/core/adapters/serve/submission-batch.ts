@@ -3,6 +3,7 @@
 // its line, so that a leader of an earlier release takes the same items under the same keys.
 import { createHash } from 'node:crypto';
 import type { Item } from '../../base/ports.js';
+import { isJsonSpace } from '../../format/json-syntax.js';
 import { HttpError } from './envelope.js';
 import type { HttpLimits } from './limits.js';
 import { checkSize, parseLines, withoutByteOrderMark } from './submission.js';
@@ -14,8 +15,6 @@ export interface ParsedBatch {
   /** The items have keys that `body` lacks, because it would be too large with them. */
   keysInHeader: boolean;
 }
-
-const BLANK = [0x20, 0x09, 0x0a, 0x0d];
 
 /** How many items a batch has, without parsing any. Throws 413 for too many. */
 export function countLines(sent: Buffer, { maxBatchItems }: HttpLimits): number {
@@ -55,6 +54,6 @@ export function parseBatch(sent: Buffer, header: string, limits: HttpLimits): Pa
 
 function withoutBlankEnd(body: Buffer): Buffer {
   let end = body.length;
-  while (end > 0 && BLANK.includes(body[end - 1]!)) end -= 1;
+  while (end > 0 && isJsonSpace(body[end - 1]!)) end -= 1;
   return body.subarray(0, end);
 }
