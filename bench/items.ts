@@ -105,7 +105,15 @@ async function failovers(on: Measuring): Promise<void> {
   });
   process.once('exit', () => nginx.kill('SIGKILL'));
   const client = new SequencerClient({ urls: cluster.sequencers.map(({ name }) => cluster.url(name)) });
-  const source = new EventSource(`http://127.0.0.1:${port}/v1/items?from=1`);
+  /** The sequencer behind the newest connection. The bench only looks at it, to know which one to kill. */
+  let serving: string | undefined;
+  const source = new EventSource(`http://127.0.0.1:${port}/v1/items?from=1`, {
+    async fetch(url, init) {
+      const response = await fetch(url, init);
+      serving = response.headers.get('seq-id') ?? undefined;
+      return response;
+    },
+  });
   try {
     const got: number[] = [];
     let connections = 0;
@@ -117,7 +125,13 @@ async function failovers(on: Measuring): Promise<void> {
       for (; done < count; await delay(10)) await client.submit({ key: `item-${sent}`, data: String(sent++) });
     })();
     for (; done < count; done++) {
-      const leader = await cluster.waitForLeader();
+      const before = got.length;
+      for (let waits = 0; waits < 300 && (serving === undefined || got.length === before); waits++) await delay(100);
+      const leader = serving;
+      if (leader === undefined) throw new Error(`the EventSource did not connect again after failover ${done}`);
+      if ((await cluster.waitForLeader()) !== leader)
+        await cluster.ask(['stepdown', '--to', leader, '--yes', '--reason', 'measured']);
+      serving = undefined;
       await cluster.kill(leader);
       await cluster.waitForLeader(undefined, [leader]);
       await cluster.startProcess(leader);
@@ -127,12 +141,13 @@ async function failovers(on: Measuring): Promise<void> {
     for (let waits = 0; waits < 300 && got.at(-1) !== sent - 1; waits++) await delay(100);
     const wrong = got.filter((item, at) => item !== at).length + Math.max(0, sent - got.length);
     on.figure({
-      what: `EventSource through nginx, ${count} × kill -9 of the leader: items lost, repeated or out of order`,
+      what: `EventSource through nginx, ${count} × kill -9 of the leader that serves it: items lost, repeated or out of order`,
       value: wrong,
       unit: '',
       goal: atMost(0),
     });
     on.note(`The EventSource got ${got.length} of ${sent} items over ${connections} connections.`);
+    on.note('Before each kill, `seq stepdown --to` makes the sequencer that serves the EventSource the leader.');
   } finally {
     source.close();
     client.close();
