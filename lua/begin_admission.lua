@@ -6,12 +6,12 @@
 -- An epoch more than 2^32 above the caller's counts as no promise, unless the head is of a later term.
 -- Another term's unfinished admission is taken over only with a higher epoch. A node with a bootstrap mark is treated
 -- like an empty one: a late phase 2 then no longer finds its mark.
--- The record keeps the last 16 nonces (field used). A node that loses its memory forgets them. So it also notes a
+-- The record keeps the last 16 nonces (field used). A node that loses its data forgets them. So it also notes a
 -- challenge of its own, the time by its clock. Only who has read the answer can go on with the admission.
 -- An unfinished admission filled in committed blocks only. They are kept if they end at resume_head with resume_hash
 -- and the server has not restarted since. Otherwise they are dropped; with keep_ms 1, what was set aside earlier is
 -- dropped too. The reply says where filling resumes.
--- The configuration that names the new memory (config) is noted with it. A configuration that is earlier than the one
+-- The configuration that names the new incarnation (config) is noted with it. A configuration that is earlier than the one
 -- this node knows is refused.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans
 -- ARGV 1 cluster · 2 node · 3 owner · 4 writer_epoch_text · 5 nonce · 6 floor_text · 7 new_floor_hash · 8 keep_ms · 9 replaces · 10 resume_head_text · 11 resume_hash · 12 config
@@ -99,7 +99,7 @@ if record[1] then
 end
 -- The node may still remember a higher epoch than this leader has, and that epoch must not fall. A number that is more
 -- than any leap (2^32) above was written by hand. No term can have received a promise for it, so it is lost like the
--- rest of this memory.
+-- rest of this incarnation.
 if epoch and epoch > writer_epoch and epoch <= writer_epoch + 4294967296 then
   return { 'refused', 'FENCING_ERROR', 'check', 'epoch', 'epoch', string.format('%d', epoch) }
 end

@@ -1,7 +1,7 @@
 -- bootstrap_prepare: phase 1 of the bootstrap: write the mark `bootstrap:<nonce>` on a node that has no key of ours. A
 -- repeated call with the same nonce notes the run id again, so that a bootstrap can continue after a restart. With the
 -- mark the node notes a challenge of its own. Phase 2 brings it back: a copy of both phases cannot admit a node that
--- has lost its memory in between.
+-- has lost its data in between.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans
 -- ARGV 1 cluster · 2 node · 3 nonce
 -- accepted: incarnation

@@ -1,7 +1,7 @@
 -- claim: raise this node to the term's epoch and read its head, in one step. acquire_ttl_ms also takes a free lock. The
 -- node notes the configuration that the term counts by (config). It refuses a term whose configuration is earlier than
 -- the one that the node knows, or another one of the same version. It also refuses a term whose configuration counts
--- another memory of this node. A configuration without this node is noted: it ends what the node was good for.
+-- another incarnation of this node. A configuration without this node is noted: it ends what the node was good for.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream
 -- ARGV 1 cluster · 2 node · 3 owner · 4 writer_epoch_text · 5 acquire_ttl_ms · 6 config
 -- accepted: incarnation · head · head_epoch · head_hash · floor · floor_hash
@@ -68,7 +68,7 @@ local function doubt_about_locks()
   return after(LONGEST_LOCK_MS) .. (sees and ' sees' or ' blind')
 end
 
--- A record of the first release names the memory in another form. From now on a sequencer of that version sees this node as
+-- A record of the first release names the data in another form. From now on a sequencer of that version sees this node as
 -- restarted.
 local renamed = not string.find(record[3], '+', 1, true) and run_id(server, replication)
 local field = node_field(record[2], config)

@@ -8,7 +8,7 @@
 -- others. docs/PROTOCOL.md section 4.
 local redis, string, type, unpack, sections = redis, string, type, unpack, {}
 
--- INFO costs more than all other checks together. What names the server's memory cannot change within one script. The
+-- INFO costs more than all other checks together. What names the server's data cannot change within one script. The
 -- client puts this function in the place of each call of INFO.
 local function info_once(section)
   sections[section] = sections[section] or redis.pcall('INFO', section)

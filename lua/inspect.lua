@@ -31,7 +31,7 @@ local INFO_FIELDS = {
 
 -- A retired server refuses every call, whoever asks.
 local function why_retired(named, moved_to)
-  if moved_to == 'removed' then return 'the lane was removed: its memory here is retired' end
+  if moved_to == 'removed' then return 'the lane was removed: its data here is retired' end
   local from = 'it was retired from cluster ' .. string.sub(named, 9)
   return string.find(moved_to, '^%l+://') and from .. ': its successor is at ' .. moved_to or from .. ' and counts for nothing'
 end
@@ -154,7 +154,7 @@ elseif record.pending then
   admission = string.sub(record.pending, 1, 10) == 'bootstrap:' and 'bootstrap' or 'admitting'
   if record.run ~= run then why = 'the server restarted since' end
 elseif run == '' then
-  admission, why = 'restarted', 'it is a replica: what it holds is the memory of another server'
+  admission, why = 'restarted', 'it is a replica: what it holds is the data of another server'
 elseif record.run ~= run then
   admission = 'restarted'
   why = string.sub(record.run or '', 1, 40) == string.sub(run, 1, 40)

@@ -5,8 +5,8 @@
 -- accepted: incarnation · changed
 -- refused: CONFIG_STALE (actual) · EXPECTATION (why: lanes, incarnation; actual) · WRONG_CLUSTER (why: cluster, node; actual) · NOT_ADMITTED (why: wiped, restarted, damaged, bootstrap, admitting) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- A pair is a lane and `<version> <state> <writer, hex> at=<ms> by=<who> …`. A node takes entries only while it
--- remembers the registry: its memory is that of the bootstrap, or its mark names the memory that counts. `fills` names
--- a memory without a mark, which gets what the others have. With `marks` this call is the last one, and sets the mark.
+-- remembers the registry: its incarnation is that of the bootstrap, or its mark names the incarnation that counts. `fills` names
+-- an incarnation without a mark, which gets what the others have. With `marks` this call is the last one, and sets the mark.
 -- `version` is that of the configuration that the caller counts by. docs/PROTOCOL.md section 2.
 local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local lanes_key = KEYS[5]

@@ -1,4 +1,4 @@
--- read_lanes: the lane registry of this node: every lane with its entry, in no order; and the mark of its memory.
+-- read_lanes: the lane registry of this node: every lane with its entry, in no order; and the mark of its incarnation.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 lanes
 -- ARGV 1 cluster · 2 node
 -- accepted: incarnation · epoch · config · mark · lane, entry, …

@@ -1,5 +1,5 @@
 -- retire_node: retire this server for good, because another server takes its place. From now on it refuses every call
--- and is foreign to everybody. The call is accepted only while the server's memory is the one that the plan names.
+-- and is foreign to everybody. The call is accepted only while the server's incarnation is the one that the plan names.
 -- Nothing is deleted: stream and epoch stay as evidence.
 -- KEYS 1 admission
 -- ARGV 1 cluster · 2 node · 3 expect (its incarnation, or the nonce that is pending) · 4 moved_to (where its successor is)
@@ -21,8 +21,8 @@ if record.err then return failed(record, admission_key) end
 if not record[1] then return { 'refused', 'NOT_ADMITTED', 'why', 'wiped' } end
 if record[1] ~= cluster then return { 'refused', 'WRONG_CLUSTER', 'why', 'cluster', 'actual', record[1] } end
 if id_in(record[2]) ~= node_id then return { 'refused', 'WRONG_CLUSTER', 'why', 'node', 'actual', record[2] or '' } end
-local memory = record[4] or record[3] or ''
-if memory ~= expect then return { 'refused', 'EXPECTATION', 'why', 'incarnation', 'actual', memory } end
+local incarnation = record[4] or record[3] or ''
+if incarnation ~= expect then return { 'refused', 'EXPECTATION', 'why', 'incarnation', 'actual', incarnation } end
 
 local first = redis.pcall('HSET', admission_key, 'cluster', 'retired:' .. cluster, 'moved_to', moved_to)
 if type(first) == 'table' then return first end

@@ -1,4 +1,4 @@
--- First identity, then whether this server's memory is known to be intact (section 8). No payload is read: XLEN and the
+-- First identity, then whether this server's data is known to be intact (section 8). No payload is read: XLEN and the
 -- absence of entries above the head show every cut, hole and stray entry that Redis itself can make.
 local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'run', 'incarnation', 'claimant',
   'head', 'head_epoch', 'head_hash', 'floor', 'floor_hash', 'pending')
@@ -22,9 +22,9 @@ if record[11] then
   return { 'refused', 'NOT_ADMITTED', 'why', string.sub(record[11], 1, 10) == 'bootstrap:' and 'bootstrap' or 'admitting' }
 end
 local server, replication = redis.pcall('INFO', 'server'), redis.pcall('INFO', 'replication')
-local memory = run_id(server, replication, record[3])
-if memory == '' then return nameless end
-if record[3] ~= memory then return { 'refused', 'NOT_ADMITTED', 'why', 'restarted' } end
+local data_id = run_id(server, replication, record[3])
+if data_id == '' then return nameless end
+if record[3] ~= data_id then return { 'refused', 'NOT_ADMITTED', 'why', 'restarted' } end
 local incarnation, claimant, head_hash, floor_hash = record[4], record[5], record[8], record[10]
 local epoch, head, head_epoch, floor = whole(token), whole(record[6]), whole(record[7]), whole(record[9])
 if not (epoch and head and head_epoch and floor and incarnation and claimant and head_hash and floor_hash)

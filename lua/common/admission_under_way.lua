@@ -13,9 +13,9 @@ if record[5] ~= owner or whole(record[6]) ~= writer_epoch then
   return { 'refused', 'FENCING_ERROR', 'check', 'epoch', 'epoch', record[6] or '0' }
 end
 local server, replication = redis.pcall('INFO', 'server'), redis.pcall('INFO', 'replication')
-local memory = run_id(server, replication, record[3])
-if memory == '' then return nameless end
-if record[3] ~= memory then return { 'refused', 'NOT_ADMITTED', 'why', 'restarted' } end
+local data_id = run_id(server, replication, record[3])
+if data_id == '' then return nameless end
+if record[3] ~= data_id then return { 'refused', 'NOT_ADMITTED', 'why', 'restarted' } end
 local length = redis.pcall('XLEN', stream_key)
 if type(length) == 'table' then return failed(length, stream_key) end
 local head, head_epoch, head_hash = whole(record[7]), whole(record[8]), record[9]

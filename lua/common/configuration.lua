@@ -1,4 +1,4 @@
--- Who the nodes are (`<epoch>.<turn> <settings> | r1=<memory>@<address> …`). `earlier`: whether one version is earlier
+-- Who the nodes are (`<epoch>.<turn> <settings> | r1=<incarnation>@<address> …`). `earlier`: whether one version is earlier
 -- than another; '' is the earliest.
 local function earlier(one, other)
   local epoch, turn = string.match(one, '^(%d+)%.(%d+) ')

@@ -29,8 +29,8 @@ export default class Chaos extends SeqCommand {
     'A seed repeats the faults, not the timing of the machine. On a busy machine give a longer ' +
       '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
     '',
-    'Redis servers lose their memory one after the other: a quorum always keeps it, and a server counts again ' +
-      'only once it was re-admitted. Only power-cut, which needs --auto-recover, takes the memory of all at once.',
+    'Redis servers lose their data one after the other: a quorum always keeps it, and a server counts again ' +
+      'only once it was re-admitted. Only power-cut, which needs --auto-recover, takes the data of all at once.',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),

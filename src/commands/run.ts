@@ -135,7 +135,7 @@ export default class Run extends SeqCommand {
       description: 'use only the listed address of each node, even if the cluster has agreed on another one',
     }),
     'no-readmit': Flags.boolean({
-      description: 'when leading, leave out nodes that lost their memory instead of re-admitting them',
+      description: 'when leading, leave out nodes that lost their data instead of re-admitting them',
     }),
     'dedup-items': positiveFlag({ description: "keys remembered at most (the cluster's)" }),
     'dedup-window': durationFlag({ description: "how long a key is remembered (the cluster's)" }),

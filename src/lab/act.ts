@@ -74,7 +74,7 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
   });
 }
 
-/** Makes a node come back without its memory: it is killed, its data is removed, and it is started empty. */
+/** Makes a node come back without its data: it is killed, its data is removed, and it is started empty. */
 export async function labWipe(directory: string, name: string, abort?: AbortSignal): Promise<ActResult> {
   return withLabLock(directory, async () => {
     const state = openState(directory);

@@ -1,5 +1,5 @@
 // What is known of one node's newest entries, and which heights still have to be read. Pure. An entry is forgotten when
-// the node's head facts or the parent of the next entry contradict it (it was superseded), or when the node's memory
+// the node's head facts or the parent of the next entry contradict it (it was superseded), or when the node's data
 // has changed.
 import type { DamagedEntry, EntriesRead, Entry, Height, NodeView } from '../core/protocol/types.js';
 

@@ -15,7 +15,7 @@ const ONLY_LONG = [
   'A conflict',
   'Moving a node',
   'Grow and shrink a cluster',
-  'A quorum lost its memory',
+  'A quorum lost its data',
   'A wrong epoch',
   'A pending block',
 ];

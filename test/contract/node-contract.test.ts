@@ -172,7 +172,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     expect(await view()).toMatchObject({ admission: 'admitting', pending: 'x' });
   });
 
-  test('copies of the calls that admitted a node, after it lost its memory → they begin, and admit nothing', async () => {
+  test('copies of the calls that admitted a node, after it lost its data → they begin, and admit nothing', async () => {
     const pending = async (): Promise<string> => {
       const { challenge } = await view();
       expect(challenge).toMatch(/./);
@@ -227,7 +227,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
 
   test(
     'configuration: noted by claims and with an admission; an earlier one is refused, and one that names another ' +
-      'memory of this node (I13)',
+      'incarnation of this node (I13)',
     async () => {
       const config = (version: string, memory: string): string =>
         `${version} dedup-ms=1 dedup-items=1 max-block=4096 | ${NODE_ID}=${memory}@redis://x:1 r9=z@redis://y:1`;
@@ -266,7 +266,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
         [counting(named), facts(one, 0, 1, one.hash)],
         [counting(config('1.12', 'n0')), other('m1')],
       ]);
-      // An intact memory that no longer counts. Whoever knows of the newer one sets it aside, whatever lock it holds.
+      // An intact incarnation that no longer counts. Whoever knows of the newer one sets it aside, whatever lock it holds.
       const again = config('2.0', 'm2');
       await play([
         [renewed(again, begin(B, 1, 'm2', 1, one.hash)), 'FENCING_ERROR {"check":"epoch","epoch":1}'],
@@ -578,7 +578,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     },
   );
 
-  test('retire_node: only the memory that is meant, then foreign to everybody and for good', async () => {
+  test('retire_node: only the incarnation that is meant, then foreign to everybody and for good', async () => {
     const retire = (expect: string): NodeCall => ({ script: 'retire_node', expect, movedTo: 'redis://127.0.0.1:1' });
     await play([
       ...LED,

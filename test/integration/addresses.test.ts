@@ -1,5 +1,5 @@
 // Where is a node asked, when a sequencer's list and the configuration of the cluster name two addresses for it
-// (docs/PROTOCOL.md section 8)? The memory decides: neither address makes a wrong server a node, and none leaves the
+// (docs/PROTOCOL.md section 8)? The incarnation decides: neither address makes a wrong server a node, and none leaves the
 // right server out. On real servers and processes; links stand for addresses that not everybody reaches.
 import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
@@ -48,7 +48,7 @@ async function leads(sequencer: LiveSequencer): Promise<void> {
   await until(`a key to be sequenced by ${sequencer.id}`, () => sequencer.submit(`by ${sequencer.id}`));
 }
 
-/** The server has every block of the leader, under the memory that the configuration names. */
+/** The server has every block of the leader, under the incarnation that the configuration names. */
 async function counts(server: RedisServer, id: string, like: RedisServer): Promise<void> {
   await until(`${id} to count at ${server.url}`, async () => {
     const one = await view(server);
@@ -78,7 +78,7 @@ test('a list names an address where nobody is, and the node answers at the agree
   await counts(r3, 'r3', r1);
 }, 180_000);
 
-test('… and has lost its memory → an empty server is taken at the address of the list alone, and that is said', async () => {
+test('… and has lost its data → an empty server is taken at the address of the list alone, and that is said', async () => {
   const r1 = await redis();
   const r2 = await redis();
   const r3 = await redis();

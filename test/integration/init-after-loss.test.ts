@@ -1,4 +1,4 @@
-// All nodes have lost their memory while nobody ran. A new cluster on them must never pass for the old one.
+// All nodes have lost their data while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
 import { ALL, cluster, done, LONG_MS, run, seq } from '../support/fleet-operator.js';
 import { client, endAllAfterEach, flagsOf, redis, view } from '../support/live-sequencers.js';

@@ -402,7 +402,7 @@ describe('lab: up again, with what is left', () => {
 });
 
 describe('lab: a recovery of the running cluster', () => {
-  it('two nodes lose their memory, a confirmed recovery → lab up brings its sequencers back, and no killed one', async () => {
+  it('two nodes lose their data, a confirmed recovery → lab up brings its sequencers back, and no killed one', async () => {
     const { seq } = home();
     await data(seq, 'lab', 'up', '--ttl', '1s', '--block-time', '200ms', '--eager', '--sequencers', '2');
     await data(seq, 'lab', 'kill', 'seq-b');

@@ -1,4 +1,4 @@
-// The lane registry on real servers that lose their memory, are replaced, and are written on by hand: no entry that
+// The lane registry on real servers that lose their data, are replaced, and are written on by hand: no entry that
 // counted is lost, no name is used twice, and what is not known is not taken for empty (docs/PROTOCOL.md section 2).
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -45,7 +45,7 @@ const mark = (client: Redis) => client.hget('seq:lanes', '+memory');
 const incarnation = (client: Redis) => client.hget('seq:node:admission', 'incarnation');
 /**
  * The server is empty and is filled again; it remembers the list, and counts for these lanes, before the next one may
- * lose its memory.
+ * lose its data.
  */
 async function losesMemory(node: string, lanes: readonly string[] = []): Promise<void> {
   const client = clients.get(node)!;
@@ -88,7 +88,7 @@ afterAll(async () => {
 });
 
 describe('memory', () => {
-  test('registry: every node loses its memory in turn, and only the default lane runs → nothing is lost, no name is used twice', async () => {
+  test('registry: every node loses its data in turn, and only the default lane runs → nothing is lost, no name is used twice', async () => {
     for (const node of ['r1', 'r2', 'r3', 'r1']) await losesMemory(node);
     expect(await states()).toEqual({ kept: 'open', shut: 'open' });
     const again = await seq('lane', 'add', 'gone');
@@ -191,7 +191,7 @@ describe('by hand', () => {
 describe('the default lane', () => {
   const leaderOf = async (lane: string) => (await clients.get('r1')!.get(`seq:${lane}leader:lock`))?.split('/')[0];
 
-  test('run --lanes: nobody else runs the default lane → it is held, and its nodes may lose their memory in turn; whoever runs it gets it', async () => {
+  test('run --lanes: nobody else runs the default lane → it is held, and its nodes may lose their data in turn; whoever runs it gets it', async () => {
     expect((await seq('lane', 'add', 'led-1', 'led-2')).code).toBe(0);
     const fleet = start('--id', 'seq-f', '--lanes', 'led-*');
     for (const lane of ['led-1:', 'led-2:']) await until(async () => expect(await leaderOf(lane)).toBe('seq-f'));

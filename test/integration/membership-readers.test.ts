@@ -152,7 +152,7 @@ test('whatever list is given, every reader counts the members, and says of each 
   const lists: [string, Nodes, RegExp | null][] = [
     ['the members and a stranger', { r1, r2, r3, s1: other }, /s1 .*is no member of cluster/],
     ['one member', { r3 }, null],
-    ['a replica of a member', { r1: replica }, /r1 is asked at .*does not show the memory that counts as r1/],
+    ['a replica of a member', { r1: replica }, /r1 is asked at .*does not show the incarnation that counts as r1/],
     ['a member where nobody answers, and another one', { r1: { url: gone }, r2 }, /r1 is asked at/],
   ];
   const ask = async (words: string[], nodes: Nodes): Promise<{ answer: Answer }> => {

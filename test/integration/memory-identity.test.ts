@@ -1,4 +1,4 @@
-// Whose memory does a server hold, and which epochs can a cluster have reached? (docs/PROTOCOL.md sections 4 and 8.) A
+// Whose data does a server hold, and which epochs can a cluster have reached? (docs/PROTOCOL.md sections 4 and 8.) A
 // server that forgot what it acknowledged never counts again by itself. A number that somebody wrote by hand stops
 // nobody. On real servers and processes.
 import { expect, test } from 'vitest';
@@ -45,7 +45,7 @@ test('case 5: rolled back to an older copy, and the server has forgotten that it
   await until('the server to forget that it was a replica', async () =>
     /^0+$/.test(await field(one, 'master_replid2')) ? true : undefined,
   );
-  expect(await shown(), 'the same memory, some time later').toBe('restarted');
+  expect(await shown(), 'the same incarnation, some time later').toBe('restarted');
 }, 180_000);
 
 test('case 7: made a replica and a master again between two writes → the writer and a reader say the same of it', async () => {
@@ -67,7 +67,7 @@ test('case 7: made a replica and a master again between two writes → the write
   await follow(one, second);
   await one.replicaof('NO', 'ONE');
 
-  // A leader writes all the time. It knows within one poll whose memory it writes to.
+  // A leader writes all the time. It knows within one poll whose data it writes to.
   const agreed = await soon(3000, async () => {
     const reply = await node.call(write(blocks[written]!), LIMIT);
     if (reply.outcome === 'accepted') written += 1;
@@ -100,7 +100,7 @@ test('all three nodes are given their first replica at once → the leader goes 
     return views.every(({ admission }) => admission === 'admitted') ? views : undefined;
   });
   for (const [i, one] of after.entries()) {
-    expect(one.incarnation, 'the same memory').toBe(before[i]!.incarnation);
+    expect(one.incarnation, 'the same incarnation').toBe(before[i]!.incarnation);
     expect(one.runId, 'under another name').not.toBe(before[i]!.runId);
   }
 }, 180_000);

@@ -1,4 +1,4 @@
-// What must not happen while nodes forget: a commit that rests on a memory that is gone (docs/PROTOCOL.md section 8),
+// What must not happen while nodes forget: a commit that rests on an incarnation that is gone (docs/PROTOCOL.md section 8),
 // a late copy of an admission call that changes anything, a commit missed because a node is being filled again.
 import { readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';

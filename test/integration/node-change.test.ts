@@ -72,7 +72,7 @@ describe('damaged entries on a real server', () => {
     300_000,
   );
 
-  it('damage: read by a follower → the leader replaces that memory by itself', async () => {
+  it('damage: read by a follower → the leader replaces that incarnation by itself', async () => {
     await withLab({ ...QUICK, sequencers: 2 }, async (lab) => {
       const cluster = await clusterOf(lab);
       const leader = await lab.waitForLeader();

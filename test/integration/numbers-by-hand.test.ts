@@ -59,7 +59,7 @@ test.each(REPAIRED)(
     const { a, nodes } = await led();
     const { incarnation } = await view(nodes.r3);
     await write(client(nodes.r3));
-    await until('r3 to have a new memory', async () =>
+    await until('r3 to have a new incarnation', async () =>
       (await inStep(nodes)) && (await view(nodes.r3)).incarnation !== incarnation ? true : undefined,
     );
     await until('a key to be sequenced all the same', () => a.submit('second'));

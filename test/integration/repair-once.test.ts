@@ -41,7 +41,7 @@ const DAMAGE = {
   'no stream': (redis) => redis.del(STREAM),
   'a higher epoch': (redis) => redis.incrby(EPOCH, 5),
   'no epoch': (redis) => redis.del(EPOCH),
-  'another memory': (redis) => redis.hset(RECORD, 'incarnation', 'other'),
+  'another incarnation': (redis) => redis.hset(RECORD, 'incarnation', 'other'),
   restarted: (redis) => redis.hset(RECORD, 'run', 'a+b'),
   wiped: (redis) => redis.flushall(),
 } satisfies Record<string, (redis: Redis) => Promise<unknown>>;
@@ -143,7 +143,7 @@ test('repair: a head is settled before a node is admitted again → the term com
   expect(await leftAfterApply({ nodes: [SOUND, [2, 'no stream'], [2, 'nothing by hand']] })).toEqual([]);
 }, 60_000);
 
-test('repair: several nodes need a new memory, and others have higher epochs → one apply is enough', async () => {
+test('repair: several nodes need a new incarnation, and others have higher epochs → one apply is enough', async () => {
   const nodes: Scene['nodes'] = [
     SOUND,
     [1, 'another hash in the record'],

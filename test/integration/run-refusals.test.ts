@@ -215,7 +215,7 @@ describe('run: refused, and why', () => {
 
   test(
     'run: --bootstrap with a chain in the own store and empty nodes → 76: they have lost their ' +
-      'memory, and stay empty',
+      'data, and stay empty',
     async () => {
       expectRefused(
         await run([...emptyNodes(), '--bootstrap', '--store', foreignStore]),

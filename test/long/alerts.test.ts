@@ -18,7 +18,7 @@ import { newHome } from '../support/spawn-seq.js';
 const RAISED: Record<string, string[]> = {
   'No leader': ['SeqUnknown', 'SeqSequencerDown'],
   'No quorum': ['SeqNoQuorum'],
-  'A quorum lost its memory': ['SeqNoQuorum'],
+  'A quorum lost its data': ['SeqNoQuorum'],
   'A divergent node': ['SeqStreamDamaged'],
   // No sequencer runs in these states, so none can tell more than that.
   'A pending block': ['SeqUnknown', 'SeqSequencerDown'],

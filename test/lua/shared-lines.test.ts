@@ -85,7 +85,7 @@ test('shared lines: the server cuts answers of more than two blocks → every la
 test('shared lines: an entry that comes later ends the wait of its own lane alone', async () => {
   const [a, b] = await Promise.all([led('a', 1), led('b', 1)]);
   const waits = { a: a.node.tail('1-1', 60_000, 10), b: b.node.tail('1-1', 300, 10) };
-  // Nothing came in lane b: the answer still says whose memory it is.
+  // Nothing came in lane b: the answer still says whose data it is.
   expect(await waits.b).toMatchObject({ outcome: 'accepted', incarnation: 'n', value: { entries: [], lastId: '' } });
   const next = makeBlock({ height: 2, parent: a.blocks[0]!.hash, timestamp: 1000, data: Buffer.from('next') });
   await write(a.node, next);

@@ -1,4 +1,4 @@
-// Does the leader bring back nodes that lost their memory, without any loss (docs/PROTOCOL.md section 8)? The cluster
+// Does the leader bring back nodes that lost their data, without any loss (docs/PROTOCOL.md section 8)? The cluster
 // runs in virtual time.
 import { describe, expect, it } from 'vitest';
 import { memoryIdentity } from '../support/memory-node.js';

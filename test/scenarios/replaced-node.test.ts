@@ -118,7 +118,7 @@ describe('replaced node', () => {
     },
   );
 
-  it('nodes that know the move lose their memory, one after the other → each new memory knows it again', async () => {
+  it('nodes that know the move lose their data, one after the other → each new incarnation knows it again', async () => {
     const { cluster, r1, r2, successor } = await replaced();
     for (const server of [r1, r2, successor]) {
       server.restart('none');

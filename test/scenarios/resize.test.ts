@@ -349,7 +349,7 @@ describe('resize', () => {
     },
   );
 
-  it('r4 is a member, and the leader has given it a new memory since → the command ends under the same term', async () => {
+  it('r4 is a member, and the leader has given it a new incarnation since → the command ends under the same term', async () => {
     const cluster = await running();
     const server = cluster.empty('r4');
     await cluster.add('r4', 'r1 r2 r3 r4');
@@ -367,7 +367,7 @@ describe('resize', () => {
     expect(cluster.leader()!.sequencer.status().epoch, 'the same term').toBe(epoch);
   });
 
-  it('the leader gave a member another memory after the change, and its lane rests → the command is done all the same', async () => {
+  it('the leader gave a member another incarnation after the change, and its lane rests → the command is done all the same', async () => {
     const cluster = new Resized({ rests: true, eager: true });
     const server = cluster.empty('r4');
     cluster.start('seq-a');
@@ -486,7 +486,7 @@ describe('resize', () => {
     },
   );
 
-  it.each(['r1', 'r4'])('a node loses its memory while r4 joins (%s) → both are admitted, no fork', async (id) => {
+  it.each(['r1', 'r4'])('a node loses its data while r4 joins (%s) → both are admitted, no fork', async (id) => {
     const cluster = await running();
     cluster.empty('r4');
     cluster.ask('resize', 'r4', { url: 'memory://r4' });
@@ -498,7 +498,7 @@ describe('resize', () => {
     cluster.oneChain();
   });
 
-  it('r4 loses its memory between its admission and its membership → it is filled again', async () => {
+  it('r4 loses its data between its admission and its membership → it is filled again', async () => {
     const cluster = await running();
     const server = cluster.empty('r4');
     cluster.ask('resize', 'r4', { url: 'memory://r4' });

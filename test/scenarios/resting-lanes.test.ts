@@ -87,7 +87,7 @@ it('a request comes while the lane rests, and its hint is lost → the next exte
   expect(terms(a)).toMatchObject([{ code: 'REQUESTED' }]);
 });
 
-it('a node loses its memory while the lane rests → it is filled and admitted, and the lane rests again', async () => {
+it('a node loses its data while the lane rests → it is filled and admitted, and the lane rests again', async () => {
   const { cluster, a } = await resting();
   await cluster.clock.advance(5 * TTL_MS);
   cluster.servers[2]!.wipe();

@@ -1,5 +1,5 @@
 // What if two servers answer for one node, and each sequencer is connected to a different one (docs/PROTOCOL.md section
-// 8, I13)? Only the memory that the configuration names may count.
+// 8, I13)? Only the incarnation that the configuration names may count.
 import { describe, expect, it } from 'vitest';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { followHead } from '../../src/core/read/tail-follow.js';
@@ -67,7 +67,7 @@ describe('two servers for one node', () => {
     copy.state.record!.run = 'run-copy';
     copy.state.record!.incarnation = 'other';
     await cluster.clock.advance(3000);
-    expect(a.store.head().height, 'one node and another memory').toBe(0);
+    expect(a.store.head().height, 'one node and another incarnation').toBe(0);
     let asked = 0;
     const call = a.nodes[2]!.call;
     a.nodes[2]!.call = (...args) => {
@@ -134,7 +134,7 @@ describe('a reader whose calls and other connections reach two servers', () => {
 
   const COPIES = [
     ['as it is', ''],
-    ['admitted under another memory', 'other'],
+    ['admitted under another incarnation', 'other'],
   ] as const;
 
   it.each(COPIES)('following the head → a copy of another node, %s, proves nothing', async (_, as) => {

@@ -56,15 +56,15 @@ export interface Mutant extends LockMutant {
   noClaimantRule?: boolean;
   /** The node answers accepted instead of HEIGHT_EXISTS. */
   existsIsVote?: boolean;
-  /** A node that lost its memory takes part again. */
+  /** A node that lost its data takes part again. */
   noAdmissionCheck?: boolean;
   /** An uncommitted head is never replaced. */
   noSupersede?: boolean;
   /** promote_leader does not check the expected epoch. */
   repeatPromotionAtAnyEpoch?: boolean;
-  /** claim and begin_admission accept an earlier configuration than the node knows, and any memory. */
+  /** claim and begin_admission accept an earlier configuration than the node knows, and any incarnation. */
   noConfigCheck?: boolean;
-  /** claim accepts a configuration that names another memory of this node. */
+  /** claim accepts a configuration that names another incarnation of this node. */
   noMemberCheck?: boolean;
   /** The run id alone identifies a server, without the replication id. */
   oldRunOnly?: boolean;
@@ -468,7 +468,7 @@ function contradicts(one: string, other: string): boolean {
   return one !== other && !isEarlier(other, one) && wordsOf(one).withoutAddresses !== wordsOf(other).withoutAddresses;
 }
 
-/** The memory that the text names for this node. Null: it does not name the node. */
+/** The incarnation that the text names for this node. Null: it does not name the node. */
 function memoryIn(config: string, node: string): string | null {
   const bar = config.indexOf('|');
   const at = config.indexOf(` ${node}=`, bar < 0 ? config.length - 1 : bar);
@@ -638,7 +638,7 @@ function beginAdmission(
     if (memory === 'admitted') {
       const stray = epochOf(s) > call.epoch + MAX_EPOCH_LEAP && record.headEpoch <= call.epoch;
       const promised = stray ? { ...s, epoch: 0 } : s;
-      // q other nodes know the new memory before it counts. So it does not matter who holds the lock here.
+      // q other nodes know the new incarnation before it counts. So it does not matter who holds the lock here.
       const fenced =
         config === ''
           ? fencing(promised, record, call.owner, call.epoch, mutant)
@@ -651,7 +651,7 @@ function beginAdmission(
       return refused('FENCING_ERROR', { check: 'epoch', epoch: record.pendingEpoch });
     }
   }
-  // What is left of the old memory may include a higher epoch than this leader's. It must not fall (I3), unless it is
+  // What is left of the old incarnation may include a higher epoch than this leader's. It must not fall (I3), unless it is
   // more than 2^32 above: such an epoch was written by hand, and is lost like the rest.
   if (outranks(s, call.epoch)) return refused('FENCING_ERROR', { check: 'epoch', epoch: s.epoch as Epoch });
   // Blocks that an unfinished admission filled in are committed elsewhere, so they are no evidence.

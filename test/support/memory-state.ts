@@ -62,7 +62,7 @@ export interface MemoryLocks {
 export interface MemoryNodeState {
   runId: string;
   /**
-   * How often this server has lost its memory or got an older one back. Never reset, because challenges are made from
+   * How often this server has lost its data or got an older one back. Never reset, because challenges are made from
    * it.
    */
   lives: number;
@@ -83,7 +83,7 @@ export interface MemoryNodeState {
   audit: readonly Record<string, string>[];
   /** The lane registry: lane → entry. */
   lanes: ReadonlyMap<string, string>;
-  /** The memory that the lane registry belongs to. */
+  /** The incarnation that the lane registry belongs to. */
   lanesMark: string;
   /** `seq:roster`. */
   posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;

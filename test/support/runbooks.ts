@@ -185,7 +185,7 @@ export const STATES: Record<string, () => Promise<unknown>> = {
       ),
     ),
   // No write is under way when the power fails. PERSISTENCE.md says what would be lost otherwise.
-  'A quorum lost its memory': () =>
+  'A quorum lost its data': () =>
     done(
       'cluster set --auto-recover off --yes',
       ...SEQUENCERS.map((name) => `lab pause ${name}`),
@@ -239,7 +239,7 @@ export const STATES: Record<string, () => Promise<unknown>> = {
 /** What must have happened before a block can be run. A person would see it happen. */
 const BEFORE: Record<string, () => Promise<unknown>> = {
   'A clock was wrong: seq wait --for healthy --timeout 1m': () => clockOf({}, 1000),
-  'A quorum lost its memory: seq lab start seq-a': () =>
+  'A quorum lost its data: seq lab start seq-a': () =>
     waitUntil({ what: 'the old generation to end', timeoutMs: 120_000, everyMs: 200 }, async () => {
       const processes = await rows();
       return SEQUENCERS.every((name) => processes.get(name)?.state === 'dead') ? true : undefined;

@@ -196,7 +196,7 @@ describe('discovery', () => {
     [['a.1', 'a', 'a'], 'a.1'],
     [['a.1', 'a.x', 'a.x'], 'a.1'],
     [['', ''], ''],
-  ])('cluster: nodes show %j (with their memory, unless said) → %j', (shown, expected) => {
+  ])('cluster: nodes show %j (with their data, unless said) → %j', (shown, expected) => {
     const replies = shown.map((text) => {
       const [cluster = '', how = ''] = text.split(' ');
       const { value, ...rest } = seen('', cluster);

@@ -240,7 +240,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // A lane is not the cluster: other lanes may stand on the same servers.
     ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised', 'seq cluster init'],
     ['. . .', said([], { lane: 'tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: it was never added, or its name is wrong', 'seq lane ls'],
-    ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their memory; seq-b can give the chain back', 'seq cluster recover --dry-run'],
+    ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; seq-b can give the chain back', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
     ['x9@3 x9@3 hung', said([leads, waits]), 'r3: no answer at call within 100 ms: no answer', 'seq node list --on r3 --node-timeout 5s'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
@@ -669,7 +669,7 @@ describe('inspect: the nodes know who the members are → the list decides nothi
     expect(shown(probes)).toMatch(/^OK OK 3\/3 quorum=2/);
   });
 
-  test('inspect: a server whose memory another one has replaced → no vote, and it says why', () => {
+  test('inspect: a server whose data another one has replaced → no vote, and it says why', () => {
     const probes = knows('x9@3 x9@3 x9@3', 'r1 r2 r3');
     const members = ['r1', 'r2', 'r3'].map((id) => ({
       id,
@@ -679,7 +679,7 @@ describe('inspect: the nodes know who the members are → the list decides nothi
     const later = firstConfiguration(members, undefined, 3);
     if (probes[0]?.reply.outcome === 'accepted') probes[0].reply.value.config = configurationText(later);
     expect(shown(probes)).toMatch(/^WARN NODE_NOT_ADMITTED 3\/3 quorum=2 margin=0 .* r1:OK r2:OK r3:OUT$/);
-    expect(summarize(probes).nodes[2]!.note).toContain('another memory counts as r3 now');
+    expect(summarize(probes).nodes[2]!.note).toContain('another incarnation counts as r3 now');
   });
 
   test('inspect: nodes of two clusters in equal number → neither one is taken for the whole', () => {

@@ -348,7 +348,7 @@ describe('ledger: what a follower counts by, when the members changed (I10)', ()
     expect(verdict?.verdict === 'committed' ? `${verdict.hash}${verdict.epoch}` : '').toBe(committed);
   });
 
-  test('a holder with another memory than the one that counts is no copy', () => {
+  test('a holder with another incarnation than the one that counts is no copy', () => {
     const nodes = ['K1', 'K1', '.'].map((entries, at) => ({
       ...followed(entries, at),
       shown: {

@@ -93,7 +93,7 @@ test.each([
   ['the limit ends within a piece', 5, cutting(2), '12345'],
   ['nothing passes', 64, cutting(0), 'unknown'],
   ['the node is trimmed in between', 64, cutting(2, { trimmed: 3 }), 'unknown'],
-  ['another memory answers in between', 64, cutting(2, { incarnation: 'second' }), 'unknown'],
+  ['another incarnation answers in between', 64, cutting(2, { incarnation: 'second' }), 'unknown'],
 ])('read in pieces: %s', async (_what, limit, read, expected) => {
   const reply = await readInPieces(limit, read);
   const got = reply.outcome === 'accepted' ? reply.value.entries.map(({ height }) => height).join('') : reply.outcome;

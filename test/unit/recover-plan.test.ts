@@ -102,7 +102,7 @@ const ROWS: Row[] = [
     ['p 3', 'p 5', 'r 5'],
     ['5'],
     'c.2 e10 5:fill,keep,keep',
-    [/r1 is 2 blocks behind/, /r2 had lost its memory/],
+    [/r1 is 2 blocks behind/, /r2 had lost its data/],
   ],
   ['one node silent', ['r 5', 'r 5', '-'], [], 'c.2 e10 5:keep,keep,left-out', [/r3 did not answer/]],
   ['one node wiped', ['r 5', 'r 5', 'w'], [], 'c.2 e10 5:keep,keep,refill', [/r3 holds nothing/]],
@@ -189,7 +189,7 @@ describe('recover: evidence → plan', () => {
 
 describe('recover: which servers end the old generation', () => {
   const CONFIG = '1.0 dedup-ms=1 dedup-items=1 max-block=1024 | r1=n0@redis://r1 r2=n0@redis://r2 r3=n0@redis://r3';
-  /** `>`: it is asked at another address than the agreed one. `!`: it has another memory than the one that counts. */
+  /** `>`: it is asked at another address than the agreed one. `!`: it has another incarnation than the one that counts. */
   function placed(text: string, at: number): NodeEvidence {
     const one = node(`r${at + 1}`, text.replace(/[>!]/g, ''));
     const view = one.view && {
@@ -216,7 +216,7 @@ describe('recover: which servers end the old generation', () => {
     ['one copy beside a quorum of the old servers', ['r 5', 'r 5', '>r 5'], [], 'plan'],
     ['one copy, and one node is silent', ['r 5', '-', '>r 5'], [], 'r3'],
     ['the same, and its old server is gone', ['r 5', '-', '>r 5'], ['r3'], 'plan'],
-    ['the memory that counts, still running, by another name', ['>a 5', 'r 5', '-'], [], 'plan'],
+    ['the incarnation that counts, still running, by another name', ['>a 5', 'r 5', '-'], [], 'plan'],
     ['a server that was left behind is admitted', ['a 5', '-', '!a 5'], [], 'r3'],
     ['the same beside a restarted node: no quorum counts', ['a 5', 'r 5', '!a 5'], [], 'plan'],
     ['nobody knows the agreed addresses', ['w', 'w', 'w'], [], 'r1,r2,r3'],

@@ -85,7 +85,7 @@ export const FUEL = {
   EPOCH_ABOVE_COUNTER: {
     meaning: "A node holds an entry of a higher epoch than the node's own epoch counter.",
     causes: ['the counter was lost in a restart or restore', 'changed by hand'],
-    todo: [STATUS, 'treat the node as one that lost its memory'],
+    todo: [STATUS, 'treat the node as one that lost its data'],
   },
   WRONG_KEY: {
     meaning: 'One of the keys has the wrong type or form.',

@@ -31,7 +31,7 @@ export const OPERATOR = {
     meaning:
       'The lane was listed, but no node holds any of its data. An empty lane with the same name would be a ' +
       'second chain.',
-    causes: ['the nodes lost their memory, and the recovery was given no store of this lane'],
+    causes: ['the nodes lost their data, and the recovery was given no store of this lane'],
     todo: [
       'seq cluster recover --store DIR --dry-run, with the store of a process that ran the lane',
       'if no store has it: seq lane add LANE --anew begins a new chain, with a cluster id of its own',
@@ -42,12 +42,12 @@ export const OPERATOR = {
       'Fewer than a quorum of nodes remember the list of lanes. The lanes keep running, but the list cannot be ' +
       'changed, because it is unknown which lanes were open, and which names were used.',
     causes: [
-      'nodes lost their memory one after the other, each before it was given the list again',
+      'nodes lost their data one after the other, each before it was given the list again',
       'nodes were recovered below a quorum',
-      'there never were lanes, and the nodes lost their memory under an older version',
+      'there never were lanes, and the nodes lost their data under an older version',
     ],
     todo: [
-      'bring back nodes that are silent and have kept their memory',
+      'bring back nodes that are silent and have kept their data',
       'seq cluster recover restores the list, also from the copy in a store (--store DIR)',
       'seq lane ls shows nothing until then; the logs of processes with --lanes name their lanes',
       'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with ' +
@@ -56,7 +56,7 @@ export const OPERATOR = {
   },
   LANE_REMOVED: {
     meaning: 'A lane of this name was removed. A name is used once: stores may still hold its chain.',
-    causes: ['seq lane rm removed it, and retired its memory on the nodes: nobody can lead it any more'],
+    causes: ['seq lane rm removed it, and retired its data on the nodes: nobody can lead it any more'],
     todo: ['name another lane: seq lane ls', 'for a new lane: choose another name'],
   },
   LANE_NOT_FOUND: {
@@ -268,7 +268,7 @@ export const OPERATOR = {
     meaning:
       'Two blocks conflict at one height, and no rule decides which one was acknowledged. A person has to ' +
       'choose. Nothing was written.',
-    causes: ['changed by hand', 'a server that lost memory without restarting'],
+    causes: ['changed by hand', 'a server that lost data without restarting'],
     todo: ['seq repair plan', 'seq repair plan --choose-block HASH'],
   },
   CHOICE_NOT_FOUND: {
@@ -287,7 +287,7 @@ export const OPERATOR = {
     todo: ['run it again when the leases have ended'],
   },
   REPAIR_NEEDED: {
-    meaning: 'A node lacks blocks, holds others, or lost its memory.',
+    meaning: 'A node lacks blocks, holds others, or lost its data.',
     causes: ['a node was away', 'changed by hand', 'a partial restore'],
     todo: ['seq repair plan', 'seq repair'],
   },

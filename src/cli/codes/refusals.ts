@@ -20,8 +20,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   CONFIG_STALE: {
     meaning:
-      'The node knows a later configuration of the cluster than the term that asked. The set of memories that count ' +
-      'has changed since that term began. Or the node knows another configuration of the same version, which no term ' +
+      'The node knows a later configuration of the cluster than the term that asked. The set of incarnations ' +
+      'that count has changed since that term began. Or the node knows another configuration of the same version, which no term ' +
       'made.',
     causes: [
       'another leader re-admitted or replaced a node',
@@ -36,7 +36,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOT_MEMBER: {
     meaning:
-      "The node's memory is not the one that counts for its id: another memory was admitted in its place. " +
+      "The node's incarnation is not the one that counts for its id: another incarnation was admitted in its place. " +
       'Two servers must never count as one node.',
     causes: [
       'two servers answer for one node id: an old address, a Sentinel that failed over, an edited context',
@@ -81,7 +81,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   CONFLICT: {
     meaning: 'Two different blocks claim one height in a way that must never happen.',
-    causes: ['an entry was changed by hand', 'a node lost memory and was trusted all the same', 'a bug'],
+    causes: ['an entry was changed by hand', 'a node lost data and was trusted all the same', 'a bug'],
     todo: ['seq stream inspect --height H', 'stop writing (seq hold) and keep the evidence', 'seq repair plan'],
   },
   NOT_BEHIND: {

@@ -105,7 +105,7 @@ export const VERDICTS = {
   NO_QUORUM: {
     meaning: 'Fewer than floor(N/2)+1 of the configured nodes answer or may vote: nothing can be committed.',
     causes: ['nodes down or unreachable', 'nodes that restarted and are not admitted'],
-    todo: ['bring the silent nodes back', 'when they answer but lost their memory: seq cluster recover'],
+    todo: ['bring the silent nodes back', 'when they answer but lost their data: seq cluster recover'],
   },
   NO_LEADER: {
     meaning: 'Nobody leads, so nothing is committed.',
@@ -189,13 +189,13 @@ export const VERDICTS = {
     todo: ['seq cluster init', 'if the cluster had a chain, instead: seq cluster recover --store DIR --dry-run'],
   },
   ALREADY_INITIALISED: {
-    meaning: 'The cluster was already initialised. A node that appears empty may have lost its memory.',
+    meaning: 'The cluster was already initialised. A node that appears empty may have lost its data.',
     causes: ['init was run before', 'a store or a peer holds blocks of a cluster whose nodes are empty'],
     todo: ['seq status', 'seq cluster recover --dry-run when the nodes lost their data'],
   },
   CHAIN_EXISTS: {
     meaning: 'The nodes are empty, but a running sequencer has a chain that was made on these nodes.',
-    causes: ['the nodes lost their memory, all at once'],
+    causes: ['the nodes lost their data, all at once'],
     todo: [
       'seq cluster recover --dry-run rebuilds the nodes from the stores of the sequencers',
       'stop those sequencers first, when the old chain is not wanted any more',
@@ -217,7 +217,7 @@ export const VERDICTS = {
     todo: ['seq explain CODE, with the code of its refusal'],
   },
   NODE_NOT_ADMITTED: {
-    meaning: 'A node does not vote until it is admitted again: it may have lost part of its memory.',
+    meaning: 'A node does not vote until it is admitted again: it may have lost part of its data.',
     causes: ['it restarted', 'its data is gone', 'it is new'],
     todo: ['nothing while a leader runs', 'seq node admit --on ID'],
   },

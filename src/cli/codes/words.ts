@@ -11,7 +11,7 @@ const word = (meaning: string, ...todo: string[]): Code => ({
 export const WORDS = {
   DOWN: word('State of a node: it gave no answer within the limit, twice.', 'seq status', 'seq explain NODE_DOWN'),
   OUT: word(
-    'State of a node: it answers, and counts for nothing, because its memory is not known to be intact.',
+    'State of a node: it answers, and counts for nothing, because its data is not known to be intact.',
     'nothing while somebody leads: the leader admits it again',
     'seq node admit',
   ),
@@ -27,7 +27,7 @@ export const WORDS = {
     'State of a node: the configuration of the cluster does not name it, so it counts for nothing.',
     'seq node list',
   ),
-  ADMITTED: word('The memory of the node is known to be intact. Only admitted nodes count towards a quorum.'),
+  ADMITTED: word('The data of the node is known to be intact. Only admitted nodes count towards a quorum.'),
   HOLDER: word('The sequencer whose lease the lock of the node holds.', 'seq check leader'),
   WRITER: word('The sequencer under whose term an entry was written to the nodes.'),
   CLAIMANT: word('The term that last raised the epoch of a node.', 'seq epoch show'),

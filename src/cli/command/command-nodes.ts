@@ -37,7 +37,7 @@ const SHOW_STRANGERS: readonly string[] = ['status', 'watch', 'node:list'];
 /** These ask them who leads: two leaders of one cluster are critical. */
 const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
-/** What these change must outlive the memory of the nodes, where the sequencers recover them by themselves. */
+/** What these change must outlive the data of the nodes, where the sequencers recover them by themselves. */
 const SYNC_STORES = /^(hold|resume|lane:(add|rm|pin|unpin)|node:replace|cluster:(set|resize))$/;
 
 export class CommandNodes {
@@ -85,7 +85,7 @@ export class CommandNodes {
     this.cluster = cluster;
     this.opened = aimAt(cluster);
     for (const { id, from, to } of cluster.readdressed)
-      this.command.warning(`${id} is asked at ${to}: ${from} does not show the memory that counts as ${id}`);
+      this.command.warning(`${id} is asked at ${to}: ${from} does not show the incarnation that counts as ${id}`);
     const counted = ASK_STRANGERS.test(this.command.id) ? 'it is not counted' : 'it is not asked and not counted';
     if (!SHOW_STRANGERS.includes(this.command.id))
       for (const { port } of cluster.strangers)

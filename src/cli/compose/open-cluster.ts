@@ -196,8 +196,9 @@ class Opening {
   }
 
   /**
-   * An address is a hint: the memory decides which server is the node (nodes/node-address.ts). Where the listed address
-   * does not show the memory that counts, the configuration's address is asked, too. Returns the entry that is better.
+   * An address is a hint: the incarnation decides which server is the node (nodes/node-address.ts). Where the listed
+   * address does not show the incarnation that counts, the configuration's address is asked, too. Returns the entry
+   * that is better.
    */
   private async atEither(entry: Entry, configuration: Configuration, env: NodeJS.ProcessEnv): Promise<Entry> {
     const { id } = entry.address;

@@ -175,7 +175,7 @@ function nobodyRuns(): SeqError {
     code: 'NO_LEADER',
     exit: EXIT.tryAgain,
     message: 'no sequencer runs whose store could take the change',
-    why: 'the setting must outlive the memory of the nodes',
+    why: 'the setting must outlive the data of the nodes',
     changed: 'nothing',
     next: [seq('status')],
     retryable: true,

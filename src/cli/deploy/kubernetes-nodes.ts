@@ -1,5 +1,5 @@
 // Kubernetes manifests for the Redis servers of a new cluster. A restarted server votes for nothing until a leader has
-// re-admitted it. If the next one restarted before that, the quorum would lose its memory. So the controller restarts
+// re-admitted it. If the next one restarted before that, the quorum would lose its data. So the controller restarts
 // no pod by itself, and a pod is ready only while its node is admitted, which holds back evictions. OrderedReady would
 // not do: it creates a pod only when the one before is ready, and no node is admitted before all of them exist.
 import { seq } from '../../core/base/steps.js';

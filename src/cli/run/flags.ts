@@ -1,5 +1,5 @@
 // Which settings of the context and the environment would `seq run` use? As text, by flag name, for a unit or manifest
-// that must run with the same ones. Where it listens and what it is called belong to each place of its own.
+// that must run with the same ones. Address and id differ for each host, so they are left out.
 import { SETTING_READERS, setting, asText, type Sources } from '../config/settings.js';
 
 const RUN_FLAGS = [

@@ -14,7 +14,7 @@ import { askReplacement } from '../../core/change/operate/readmit-damaged.js';
 import { awaitAdmission } from '../../core/change/operate/await-admission.js';
 
 export default class NodeAdmit extends ChangeCommand {
-  static override summary = 'Wait until nodes that lost their memory are admitted again, or say what stands in the way';
+  static override summary = 'Wait until nodes that lost their data are admitted again, or say what stands in the way';
   static override description = [
     'The leader admits such a node by itself: it sets the old stream aside, fills it again, proves on a quorum ' +
       'of the others that it still leads, and lets it count from then on. No request is needed.',
@@ -22,7 +22,7 @@ export default class NodeAdmit extends ChangeCommand {
       'again, in every lane; --lane, --lanes and --leave-lanes select fewer lanes. It changes nothing, so it ' +
       'asks for no confirmation.',
     'A node that `stream verify` finds damaged may not detect the damage itself. --damaged asks the leader to ' +
-      'set its memory aside and to admit it anew, which it does as long as the other nodes form a quorum.',
+      'set its data aside and to admit it anew, which it does as long as the other nodes form a quorum.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node admit --on r2',
@@ -72,7 +72,7 @@ export default class NodeAdmit extends ChangeCommand {
         return {
           data: { nodes: [], leader: plan.leader, margin: plan.margin },
           facts: [
-            ['would set aside', plan.nodes.map((node) => `${node.id} (memory ${node.incarnation})`).join(', ')],
+            ['would set aside', plan.nodes.map((node) => `${node.id} (incarnation ${node.incarnation})`).join(', ')],
             ['leader', plan.leader],
             ['margin', `${plan.margin}, ${plan.margin - 1} meanwhile`],
           ],

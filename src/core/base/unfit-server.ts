@@ -1,5 +1,5 @@
 // A server that answers and cannot be a node: it is in cluster mode, lacks a command, or does not show the ids by which
-// a lost memory is recognised (docs/PROTOCOL.md section 8). Waiting does not help, so this is never "unreachable".
+// lost data is recognised (docs/PROTOCOL.md section 8). Waiting does not help, so this is never "unreachable".
 // Pure.
 import { EXIT, SeqError } from './errors.js';
 import { type NodeReply, serverOf } from '../protocol/types.js';

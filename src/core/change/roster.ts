@@ -28,7 +28,7 @@ export interface RosterAt extends RegistryNodes {
 /** It must give the same result when it is applied again. */
 export type RosterChange = (roster: Roster) => Partial<Roster>;
 
-/** The stores that run on these nodes, in whatever cluster. Empty nodes that show one have lost their memory. */
+/** The stores that run on these nodes, in whatever cluster. Empty nodes that show one have lost their data. */
 export async function runningStores(at: Pick<RosterAt, 'nodes' | 'limitMs' | 'clock'>): Promise<Seat[]> {
   const { posts } = await new RosterPosts('', at).exchange(at.nodes);
   return posts.flatMap(({ id, isLive, roster }) => (isLive && roster.stores.get(id)) || []);
@@ -65,7 +65,7 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
       code: 'OUTCOME_UNKNOWN',
       exit: EXIT.outcomeUnknown,
       message: `the stores have not synced the change: ${seen.trouble || behind.map(({ id }) => id).join(', ')}`,
-      why: 'what only the nodes know is lost when they lose their memory',
+      why: 'what only the nodes know is lost when they lose their data',
       changed: 'unknown',
       next: [seq('status'), advice('then run the same command again')],
       retryable: true,

@@ -1,5 +1,5 @@
-// Keeps the lane registry in the memory of the nodes (docs/PROTOCOL.md section 2): gives a member what it lacks, and a
-// member that lost its memory the whole registry. Such a member counts again from then on.
+// Keeps the lane registry in the data of the nodes (docs/PROTOCOL.md section 2): gives a member what it lacks, and a
+// member that lost its data the whole registry. Such a member counts again from then on.
 import { judgeLanes, mergeLanes, missingFrom, refuseNewerEntries, type LaneEntry, type Lanes } from './entries.js';
 import { noteOn, readRegistry, requireQuorum, surveyRegistry, type Registry, type RegistryNodes } from './registry.js';
 

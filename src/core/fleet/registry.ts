@@ -35,11 +35,11 @@ export interface RegistryNodes {
 /** What one member has. */
 interface NodeLanes {
   port: NodePort;
-  /** The memory that answered. */
+  /** The incarnation that answered. */
   incarnation: string;
-  /** False: it lost its memory since, and what it has may be old. */
+  /** False: it lost its data since, and what it has may be old. */
   remembers: boolean;
-  /** It has the memory that the bootstrap gave it, so it has never lost anything. */
+  /** It has the incarnation that the bootstrap gave it, so it has never lost anything. */
   isOriginal: boolean;
   lanes: Lanes;
 }
@@ -137,11 +137,11 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
   if (stray !== '' || configuration === null) return stray;
   const version = versionText(configuration.version);
   if (config.split(' ', 1)[0] !== version) return `it has not noted configuration ${version} yet`;
-  if (incarnationNamed(configuration, id) !== reply.incarnation) return `another memory counts as ${id}`;
+  if (incarnationNamed(configuration, id) !== reply.incarnation) return `another incarnation counts as ${id}`;
   return '';
 }
 
-/** A memory that the bootstrap made has forgotten nothing (lua/note_lanes.lua). */
+/** An incarnation that the bootstrap made has forgotten nothing (lua/note_lanes.lua). */
 function whatItHas(port: NodePort, { incarnation, value: { mark, entries } }: Accepted): NodeLanes {
   const isOriginal = incarnation.includes('.');
   return { port, incarnation, isOriginal, remembers: isOriginal || mark === incarnation, lanes: entriesOf(entries) };
@@ -164,9 +164,9 @@ export function requireQuorum(registry: Registry): Registry {
       code: 'LANES_FORGOTTEN',
       message:
         `${answers.size - forgot.length} of ${members} nodes remember the list of lanes, ${quorum} are needed; ` +
-        `${forgot.join(', ')} lost their memory since` +
+        `${forgot.join(', ')} lost their data since` +
         (silent.length === 0 ? '' : `, and ${saidBy(silent)}`),
-      why: 'lanes that were added, and names that were used, may have been known to the lost memories alone',
+      why: 'lanes that were added, and names that were used, may have been known to the lost incarnations alone',
       changed: 'nothing',
       next: [
         ...(silent.length === 0 ? [] : [advice('bring back the silent nodes: they may remember it')]),
@@ -237,7 +237,8 @@ async function noteLanes(
 
 /**
  * Stores the entries on the members. Throws PARTIAL or OUTCOME_UNKNOWN when fewer than q have stored them. A member
- * refuses when the members, or the memory of one of them, changed since the registry was read: then it is read again.
+ * refuses when the members, or the incarnation of one of them, changed since the registry was read: then it is read
+ * again.
  */
 export async function changeLanes(
   at: RegistryNodes,

@@ -52,7 +52,7 @@ export class OneLane implements LaneSource {
     return this.now.nodes.filter((node) => counted.some(({ id }) => id === node.id));
   }
 
-  /** The registry lives in the memory of the default lane, so that lane's leader keeps it. */
+  /** The registry lives in the data of the default lane, so that lane's leader keeps it. */
   async watch(over: AbortSignal): Promise<void> {
     if (this.only !== '') return;
     const { ports, turns } = this.host;

@@ -61,7 +61,7 @@ export async function keepAndTell(
 ): Promise<{ lanes: Lanes; whole: boolean } | null> {
   try {
     const { registry, written } = await keepRegistry(at, known);
-    // The locks of `seq lock` count by the same memories, and so need the same care at the same moments.
+    // The locks of `seq lock` count by the same incarnations, and so need the same care at the same moments.
     await keepLocks(
       [...registry.answers.values()].map(({ port }) => port),
       at,

@@ -57,7 +57,7 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.precondition,
       message: detail,
-      why: 'seq lane rm has retired its memory on the nodes, so that nobody can lead it any more',
+      why: 'seq lane rm has retired its data on the nodes, so that nobody can lead it any more',
       changed: 'nothing',
       next: [advice('name another lane (--lane): seq lane ls lists them'), advice('its store is as it was')],
     });

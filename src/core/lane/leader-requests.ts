@@ -118,11 +118,13 @@ export class LeaderRequests {
     const node = this.options.nodes.findIndex((one) => one.id === request.to);
     const plan = admitPlan(request.plan);
     if (node < 0) return refused(`there is no node ${request.to}`);
-    if (!plan) return refused('the request does not say which memory is meant');
+    if (!plan) return refused('the request does not say which incarnation is meant');
     if (!this.options.readmit) return refused('this leader was started with --no-readmit');
     const track = driver.state.nodes[node];
     if (track?.incarnation !== plan.incarnation)
-      return refused(`${request.to} bears the memory ${track?.incarnation || 'of nobody'}, not ${plan.incarnation}`);
+      return refused(
+        `${request.to} bears the incarnation ${track?.incarnation || 'of nobody'}, not ${plan.incarnation}`,
+      );
     driver.damaged(node, plan.incarnation, plan.why);
     return TAKEN;
   }

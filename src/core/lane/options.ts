@@ -56,7 +56,7 @@ export interface SequencerOptions {
   rests?: boolean;
   /** false: a node is asked at its listed address alone while this process runs (lead/node-addresses.ts). */
   seeksNodes?: boolean;
-  /** Re-admit nodes that lost their memory, when leading. */
+  /** Re-admit nodes that lost their data, when leading. */
   readmit: boolean;
   /** 0 promotes first. Each higher number waits one turn more. */
   priority: number;

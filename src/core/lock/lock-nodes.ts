@@ -1,5 +1,5 @@
 // The nodes as one `seq lock` asks them. It follows the members of the default lane while they change, and looks after
-// nodes that have lost their memory, because no sequencer need run (docs/PROTOCOL.md section 13).
+// nodes that have lost their data, because no sequencer need run (docs/PROTOCOL.md section 13).
 import type { Clock, NodePort } from '../base/ports.js';
 import { bounded } from '../nodes/ask-all.js';
 import { keepLocks } from '../nodes/keep-locks.js';
@@ -15,7 +15,7 @@ export interface LockNodesOptions {
   /** The configuration by which `nodes` were opened. */
   configuration: Configuration | null;
   openMember(member: { id: string; url: string }): Promise<NodePort>;
-  /** Re-admits nodes that lost their memory, unless a sequencer is there to do it. */
+  /** Re-admits nodes that lost their data, unless a sequencer is there to do it. */
   readmit(nodes: readonly NodePort[]): Promise<void>;
   /** Calls back when this node says that the lock was released. Returns a function that stops it. */
   onReleased(node: NodePort, listener: () => void): () => void;

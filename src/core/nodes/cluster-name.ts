@@ -19,7 +19,7 @@ export function commonCluster(replies: readonly NodeReply<Named>[]): string {
 }
 
 /**
- * Of the generations of one cluster: the one that a quorum of the nodes shows with an intact memory, else the newest. A
+ * Of the generations of one cluster: the one that a quorum of the nodes shows with intact data, else the newest. A
  * finished recovery stands on a quorum. A higher generation on fewer nodes was written by hand, or its recovery was
  * interrupted.
  */

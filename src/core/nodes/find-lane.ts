@@ -95,7 +95,7 @@ function withClusterNamed(node: AskedNode): AskedNode {
   return cluster === reply.value.cluster ? node : { ...node, reply: { ...reply, value: { ...reply.value, cluster } } };
 }
 
-/** The memory decides between the default lane's address and the agreed one (nodes/node-address.ts). */
+/** The incarnation decides between the default lane's address and the agreed one (nodes/node-address.ts). */
 async function whereIs(
   member: Member,
   { cluster, listed, seeks }: { cluster: string; listed: readonly AskedNode[]; seeks: boolean },

@@ -19,7 +19,9 @@ export interface FoundCluster {
   listed: (ListedNode | null)[];
   /** Listed nodes that are not members: shown, never counted. */
   strangers: { port: NodePort; listed: ListedNode }[];
-  /** Listed members that are asked at the configuration's address: the listed one shows another memory, or nothing. */
+  /**
+   * Listed members that are asked at the configuration's address: the listed one shows another incarnation, or nothing.
+   */
   readdressed: { id: string; from: string; to: string }[];
   quorum: number;
   nodeTimeoutMs: number;
@@ -55,7 +57,7 @@ export function requireCluster(cluster: FoundCluster): void {
     throw new SeqError({
       code: 'NOT_INITIALISED',
       message: 'no node knows which cluster this is: the default lane has no record on them',
-      why: 'no cluster has been made of them yet, or all of them have lost the memory of the default lane',
+      why: 'no cluster has been made of them yet, or all of them have lost the data of the default lane',
       changed: 'nothing',
       next: [seq('status'), seq('cluster recover', { 'dry-run': true })],
     });

@@ -94,20 +94,20 @@ export function membershipOf(probes: readonly NodeProbe[], expectedCluster?: str
 }
 
 /**
- * A server counts as a member only with the memory that the configuration names (docs/PROTOCOL.md section 8, I13). One
- * that is admitted with another memory was replaced: somebody still uses its address. It is shown as no vote.
+ * A server counts as a member only with the incarnation that the configuration names (docs/PROTOCOL.md section 8, I13).
+ * One that is admitted with another incarnation was replaced: somebody still uses its address. It is shown as no vote.
  */
 function underNamedIncarnation(probe: NodeProbe, id: string, configuration: Configuration): NodeProbe {
   const { reply } = probe;
   if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return probe;
   if (reply.value.incarnation === incarnationNamed(configuration, id)) return probe;
-  const admissionWhy = `another memory counts as ${id} now, on another server or made since`;
+  const admissionWhy = `another incarnation counts as ${id} now, on another server or made since`;
   return { ...probe, reply: { ...reply, value: { ...reply.value, admission: 'restarted', admissionWhy } } };
 }
 
 /**
  * A node that knows another configuration of the same version refuses every claim, until a change of the members or of
- * a memory makes a later one. Somebody wrote it by hand, or adopted another list.
+ * an incarnation makes a later one. Somebody wrote it by hand, or adopted another list.
  */
 function withoutRival(probe: NodeProbe, configuration: Configuration): NodeProbe {
   const { reply } = probe;

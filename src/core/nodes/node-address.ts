@@ -1,6 +1,6 @@
 // Decides which of two servers is the node, when a node list and the configuration give different addresses
-// (docs/PROTOCOL.md section 8). The server that holds the node's admitted memory wins. If neither shows it, the address
-// that a leader gave the node is used, or else the listed one. Pure.
+// (docs/PROTOCOL.md section 8). The server that holds the node's admitted incarnation wins. If neither shows it, the
+// address that a leader gave the node is used, or else the listed one. Pure.
 import { familyOf } from '../format/generation.js';
 import type { Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
@@ -21,14 +21,14 @@ export function whichAddress(member: Member, cluster: string, shown: Record<Whic
   return given && listed < 3 ? 'agreed' : 'listed';
 }
 
-/** The node itself, with the memory that counts. */
+/** The node itself, with the incarnation that counts. */
 export function showsIncarnation(shown: Shown, member: Member, cluster: string): boolean {
   return fitness(shown, member, cluster, true) === 4;
 }
 
 /**
  * Names may be swapped: the address of one node leads to the server of another. Returns the index of the answer that
- * shows this member's intact memory although it was asked as another node, or −1.
+ * shows this member's intact data although it was asked as another node, or −1.
  */
 export function shownAsOther(
   member: Member,
@@ -51,10 +51,10 @@ function fitness(shown: Shown, member: Member, cluster: string, hasTheSay: boole
   if (admission === 'pristine' || (admission === 'wiped' && shown.value.cluster === '')) return hasTheSay ? 1 : 0;
   const named = shown.value.cluster;
   const ours = admission !== 'foreign' && node === member.id && familyOf(named) === familyOf(cluster);
-  // A replica has no memory of its own.
+  // A replica has no data of its own.
   if (!ours || runId === '') return 0;
   const bears = member.incarnation !== '' && (incarnation === member.incarnation || pending === member.incarnation);
   if (bears) return admission === 'admitted' ? 4 : 3;
-  // Another memory: its server was replaced, if a leader has given the node another address.
+  // Another incarnation: its server was replaced, if a leader has given the node another address.
   return hasTheSay || member.since === undefined ? 2 : 0;
 }

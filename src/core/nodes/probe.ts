@@ -95,8 +95,8 @@ export interface VoteRules {
   /** When the promotion would begin, by the probe's clock. A lock that has expired since the probe counts as free. */
   at?: number;
   /**
-   * Whose memories count (I13). null: no node has shown a configuration, so nobody knows whose vote counts. Absent:
-   * memories are not compared.
+   * Whose incarnations count (I13). null: no node has shown a configuration, so nobody knows whose vote counts. Absent:
+   * incarnations are not compared.
    */
   configuration?: Configuration | null;
 }
@@ -133,7 +133,8 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
       else if (view.admission !== 'admitted') reasons.push(`${name} is not admitted (${view.admission})`);
       else if (member && member.incarnation !== view.incarnation)
         reasons.push(
-          `${name} has another memory (${view.incarnation}) than the one that counts (${member.incarnation || 'none'})`,
+          `${name} has another incarnation (${view.incarnation}) ` +
+            `than the one that counts (${member.incarnation || 'none'})`,
         );
       else if (isNearEnd(view)) reasons.push(`${name} has an epoch that nobody can have reached, ${view.epoch}`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))
@@ -196,7 +197,7 @@ export function admittedViews(seen: Pick<ProbeResult, 'replies'>): NodeView[] {
   );
 }
 
-/** The state of the nodes' memories as text. While it stays the same, what failed because of it will fail again. */
+/** The state of the nodes' incarnations as text. While it stays the same, what failed because of it will fail again. */
 export function stateOf(seen: ProbeResult): string {
   return seen.replies
     .map((reply) => {

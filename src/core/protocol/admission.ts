@@ -1,7 +1,7 @@
 // The leader re-admits a node that may have forgotten something (docs/PROTOCOL.md section 8). The steps are: begin,
-// backfill, prove that this term still leads on q *other* nodes, admit between blocks. Keeps I7 (an empty memory takes
-// part in nothing) and I11 (quiet admission). The proof makes this safe. Without it, a leader that already has a
-// successor could vouch for a promise that the node no longer remembers.
+// backfill, prove that this term still leads on q *other* nodes, admit between blocks. Keeps I7 (a node without its
+// data takes part in nothing) and I11 (quiet admission). The proof makes this safe. Without it, a leader that already
+// has a successor could vouch for a promise that the node no longer remembers.
 import {
   admissionAccepted,
   admissionBegun,
@@ -55,7 +55,7 @@ export function mayReadmit(state: TermState, admission: AdmissionState): boolean
 
 /**
  * Step 1: the node sets its stream aside, and notes its run id and a nonce that was never used before. `replaces`: the
- * memory of a node that considers itself intact.
+ * data of a node that considers itself intact.
  */
 export function beginAdmission(context: StepContext, node: NodeIndex, view?: NodeView, replaces?: string): void {
   const { state, now, chain, out } = context;
@@ -71,8 +71,8 @@ export function beginAdmission(context: StepContext, node: NodeIndex, view?: Nod
   const id = state.nextId++;
   // The token belongs to this term only, and the id grows with every call. So no nonce is ever used twice.
   const nonce = `${owner.slice(owner.lastIndexOf('/') + 1)}-${id}`;
-  // A server that is to become a member counts for nothing yet, so its memory is not named. Its node notes the present
-  // configuration.
+  // A server that is to become a member counts for nothing yet, so its incarnation is not named. Its node notes the
+  // present configuration.
   const configuration = state.configuration === null || joins ? null : nextConfiguration(state, node, nonce);
   if (state.configuration !== null && configuration === null && !joins) {
     // A term of a higher epoch made the present configuration, or this term has used up its turns. Only a term with a

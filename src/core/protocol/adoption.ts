@@ -145,7 +145,7 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
   const read =
     event.reply.incarnation === progress.incarnation
       ? checkRead(event.reply, first, height, best.hash)
-      : { verdict: 'gone' as const, why: 'it lost its memory since it was claimed' };
+      : { verdict: 'gone' as const, why: 'it lost its data since it was claimed' };
   if (read.verdict === 'damaged') {
     out.push({ type: 'alarm', code: 'DAMAGED_ENTRY', node: event.node, height, reason: read.why });
     setStanding(context, event.node, 'quarantined', `its candidate at height ${height} is damaged: ${read.why}`);

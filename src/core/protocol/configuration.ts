@@ -1,9 +1,9 @@
 // Who the nodes are, as a quorum of them knows it (docs/PROTOCOL.md section 8, I13). A configuration names the members
-// by id, the memory of each that counts, and the address of each. It also has the settings that decide what a block
-// means. It is one line of text, which every node stores in its record and every claim carries:
-// `17.0 dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=ab12@redis://10.0.0.1:6379 r3=-@redis://10.0.0.3`
-// The version (epoch and turn of the term that made it) comes first, then the settings, then the members. A member is
-// `<id>=<memory>@<address>`. A node that was replaced, or that joined, has `#<version>` behind its address.
+// by id, the incarnation of each that counts, and the address of each. It also has the settings that decide what a
+// block means. It is one line of text, which every node stores in its record and every claim carries: `17.0
+// dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=ab12@redis://10.0.0.1:6379 r3=-@redis://10.0.0.3` The
+// version (epoch and turn of the term that made it) comes first, then the settings, then the members. A member is
+// `<id>=<incarnation>@<address>`. A node that was replaced, or that joined, has `#<version>` behind its address.
 import { isFenceBase, type FenceBase } from './fence.js';
 import { quorumOf } from './quorum.js';
 import { MAX_NUMBER, type Epoch } from './types.js';
@@ -317,7 +317,7 @@ function writable(member: Member): Member {
 }
 
 /**
- * The configuration in which another memory counts for this id; '' means none yet. `url` gives the node another
+ * The configuration in which another incarnation counts for this id; '' means none yet. `url` gives the node another
  * address.
  */
 export function withIncarnation(
@@ -366,7 +366,7 @@ export type MembersChange =
   | { kind: 'remove'; id: string; margin: number }
   | { kind: 'set'; settings: SettingsChange };
 
-/** The configuration after this change. `memory`: what counts for an added member. */
+/** The configuration after this change. `incarnation`: what counts for an added member. */
 export function withChange(
   configuration: Configuration,
   change: MembersChange,
@@ -398,7 +398,7 @@ export function quorumFor(configuration: Configuration): number {
   return quorumOf(configuration.members.length);
 }
 
-/** The memory of this node that counts; '' when none does, or it is no member. */
+/** The incarnation of this node that counts; '' when none does, or it is no member. */
 export function incarnationNamed(configuration: Configuration, id: string): string {
   return configuration.members.find((member) => member.id === id)?.incarnation ?? '';
 }
@@ -424,8 +424,8 @@ export function displaced(
 
 /**
  * Whether a leader may change from one configuration to the other. Only one change is allowed: one member more, one
- * member less, or one memory changed. With more changes, a majority of one and a majority of the other need not share a
- * node.
+ * member less, or one incarnation changed. With more changes, a majority of one and a majority of the other need not
+ * share a node.
  */
 export function isNextTo(a: Configuration, b: Configuration): boolean {
   const lost = a.members.filter(({ id }) => memberOf(b, id) === undefined).length;

@@ -67,7 +67,7 @@ export type ElectionEvent = { now: number } & (
       urgent: boolean;
       random: number;
     }
-  /** The memories and heads of the nodes, as a text that changes when they do. */
+  /** The incarnations and heads of the nodes, as a text that changes when they do. */
   | { type: 'nodes'; nodes: string }
   /** The host allows the promotion that was queued. */
   | { type: 'allowed'; ready: boolean }

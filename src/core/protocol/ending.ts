@@ -16,9 +16,10 @@ export function end(context: StepContext, code: TermEndCode, reason: string): vo
 }
 
 /**
- * Another term changed which memories count. This term may still count a memory that no longer counts (I13), so it
- * ends. A refusal that names no later configuration answers an old call, and is ignored. `learn`: the node was probed
- * just before, so that what it knows is not a stray configuration. The next term of this process may count by it.
+ * Another term changed which incarnations count. This term may still count an incarnation that no longer counts (I13),
+ * so it ends. A refusal that names no later configuration answers an old call, and is ignored. `learn`: the node was
+ * probed just before, so that what it knows is not a stray configuration. The next term of this process may count by
+ * it.
  */
 export function endIfStale(context: StepContext, node: NodeIndex, reply: Refused, learn = false): void {
   const { configuration } = context.state;

@@ -330,7 +330,7 @@ export function onWritten(
   if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
   if (reply.outcome === 'refused') return refused(context, node, reply, sent.height);
   if (reply.incarnation !== progress.incarnation) {
-    return lost(context, node, 'it was re-admitted since it was claimed'); // another memory's vote (I11)
+    return lost(context, node, 'it was re-admitted since it was claimed'); // another incarnation's vote (I11)
   }
   holdsBlock(progress, { height: sent.height, hash: sent.hash, epoch: state.epoch }, reply.value.head);
   proves(state, node, sent.id, 'write');
@@ -492,14 +492,14 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
       'unclaimed',
       `NOT_ADMITTED: ${view.admission}${view.admissionWhy ? ` (${view.admissionWhy})` : ''}`,
     );
-    damageGone(progress); // the server itself now sees that its memory does not count
+    damageGone(progress); // the server itself now sees that its incarnation does not count
     // The server would refuse the call: it takes the stray configuration for a later one.
     if (view.strayConfig === undefined && mayReadmit(state, view.admission)) beginAdmission(context, node, view);
     return;
   }
   if (progress.damage && progress.damage.incarnation !== view.incarnation) damageGone(progress);
   if (!isNamed(progress, view.incarnation)) {
-    // The node is intact, but the configuration names another memory. The node is filled and admitted as if it had
+    // The node is intact, but the configuration names another incarnation. The node is filled and admitted as if it had
     // none.
     anotherIncarnation(context, node);
     if (mayReadmit(state, 'damaged')) beginAdmission(context, node, view, view.incarnation);

@@ -22,7 +22,7 @@ export type NodeLedger =
       id: string;
       answered: true;
       /**
-       * 'unknown': entries were read, but nobody knows whether the node's memory is intact. The node counts for
+       * 'unknown': entries were read, but nobody knows whether the node's data is intact. The node counts for
        * nothing, and it may hold anything.
        */
       admitted: boolean | 'unknown';

@@ -1,6 +1,6 @@
 // What the replies of the nodes say about a lock of `seq lock` (docs/PROTOCOL.md section 13). A lock has no membership
-// of its own: it counts the memories that the default lane's configuration names. Keeps I14 (one holder at a time) and
-// I15 (fences grow). Pure.
+// of its own: it counts the incarnations that the default lane's configuration names. Keeps I14 (one holder at a time)
+// and I15 (fences grow). Pure.
 import { incarnationNamed, parseConfiguration, quorumFor, versionText, type Configuration } from './configuration.js';
 import { advancedBase, highest, medianTime } from './fence.js';
 import type { LockLease, LockNodeFacts, LocksView, NodeCall, NodeReply, Owner } from './types.js';

@@ -1,6 +1,6 @@
-// Who counts for a term (docs/PROTOCOL.md section 8, I13): a claimed node, under the memory that the configuration
-// names. Only a term that leads changes the configuration, one node at a time. A memory that it names anew counts only
-// after q other nodes have noted the change.
+// Who counts for a term (docs/PROTOCOL.md section 8, I13): a claimed node, under the incarnation that the configuration
+// names. Only a term that leads changes the configuration, one node at a time. An incarnation that it names anew counts
+// only after q other nodes have noted the change.
 import {
   compareVersions,
   configurationText,
@@ -55,16 +55,16 @@ export function nodeOpened(state: TermState, id: string): void {
   for (const asked of [inflight, extending]) if (asked) asked.ackedAt[state.nodes.length - 1] = -1;
 }
 
-/** The node is intact, but its memory does not count. */
+/** The node is intact, but its incarnation does not count. */
 export function anotherIncarnation(context: StepContext, node: NodeIndex): void {
   const { named } = context.state.nodes[node]!;
   const which = named === '' ? 'none does yet' : String(named);
-  setStanding(context, node, 'unclaimed', `its memory is not the one that counts (${which})`);
+  setStanding(context, node, 'unclaimed', `its incarnation is not the one that counts (${which})`);
 }
 
 /**
- * The next configuration: another memory of this node counts in it, or none yet (''). It is not in force before it is
- * adopted. null: this term's epoch is not above the epoch of the present configuration, or the term has made as many
+ * The next configuration: another incarnation of this node counts in it, or none yet (''). It is not in force before it
+ * is adopted. null: this term's epoch is not above the epoch of the present configuration, or the term has made as many
  * configurations as an epoch may have. Then only a renewed term can change anything.
  */
 export function nextConfiguration(
@@ -86,8 +86,8 @@ export function nextVersionOf(state: TermState): Version | null {
 }
 
 /**
- * How many members of a configuration are claimed under the memory that it names, and meet this condition: they answer,
- * or they have noted the newest configuration of this term.
+ * How many members of a configuration are claimed under the incarnation that it names, and meet this condition: they
+ * answer, or they have noted the newest configuration of this term.
  */
 export function claimedUnder(
   state: TermState,
@@ -101,7 +101,7 @@ export function claimedUnder(
   return count;
 }
 
-/** Whether this node is claimed under the memory that the configuration names. */
+/** Whether this node is claimed under the incarnation that the configuration names. */
 export function countsUnder(state: TermState, configuration: Configuration, node: NodeIndex): boolean {
   const { standing, incarnation } = state.nodes[node]!;
   const named = memberOf(configuration, state.settings.ids![node]!)?.incarnation;

@@ -65,7 +65,7 @@ export interface AdmissionBegun extends Omit<AdmissionAsked, 'begun'> {
 
 /** Damage that the node itself cannot see: what was found, and the proof that q other nodes can do without the node. */
 interface Damage {
-  /** The memory that is damaged. Under another incarnation the damage is gone. */
+  /** The incarnation that is damaged. Under another incarnation the damage is gone. */
   incarnation: Incarnation;
   why: string;
   /** Calls with this id or a later one were sent after the damage was found. */
@@ -86,11 +86,11 @@ interface Progress {
   busy: Busy | null;
   /** What promote_leader returned. Set before `standing` becomes 'promoted'. */
   promotedEpoch: Epoch;
-  /** The memory that made the promise. An answer of another incarnation never counts (I11). */
+  /** The incarnation that made the promise. An answer of another incarnation never counts (I11). */
   incarnation: Incarnation;
   /**
-   * The memory of this node that the configuration names (I13). '': none counts. null: the term has no configuration,
-   * and any memory counts.
+   * The incarnation of this node that the configuration names (I13). '': none counts. null: the term has no
+   * configuration, and any incarnation counts.
    */
   named: Incarnation | null;
   /** The node's head, as this term knows it. For a claimed node that is what the claim or a later answer said. */
@@ -110,7 +110,7 @@ interface Progress {
    * The node has not yet noted what this term changed in the configuration. Until q have, nothing else changes (I13).
    */
   unnoted: boolean;
-  /** Once the admission is begun, `damage` is null: the damaged memory has been set aside. */
+  /** Once the admission is begun, `damage` is null: the damaged incarnation has been set aside. */
   admission: Admission | null;
   damage: Damage | null;
   /** Failures in a row: they lengthen the pause before the next call. */
@@ -227,7 +227,7 @@ export function markWantsRenewal(p: Progress): void {
   p.wantsRenewal = true;
 }
 
-/** Whether this memory of the node is the one that counts. */
+/** Whether this incarnation of the node is the one that counts. */
 export function isNamed({ named }: NodeProgress, incarnation: Incarnation): boolean {
   return named === null || (named !== '' && named === incarnation);
 }
@@ -242,7 +242,7 @@ export function configurationNoted(p: Progress): void {
   p.unnoted = false;
 }
 
-/** From now on another memory of this node counts. */
+/** From now on another incarnation of this node counts. */
 export function incarnationNamed(p: Progress, named: Incarnation): void {
   p.named = named;
 }
@@ -328,7 +328,7 @@ export function takeFacts(p: Progress, facts: HeadFacts): void {
   p.retryAt = 0;
 }
 
-/** The claim was accepted again, perhaps by another memory: damage of an earlier memory is gone. */
+/** The claim was accepted again, perhaps by another incarnation: damage of an earlier incarnation is gone. */
 export function regained(p: Progress, facts: HeadFacts, incarnation: Incarnation): void {
   takeFacts(p, facts);
   p.incarnation = incarnation;
@@ -410,7 +410,7 @@ export function filledUpTo(p: Progress, head: Height): void {
 
 /**
  * Node `by` accepted call `id`. That proves every admission and damage that was recorded before the call was sent. A
- * write carries no configuration: it proves that a damaged memory can be spared, but it admits no new memory.
+ * write carries no configuration: it proves that a damaged incarnation can be spared, but it admits no new incarnation.
  */
 export function provenBy(p: Progress, by: NodeIndex, id: number, call: 'claim' | 'write'): void {
   const { admission, damage } = p;
@@ -423,7 +423,7 @@ export function admissionGivenUp(p: Progress): void {
   p.admission = null;
 }
 
-/** The node counts again. Its new memory received the configuration when its admission began. */
+/** The node counts again. Its new incarnation received the configuration when its admission began. */
 export function admissionAccepted(p: Progress, facts: HeadFacts, incarnation: Incarnation): void {
   p.admission = null;
   p.unnoted = false;

@@ -111,7 +111,7 @@ export function onClaimed(context: StepContext, node: NodeIndex, reply: NodeRepl
   const { state, now } = context;
   const progress = state.nodes[node]!;
   if (reply.outcome === 'accepted' && reply.incarnation !== progress.incarnation) {
-    // The node was re-admitted between promotion and claim: another memory made the promise (I11).
+    // The node was re-admitted between promotion and claim: another incarnation made the promise (I11).
     setStanding(context, node, 'unclaimed', 'it was re-admitted while it was being claimed');
   } else if (reply.outcome === 'accepted') {
     takeFacts(progress, reply.value);

@@ -109,7 +109,7 @@ export function latestConfiguration(...among: readonly (string | Configuration |
 
 /**
  * Whether a store replaces the configuration that it has kept. Nodes that fell back to a dump show an older one. A
- * change of memories alone is not worth a sync in each of a thousand lanes.
+ * change of incarnations alone is not worth a sync in each of a thousand lanes.
  */
 export function isWorthKeeping(shown: Configuration, kept: Configuration): boolean {
   const order =

@@ -33,7 +33,7 @@ export function refusalText(reply: Refused): string {
         ? `CONFIG_STALE: it knows another configuration of the same version: ${d.actual ?? '?'}`
         : `CONFIG_STALE: it knows a later configuration: ${d.actual || 'none'}`;
     case 'NOT_MEMBER':
-      return `NOT_MEMBER: its memory ${d.actual || '?'} is not the one that counts`;
+      return `NOT_MEMBER: its incarnation ${d.actual || '?'} is not the one that counts`;
     default:
       // A server's own message often begins with the word.
       if (d.message?.startsWith(`${reply.reason} `)) return d.message;

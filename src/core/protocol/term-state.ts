@@ -35,13 +35,13 @@ export interface TermSettings {
   regainMs: number;
   /** Node i allows no renewal before this time. The driver remembers these times across terms. */
   renewNotBefore: number[];
-  /** Whether this leader re-admits nodes that lost their memory. */
+  /** Whether this leader re-admits nodes that lost their data. */
   readmit: boolean;
   /** Per node: the damage that an earlier term or somebody else found there, and under which incarnation. */
   damaged?: ({ incarnation: string; why: string } | null)[];
   /**
-   * The nodes and memories that this term counts: the newest configuration that its sequencer knew when the term began.
-   * Without a configuration any memory counts.
+   * The nodes and incarnations that this term counts: the newest configuration that its sequencer knew when the term
+   * began. Without a configuration any incarnation counts.
    */
   configuration?: Configuration;
   /** Per index: the node's id in the configuration. Needed with a configuration. */
@@ -137,8 +137,8 @@ export interface TermState {
   gateUntil: number | null;
   stopping: { code: StepdownCode; reason: string; by: number } | null;
   /**
-   * The nodes and memories that this term counts. Every claim carries it. Claims with the id `configurationFrom` or a
-   * later one carry its present version.
+   * The nodes and incarnations that this term counts. Every claim carries it. Claims with the id `configurationFrom` or
+   * a later one carry its present version.
    */
   configuration: Configuration | null;
   configurationFrom: number;
@@ -186,7 +186,7 @@ export type TermEvent =
   | { type: 'fix'; now: number; node: NodeIndex }
   /**
    * An operator put another server in the node's place, at this address. The node does not count until q other nodes
-   * have noted a configuration that names a memory of the new server.
+   * have noted a configuration that names an incarnation of the new server.
    */
   | { type: 'replaced'; now: number; node: NodeIndex; url: string }
   /**

@@ -194,7 +194,7 @@ function onLearntReply(context: StepContext, event: Extract<TermEvent, { type: '
 }
 
 /**
- * Treats the node as if it lost its memory at this moment. Its vote for the block in flight no longer counts. Its
+ * Treats the node as if it lost its data at this moment. Its vote for the block in flight no longer counts. Its
  * successor is admitted like any empty node.
  */
 function replaceNode(context: StepContext, node: NodeIndex, url: string): void {

@@ -33,7 +33,7 @@ export type Epoch = number & { readonly __flavour?: 'epoch' };
 export type Hash = string & { readonly __flavour?: 'hash' };
 /** `<sequencerId>/<16 hex>`, new for every term. The part before the last slash names the sequencer. */
 export type Owner = string & { readonly __flavour?: 'owner' };
-/** A node's memory from one admission to the next. */
+/** A node's data from one admission to the next. */
 export type Incarnation = string & { readonly __flavour?: 'incarnation' };
 
 /** A block without its payload. `hash` covers height, parent, timestamp and data (format/block.ts). */
@@ -124,7 +124,7 @@ export type NodeCall =
       acquireTtlMs?: number;
       /**
        * The configuration that this term counts by (configuration.ts). The node notes it. The node refuses a
-       * configuration that is earlier than the one it knows, or that does not name its memory (I13).
+       * configuration that is earlier than the one it knows, or that does not name its incarnation (I13).
        */
       config?: string;
     }
@@ -172,7 +172,7 @@ export type NodeCall =
        * stream is kept and filling resumes there.
        */
       resume?: { head: Height; hash: Hash };
-      /** The configuration that names the new memory. It also carries the addresses of replaced nodes. */
+      /** The configuration that names the new incarnation. It also carries the addresses of replaced nodes. */
       config?: string;
     }
   /** `challenge`: what the node answered to begin_admission or recover_node. */
@@ -242,7 +242,7 @@ export type NodeCall =
   /** The leases of `seq lock`: that of one name, or all for ''. */
   | { script: 'read_locks'; name: string }
   | { script: 'hold_lock'; step: LockStep; name: string; owner: Owner; fence: string; ttlMs: number }
-  /** Ends the doubt of this memory, under the configuration of this version. See `vouchers` in lock.ts. */
+  /** Ends the doubt of this incarnation, under the configuration of this version. See `vouchers` in lock.ts. */
   | { script: 'vouch_locks'; incarnation: Incarnation; version: string; fence: string; busyMs?: number }
   /** Deletes what the node holds of a retired lane, except the record. */
   | { script: 'forget_lane' };
@@ -279,7 +279,7 @@ export interface LocksView extends LockNodeFacts {
 
 /** A node that forgot the lane registry gets it again. With the last call it remembers: `marks`. */
 export interface LanesFill {
-  /** The memory that is filled. Another one is refused. */
+  /** The incarnation that is filled. Another one is refused. */
   incarnation: string;
   marks: boolean;
 }
@@ -329,8 +329,8 @@ export interface CallResult {
   /** How many of the entries the node did not have yet. */
   note_lanes: { changed: number };
   /**
-   * `mark`: the memory that the registry of this node belongs to. `config`, `epoch`: by whom it is to be counted, and
-   * whether the node can know it.
+   * `mark`: the incarnation that the registry of this node belongs to. `config`, `epoch`: by whom it is to be counted,
+   * and whether the node can know it.
    */
   read_lanes: { epoch: Epoch; config: string; mark: string; entries: LaneText[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
@@ -484,8 +484,8 @@ export interface NodeView extends HeadFacts {
   /** `bootstrap:<nonce>` during a bootstrap, the bare nonce during a re-admission, '' otherwise. */
   pending: string;
   /**
-   * While something is pending: a value of the node's own, new in each memory. A copy of old calls does not know it.
-   * Absent in a record of the first release.
+   * While something is pending: a value of the node's own, new in each incarnation. A copy of old calls does not know
+   * it. Absent in a record of the first release.
    */
   challenge?: string;
   /** The configuration that this node knows, as text (configuration.ts); '' when it knows none. */
@@ -532,7 +532,7 @@ export function sequencerOf(owner: Owner): string {
   return slash < 0 ? owner : owner.slice(0, slash);
 }
 
-/** The run id of the server process, taken from the name of a memory. That name is in the form of a view's `runId`. */
+/** The run id of the server process, taken from a data id. That id is in the form of a view's `runId`. */
 export function serverOf(dataId: string): string {
   return dataId.split(/[+/]/, 1)[0]!;
 }

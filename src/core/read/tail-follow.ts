@@ -25,7 +25,7 @@ interface NodeTail {
   admitted: boolean;
   /** It is of another cluster or generation. */
   foreign: boolean;
-  /** The memory and the connection that were seen at the last `inspect`. */
+  /** The incarnation and the connection that were seen at the last `inspect`. */
   incarnation: string;
   generation: number;
   /** The configuration that it showed then. Null: it knows none. */
@@ -213,7 +213,7 @@ class Tails {
   private async readOn(tail: NodeTail): Promise<boolean> {
     const read = await tail.port.tail(tail.afterId, WAIT_MS, BATCH);
     if (this.ended()) return false;
-    // Another memory than the probe has shown: the node was re-admitted, or its connections reach two servers.
+    // Another incarnation than the probe has shown: the node was re-admitted, or its connections reach two servers.
     if (read.outcome !== 'accepted' || read.incarnation !== tail.incarnation) {
       tail.admitted = false;
       await this.pause();

@@ -106,7 +106,7 @@ async function readBatch(
   return run;
 }
 
-/** Whether the memory that answered is the one that the probe has shown. The connections may reach two servers. */
+/** Whether the incarnation that answered is the one that the probe has shown. The connections may reach two servers. */
 function isOfNode(read: NodeReply<EntriesRead>, { view }: RetainedNode): read is Accepted<EntriesRead> {
   return read.outcome === 'accepted' && read.incarnation === view.incarnation;
 }

@@ -1,5 +1,5 @@
-// Which nodes still have their memory? If two of three nodes lose it at once, a quorum can promise nothing
-// (docs/PROTOCOL.md section 8). So only a power cut takes the memory of a quorum. A node counts again only after a
+// Which nodes still have their data? If two of three nodes lose it at once, a quorum can promise nothing
+// (docs/PROTOCOL.md section 8). So only a power cut takes the data of a quorum. A node counts again only after a
 // leader or a recovery has admitted it.
 import { quorumOf } from '../../core/base/config.js';
 import { surveyRegistry } from '../../core/fleet/registry.js';
@@ -44,7 +44,7 @@ export class IntactNodes {
     await this.loop;
   }
 
-  /** May this node lose its memory now? */
+  /** May this node lose its data now? */
   mayLose(node: string): boolean {
     return this.nodes.filter(({ id }) => id !== node && !this.losses.has(id)).length >= quorumOf(this.nodes.length);
   }
@@ -58,7 +58,7 @@ export class IntactNodes {
     };
   }
 
-  /** Nodes that lost their memory and have not been re-admitted since. */
+  /** Nodes that lost their data and have not been re-admitted since. */
   get without(): string[] {
     return [...this.losses.keys()];
   }
@@ -72,7 +72,7 @@ export class IntactNodes {
       }
   }
 
-  /** Every lane admits a node by itself, and the list of lanes is a memory, too. */
+  /** Every lane admits a node by itself, and the list of lanes is data, too. */
   private async isBack(id: string, loss: Loss): Promise<boolean> {
     const { nodes, lanes, limitMs } = this;
     for (const lane of [nodes, ...lanes].slice(loss.lanesBack)) {
@@ -90,11 +90,13 @@ export class IntactNodes {
     return answers.get(id)?.remembers === true;
   }
 
-  /** A node that was admitted, but whose place another server took meanwhile, has a memory that does not count. */
+  /**
+   * A node that was admitted, but whose place another server took meanwhile, has an incarnation that does not count.
+   */
   private async counts(id: string, lane: readonly NodePort[]): Promise<boolean> {
     const replies = await tellAll(lane, (node) => node.call({ script: 'inspect' }, this.limitMs));
     const views = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value : null));
-    // A node that has its old memory back knows an old configuration only. The others must say which one is newest.
+    // A node that has its old data back knows an old configuration only. The others must say which one is newest.
     if (lane.some((node, at) => views[at] === null && !this.losses.has(node.id))) return false;
     const configuration = newest(...views.map((one) => one?.config ?? ''));
     const view = views[lane.findIndex((node) => node.id === id)];

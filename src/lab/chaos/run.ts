@@ -340,7 +340,7 @@ class Run {
     ];
   }
 
-  /** Healthy is what no fault holds. A sequencer must have answered since, and a node must have its memory. */
+  /** Healthy is what no fault holds. A sequencer must have answered since, and a node must have its data. */
   private sampleStalls(): void {
     const { record, cluster, options } = this;
     const now = record.now();

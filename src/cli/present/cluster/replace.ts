@@ -78,7 +78,7 @@ export function replaceResult(
         : !isLast
           ? [KEEP_SERVER]
           : [
-              // Only its own memory keeps the old server from voting.
+              // Only its own data keeps the old server from voting.
               ...(old === 'gone' || from === to ? [] : [advice(`stop ${from}: nobody asks it any more`)]),
               context === null
                 ? advice(`use --node ${id}=${to} from now on`)

@@ -83,7 +83,7 @@ export class Lookout {
     this.roundsToSurvey = Math.ceil(catalog.files / FILES_IN_PAGE);
     if (catalog.log === undefined && (catalog.hasMarker || mayUseRounds(catalog, source)))
       catalog.log = new RoundLog(target, roundsFolder(clusterIdOf(source.chains[0]!.note.cluster)));
-    // Layout 1 records no snapshot, so only this writer's memory spares it a look at each lane's in each round.
+    // Layout 1 records no snapshot, so only this writer's cache spares it a look at each lane's in each round.
     const snapshots = new Map(earlier?.chains.map(({ folder, snapshot }) => [folder, snapshot]));
     if (catalog.log === undefined) for (const chain of catalog.chains) chain.snapshot = snapshots.get(chain.folder);
     return catalog;

@@ -1,5 +1,5 @@
 // Proves that a server still holds the data that was admitted, although its replication id has changed
-// (docs/PROTOCOL.md section 8, "Whose memory"). `master_replid` also changes when nothing was forgotten: a first
+// (docs/PROTOCOL.md section 8, "Whose data"). `master_replid` also changes when nothing was forgotten: a first
 // replica is attached, a backup asks for a copy, the last replica has been gone for an hour. Three such changes must
 // not make three nodes useless. The proof is a key under WATCH on a connection that stayed open all the time. Whatever
 // replaces the data of a server touches that key. Only a change with this proof is noted in the record.
@@ -112,7 +112,7 @@ export class DataWatch {
         ]),
       );
       const [run, incarnation, pending] = list(record);
-      // A record of the first release names the memory in another way. The node's next claim must rewrite it first.
+      // A record of the first release names the data in another way. The node's next claim must rewrite it first.
       if (epoch === null || run === null || incarnation === null || pending !== null || text(run) !== dataId) return;
       this.baseline = {
         client,
@@ -145,7 +145,7 @@ export class DataWatch {
   }
 }
 
-/** Ends the WATCH. Whose memory the server has, if no watched key was touched; null otherwise. */
+/** Ends the WATCH. Whose data the server has, if no watched key was touched; null otherwise. */
 export async function dataIdIfUntouched(client: Wire): Promise<string | null> {
   const [, , , , ran] = await Promise.all(
     client.together(() => [
@@ -181,7 +181,7 @@ export async function noteName(
   return (await send(client, 'evalsha', [sha, 1, record, was.run, dataId, was.incarnation])) === 1;
 }
 
-/** Whose memory the server has at this moment. '' for a replica. Sends its questions at once. */
+/** Whose data the server has at this moment. '' for a replica. Sends its questions at once. */
 export async function readDataId(client: Wire): Promise<string> {
   const sections = await Promise.all([send(client, 'info', ['server']), send(client, 'info', ['replication'])]);
   return dataIdOf(parseInfo(sections.map(text).join('\n')));

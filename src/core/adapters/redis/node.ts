@@ -321,7 +321,7 @@ export class RedisNode implements NodePort {
       });
   }
 
-  /** Inside its transaction a writer cannot ask whose memory the server has. Another connection asks. */
+  /** Inside its transaction a writer cannot ask whose data the server has. Another connection asks. */
   private async askDataId(append: FastAppend): Promise<void> {
     const answer = await this.calls.run(UNHURRIED_MS, readDataId);
     if (answer.answered) append.shown(answer.value);

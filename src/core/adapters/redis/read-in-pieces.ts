@@ -1,6 +1,6 @@
 // A server's client-output-buffer-limit, or a proxy, ends the connection instead of passing a long answer. Such a read
 // is done again in smaller pieces (docs/PROTOCOL.md section 7). The stream may change between two pieces, and a seam
-// must never look like damage: pieces count only when they come from one memory and link to each other.
+// must never look like damage: pieces count only when they come from one incarnation and link to each other.
 import type { Accepted, EntriesRead, NodeReply } from '../../protocol/types.js';
 import { isCut, unknown } from './connection.js';
 

@@ -164,7 +164,7 @@ export function parseDataIdInfo(raw: string): Record<string, string> {
 }
 
 /**
- * Whose memory a server has, from INFO server and replication, in the form of the scripts (lua/common/run_id.lua). ''
+ * Whose data a server has, from INFO server and replication, in the form of the scripts (lua/common/run_id.lua). ''
  * for a replica, and for a server that lacks an id. `noted` is the name in a record; a record of the first release has
  * another form.
  */

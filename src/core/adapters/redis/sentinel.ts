@@ -1,7 +1,7 @@
 // A node behind Sentinel. Every connect asks the sentinels, one after the other, which server is the master. Each
 // sentinel has its share of the time, so that a silent one does not hide the others. The next attempt starts with the
 // next sentinel, so that one with a wrong answer does not hide them either. A promoted replica has another run id. To
-// the scripts it is a node that has lost its memory (docs/PROTOCOL.md section 8).
+// the scripts it is a node that has lost its data (docs/PROTOCOL.md section 8).
 import type { ConnectionOptions } from 'node:tls';
 import type { RedisOptions } from 'ioredis';
 import { text } from './replies.js';

@@ -1,5 +1,5 @@
 // Reads a node's stream: a range of heights, or the tail (docs/PROTOCOL.md section 7). Every answer says from which
-// memory it came, and names damage only when the server holds it.
+// incarnation it came, and names damage only when the server holds it.
 import { isDeepStrictEqual } from 'node:util';
 import type { NodePort, NodeReading } from '../../base/ports.js';
 import type { EntriesRead, Height, NodeReply } from '../../protocol/types.js';

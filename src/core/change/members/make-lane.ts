@@ -98,7 +98,7 @@ function hadChain(name: string, { highest }: Registry, { listWasLost, cluster }:
 function howToBegin({ lane, members }: FoundLane, registry: Registry, options: MakeOptions): Omit<MadeLane, 'how'> {
   const absent = members.flatMap(({ id, reply }) => (reply.outcome === 'unknown' ? id : []));
   if (registry.highest.has(LIST_WAS_LOST) || registry.highest.has(lane)) return { isAnew: true, absent };
-  // Every lane was made on a quorum. So a quorum that has never lost its memory would show an earlier one.
+  // Every lane was made on a quorum. So a quorum that has never lost its data would show an earlier one.
   const original = [...registry.answers].filter(([id, { isOriginal }]) => isOriginal && !absent.includes(id));
   if (absent.length === 0 || original.length >= quorumOf(members.length)) return { isAnew: false, absent };
   return (options.settings.level ?? 1) >= ANEW_LEVEL ? { isAnew: true, absent } : { isAnew: false, absent: [] };

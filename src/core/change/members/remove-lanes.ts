@@ -1,5 +1,5 @@
 // Removes lanes (`seq lane rm`), docs/decisions/0015: closes the entries, waits until no sequencer announces itself in
-// the lane, retires its memory on the nodes so that nobody can lead it any more, and only then deletes its keys. The
+// the lane, retires its data on the nodes so that nobody can lead it any more, and only then deletes its keys. The
 // entry stays, as removed. After an interruption the same command continues.
 import { createHash } from 'node:crypto';
 import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';

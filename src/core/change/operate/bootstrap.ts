@@ -124,7 +124,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
 /**
  * The first configuration, version 0.0: it names every node's mark. What an admitted node shows already is taken as it
  * is, so that the run that finishes a bootstrap writes the text that it was begun with. A node that a leader has taken
- * meanwhile bears no mark of this bootstrap: no memory of it is named.
+ * meanwhile bears no mark of this bootstrap: no incarnation of it is named.
  */
 function firstOf(prepared: ReadonlyMap<string, NodeView>, nonce: string, options: BootstrapOptions): string {
   for (const { config } of prepared.values()) {
@@ -365,7 +365,7 @@ function findNonce(seen: readonly Seen[], options: BootstrapOptions): string | n
 
 /**
  * Sequencers announce themselves on empty nodes, too. One that has blocks has them from these nodes: they lost their
- * memory, and a new cluster on them would be another chain beside the old one.
+ * data, and a new cluster on them would be another chain beside the old one.
  */
 function refuseLiving(seen: readonly Seen[]): void {
   const blocks = new Map<string, { height: number; url: string }>();

@@ -262,9 +262,10 @@ async function untilMade(
 }
 
 /**
- * A term that changes the members does nothing afterwards. So the term that a configuration names has changed a memory
- * since, and counts by the members, when it goes on: it commits a block, or its lock outlives what was left of it. A
- * lane that rests makes no blocks. One extension may have been on its way when the change was noted, so it takes two.
+ * A term that changes the members does nothing afterwards. So the term that a configuration names has changed an
+ * incarnation since, and counts by the members, when it goes on: it commits a block, or its lock outlives what was left
+ * of it. A lane that rests makes no blocks. One extension may have been on its way when the change was noted, so it
+ * takes two.
  */
 class SameTerm {
   private height: Height | null = null;
@@ -333,7 +334,7 @@ async function retireRemoved({
   if (reply.outcome !== 'accepted') return 'gone';
   const { admission, cluster, pending, incarnation } = reply.value;
   if (cluster === `retired:${expectedCluster}`) return 'retired';
-  // Another server answers at this address, or this one has lost its memory: where the removed node is, nobody knows.
+  // Another server answers at this address, or this one has lost its data: where the removed node is, nobody knows.
   if (['foreign', 'pristine', 'wiped'].includes(admission)) return 'unknown';
   const done = await bounded(
     wanted.server.call({ script: 'retire_node', expect: pending || incarnation, movedTo: '-' }, limitMs),

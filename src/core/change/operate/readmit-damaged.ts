@@ -1,4 +1,4 @@
-// Asks the leader to set aside the memory of damaged nodes that cannot detect the damage themselves (docs/PROTOCOL.md
+// Asks the leader to set aside the data of damaged nodes that cannot detect the damage themselves (docs/PROTOCOL.md
 // section 8). It does so one node at a time, and waits until each counts under a new incarnation. The leader acts only
 // while the other nodes form a quorum, so the request is made only then.
 import { seq } from '../../base/steps.js';
@@ -25,7 +25,7 @@ export interface ReplacementPlan {
   margin: number;
 }
 
-/** Resolves with the plan once every node has a new memory. A dry run resolves at once. */
+/** Resolves with the plan once every node has a new incarnation. A dry run resolves at once. */
 export async function askReplacement(options: AskReplacementOptions): Promise<ReplacementPlan> {
   const { nodes, wanted, limitMs, clock, why, timeoutMs } = options;
   const status = seq('status');
@@ -71,7 +71,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
       throw new SeqError({
         code: 'REQUEST_UNANSWERED',
         exit: EXIT.outcomeUnknown,
-        message: `${id} bears its old memory still, after ${timeoutMs} ms`,
+        message: `${id} bears its old incarnation still, after ${timeoutMs} ms`,
         why:
           `${leader.id} sets it aside only when ${quorum} other nodes have everything and answer; the ` +
           'request was withdrawn, and the leader may have taken it before',

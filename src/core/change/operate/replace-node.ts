@@ -82,8 +82,8 @@ export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone>
     { ...options, nodes },
     {
       what: 'node replace',
-      before: `${id} at ${plan.from}, memory ${plan.oldIncarnation || 'unknown'}`,
-      after: `${id} at ${plan.to}, memory ${view.incarnation}`,
+      before: `${id} at ${plan.from}, incarnation ${plan.oldIncarnation || 'unknown'}`,
+      after: `${id} at ${plan.to}, incarnation ${view.incarnation}`,
       outcome: `admitted at height ${view.head}`,
       plan: plan.digest,
     },

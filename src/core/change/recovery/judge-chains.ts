@@ -83,7 +83,7 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
 function doubtOfState(view: NodeView, headEpoch: number): Doubt | undefined {
   if (view.cluster === '') return doubt('gap', 'lost its record: what it promised is not known');
   if (view.admission === 'damaged') return doubt('gap', `is damaged: ${view.admissionWhy}`);
-  if (isBeingFilled(view)) return doubt('gap', 'had lost its memory before and was being filled again');
+  if (isBeingFilled(view)) return doubt('gap', 'had lost its data before and was being filled again');
   if (headEpoch > view.epoch && view.epoch > 0)
     return doubt('gap', `bears epoch ${headEpoch} on its head, above its own token ${view.epoch}`);
   return undefined;

@@ -89,7 +89,7 @@ function nextFenceBase({ ours, stores, roster, fenceAbove = 0n }: Scene): FenceB
   return nextBase(bases, timesMs, highest([fenceAbove, BigInt(roster?.fence ?? 0), ...floors]));
 }
 
-/** No memory is named yet. A node that is named at another address than before is there now. */
+/** No incarnation is named yet. A node that is named at another address than before is there now. */
 function membersOf(members: readonly Member[], nodes: readonly { id: string; url: string }[]): Member[] {
   return members.map((member) => {
     const url = nodes.find(({ id }) => id === member.id)?.url ?? member.url;

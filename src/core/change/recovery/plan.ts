@@ -76,7 +76,7 @@ export interface RecoveryPlan {
   stores: { id: string; url: string; finding: string }[];
   /** Why this may lose blocks, unlike a restart. Empty: one confirmation is enough. */
   doubts: Doubt[];
-  /** The first configuration of the new generation, in which no memory is named yet. */
+  /** The first configuration of the new generation, in which no incarnation is named yet. */
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
   knowsSettings: boolean;
@@ -329,7 +329,7 @@ function planNodes(
   { yardstick, candidates }: { yardstick: Yardstick; candidates: readonly Candidate[] },
 ): { plan: NodePlan; doubt?: Doubt | undefined }[] {
   const { nodes, ours, quorum, roster } = scene;
-  // A committed block is on q nodes. While fewer than q nodes lost their memory, another node still shows it.
+  // A committed block is on q nodes. While fewer than q nodes lost their data, another node still shows it.
   const enoughRemember = ours.filter(({ view }) => isBeingFilled(view)).length <= nodes.length - quorum;
   return nodes.map((asked) => {
     const node = ours.find(({ id }) => id === asked.id);

@@ -162,7 +162,7 @@ export function headOf(store: StoreAtHand): number {
 
 /**
  * The block after the lowest reported head that the nodes may retain; Infinity when there is none. A store that lags
- * could read these blocks from the nodes before they lost their memory, and without `--http` it has no other source.
+ * could read these blocks from the nodes before they lost their data, and without `--http` it has no other source.
  */
 function neededByLaggards(store: StoreAtHand, head: number, { reported = [], retention }: StoreReading): number {
   if (retention === undefined) return Infinity;

@@ -124,7 +124,7 @@ export async function carryOut(
 
 /**
  * Nodes that a finished recovery left behind are marked for the leader. The leader fills and admits them like any node
- * that lost its memory.
+ * that lost its data.
  */
 export async function handToLeader(
   decision: Pick<Extract<RecoveryDecision, { outcome: 'not-needed' }>, 'rejoin'>,

@@ -120,7 +120,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
 
 /**
  * The nodes hold another cluster than the one that the lanes or a store belong to: somebody initialised them after they
- * had lost their memory. Lanes that were recovered beside it would be listed nowhere.
+ * had lost their data. Lanes that were recovered beside it would be listed nowhere.
  */
 function refuseOtherFleet(
   lanes: readonly LaneOutcome<LaneDecision>[],
@@ -141,7 +141,7 @@ function refuseOtherFleet(
   throw new SeqError({
     code: 'STORE_FOREIGN',
     message: `the stores hold chains of cluster ${theirs}, and the nodes hold cluster ${ours}`,
-    why: 'these are other servers, or they were initialised after they had lost their memory',
+    why: 'these are other servers, or they were initialised after they had lost their data',
     changed: 'nothing',
     next: [
       seq('status'),

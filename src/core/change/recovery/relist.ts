@@ -1,6 +1,6 @@
-// Restores the lane registry on the nodes after a recovery. Recovered nodes have new memories, so none of them counts
-// as remembering it (docs/PROTOCOL.md section 2). Every lane that anybody knows of is listed, also one that could not
-// be recovered: a listed name is never given to a second chain by mistake.
+// Restores the lane registry on the nodes after a recovery. Recovered nodes have new incarnations, so none of them
+// counts as remembering it (docs/PROTOCOL.md section 2). Every lane that anybody knows of is listed, also one that
+// could not be recovered: a listed name is never given to a second chain by mistake.
 import { SeqError } from '../../base/errors.js';
 import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry } from '../../fleet/keep-registry.js';

@@ -28,7 +28,7 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
   if (url !== member.url && !isAlsoAtAgreed) return `${id} is asked at ${url}, and the cluster has it at ${member.url}`;
   const isLeftBehind = !bears && member.incarnation !== '' && view.cluster !== '' && view.pending === '';
   return isLeftBehind && !member.incarnation.startsWith(RECOVERY_NONCE)
-    ? `${id} at ${url} has another memory than the one that counted`
+    ? `${id} at ${url} has another incarnation than the one that counted`
     : '';
 }
 

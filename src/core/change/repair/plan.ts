@@ -26,7 +26,7 @@ type StepKind =
   | 'settle'
   /** Its stream is damaged: set aside, filled anew, admitted. */
   | 'replace'
-  /** It lost its memory: filled anew, admitted. */
+  /** It lost its data: filled anew, admitted. */
   | 'readmit';
 
 type StepClass = 'under-replicated' | 'pending' | 'orphaned' | 'missing' | 'divergent' | 'forgotten';
@@ -182,7 +182,7 @@ function stepFor(
     replaced: { height: Height; why: string } | undefined;
     contests: readonly Contest[];
     quorum: number;
-    /** It is admitted, with the memory that the configuration names. */
+    /** It is admitted, with the incarnation that the configuration names. */
     counts: boolean;
   },
 ): RepairStep | null {
@@ -206,7 +206,7 @@ function stepFor(
       kind: 'readmit',
       class: 'forgotten',
       removes: view.length > 0 ? `its stream of ${view.length} entries is set aside for a day` : '',
-      why: view.admission === 'admitted' ? 'its memory is not the one that counts' : state,
+      why: view.admission === 'admitted' ? 'its incarnation is not the one that counts' : state,
     };
   }
   const [worst] = node.damage;

@@ -154,7 +154,7 @@ export class Rounds {
     this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
     const text = `it has given up ${lanesText(call.lanes)} below generation ${call.round}`;
-    this.host.ports.log.line('warn', `a quorum of nodes has lost its memory: ${text}`, { event: 'recovery' });
+    this.host.ports.log.line('warn', `a quorum of nodes has lost its data: ${text}`, { event: 'recovery' });
   }
 
   /** Recovers this store's lanes beside the turns: the others must see that it still runs. */
@@ -210,8 +210,8 @@ export class Rounds {
     const named = live.flatMap(({ id, lost }) => (id === own.now.id ? [] : lost));
     const suspects = this.suspects();
     if (this.surveyed.isCalm && named.length === 0 && !suspects) return;
-    const memories = memberViews(home.found).map(({ cluster: its, admission, runId }) => [its, admission, runId]);
-    const key = [live.length, named.length, suspects, ...memories].join();
+    const records = memberViews(home.found).map(({ cluster: its, admission, runId }) => [its, admission, runId]);
+    const key = [live.length, named.length, suspects, ...records].join();
     if (key === this.surveyed.key && ports.clock.now() < this.surveyed.nextAt) return;
     const registry = await home.keepRegistry();
     const names = [...new Set([...this.knownLanes(), ...named])];

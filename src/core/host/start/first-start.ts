@@ -1,5 +1,5 @@
 // The first start of a cluster (`seq run --bootstrap`), docs/PROTOCOL.md section 8. It is allowed only when everything
-// is new. Empty nodes beside an existing chain have lost their memory: a new cluster on them would be another chain.
+// is new. Empty nodes beside an existing chain have lost their data: a new cluster on them would be another chain.
 // The chain may be known to this machine's stores, to peers, or to sequencers that still run and announce themselves. A
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
 import { advice, seq, type NextStep } from '../../base/steps.js';
@@ -78,7 +78,7 @@ async function refuseOldChain(
       code: 'ALREADY_INITIALISED',
       message: `the nodes are empty, but ${where}`,
       why:
-        'the nodes of a cluster that has a chain have lost their memory: a new cluster on them would be ' +
+        'the nodes of a cluster that has a chain have lost their data: a new cluster on them would be ' +
         'another chain',
       changed: 'nothing',
       next: [

@@ -91,7 +91,7 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
     const named = cluster.listed[cluster.nodes.indexOf(port)]?.id !== null;
     if (view.cluster !== '' && view.node !== '' && view.node !== port.id && named) {
       const said = `${port.url} is called ${port.id} here, but its own record says ${view.node}`;
-      const why = 'an id stands for one memory: under another name its promises would count for another node';
+      const why = 'an id stands for one incarnation: under another name its promises would count for another node';
       return [{ node: port, error: notThisNode(said, port.url, why) }];
     }
     try {
@@ -129,7 +129,7 @@ function laneRemoved(lane: string, { id, url }: NodePort): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
     message: `lane ${lane} was removed: ${id} (${url}) has given it up for good`,
-    why: 'seq lane rm has retired its memory on the nodes, so that nobody can lead it any more',
+    why: 'seq lane rm has retired its data on the nodes, so that nobody can lead it any more',
     changed: 'nothing',
     next: [advice('name another lane (--lane): seq lane ls lists them')],
   });

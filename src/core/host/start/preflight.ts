@@ -136,7 +136,7 @@ async function awaitsRecovery(
   const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
-    `the nodes have lost their memory, and its store is not on the roster: it waits until the cluster of ` +
+    `the nodes have lost their data, and its store is not on the roster: it waits until the cluster of ` +
     `${names.join(', ')} is recovered; seq status says what that needs`;
   log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
   return true;
@@ -177,7 +177,7 @@ function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): 
   for (const { id, from, to } of cluster.readdressed)
     log.line(
       'warn',
-      `${id} is asked at ${to}: ${from} does not show the memory that counts as ${id}`,
+      `${id} is asked at ${to}: ${from} does not show the incarnation that counts as ${id}`,
       { node: id, code: 'NODE_ADDRESS' },
       `${id} ${to}`,
     );
@@ -244,10 +244,10 @@ function silenceOf(reply: NodeReply<NodeView>): string {
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 
-/** `held`: a store of this sequencer has blocks, so the nodes have lost their memory, and must not be initialised. */
+/** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
 function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
   const refusal = { code: 'NOT_INITIALISED', changed: 'nothing' } as const;
-  const why = 'a sequencer never admits nodes by itself: an empty node may be one that lost its memory';
+  const why = 'a sequencer never admits nodes by itself: an empty node may be one that lost its data';
   if (held !== undefined)
     return new SeqError({
       ...refusal,

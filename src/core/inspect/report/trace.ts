@@ -43,7 +43,7 @@ export interface ItemTrace {
   waits: boolean;
   /** A leader answered: it has every block that is committed, and a follower may be behind. */
   leads: boolean;
-  /** Sequencers whose memory of the key is damaged. */
+  /** Sequencers whose record of the key is damaged. */
   damaged: string[];
   steps: TraceStep[];
   sources: TraceSource[];

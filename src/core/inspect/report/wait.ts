@@ -132,7 +132,7 @@ function roundOfMany({ lanes, doubt, silent }: Survey<LaneVerdict & Round>, cond
   const count = `met in ${lanes.length - unmet.length} of ${lanes.length} lanes`;
   const [worst] = unmet;
   if (worst !== undefined) return { met: false, now: `${count}; ${worst.name}: ${worst.now}`, next: worst.next };
-  // The list of lanes lives in the memory of the nodes, too.
+  // The list of lanes lives in the data of the nodes, too.
   const [lacks] = condition.is === 'restart-safe' ? silent : [];
   if (lacks === undefined) return { met: true, now: count, next: [] };
   return { met: false, now: `${lacks.node} does not show the list of lanes: ${lacks.why}`, next: [seq('status')] };

@@ -107,7 +107,7 @@ export class LaneReader {
     if (cluster === '' && named.length === 0 && unlisted.length > 0 && (await this.hasNoDefaultLane()))
       return { entries, silent: [], doubt: null };
     const forgot = [...registry.answers].flatMap(([node, { remembers }]) =>
-      remembers ? [] : [{ node, why: 'it lost its memory, and was not given the list yet' }],
+      remembers ? [] : [{ node, why: 'it lost its data, and was not given the list yet' }],
     );
     const listed = { entries, silent: [...registry.silent, ...forgot] };
     try {

@@ -63,7 +63,7 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   return { view: compared === second ? now : summarize(compared, earlier), probes: compared };
 }
 
-/** Only where the setting is on, or may be lost with the nodes' memory. Of many lanes, only the default one asks. */
+/** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */
 async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));

@@ -343,7 +343,7 @@ function notAdmitted(view: NodeView, leader: LeaderRow | null): string {
     case 'restarted':
       return `its server restarted${why}: what it promised before is no longer sure`;
     case 'wiped':
-      return `its record is gone${why}: it lost its memory`;
+      return `its record is gone${why}: it lost its data`;
     case 'damaged':
       return view.strayConfig === undefined
         ? `its keys disagree with its record${why}`

@@ -1,7 +1,7 @@
 // Determines which block the nodes' heads prove to be committed (docs/PROTOCOL.md sections 7 and 9). Pure. There are
 // exactly two proofs. Either q admitted nodes have the same (height, epoch, hash) as their head, or an entry stands on
 // top of the block (I5). The holders say what q is (protocol/copies.ts). At the head, copies of different epochs are
-// not added up. A node whose memory is in doubt never has a vote, but its entries count for I5.
+// not added up. A node whose data is in doubt never has a vote, but its entries count for I5.
 import { quorumOf } from '../../base/config.js';
 import { enoughCopies, type Shown } from '../../protocol/copies.js';
 import type { Entry, Epoch, Hash, HeadFacts, Height } from '../../protocol/types.js';

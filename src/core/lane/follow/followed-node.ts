@@ -1,4 +1,4 @@
-// What a follower knows of one node: whose memory it has shown, and the entries that the store does not have yet.
+// What a follower knows of one node: whose data it has shown, and the entries that the store does not have yet.
 import type { Configuration } from '../../protocol/configuration.js';
 import type { Entry, Epoch, Height } from '../../protocol/types.js';
 
@@ -10,7 +10,7 @@ export interface FollowedNode {
   lastId: string;
   /** Of the entries read here. */
   highestEpoch: Epoch;
-  /** Answers of the tail in a row that came from another memory than the probe has shown. */
+  /** Answers of the tail in a row that came from another incarnation than the probe has shown. */
   strange: number;
   /** The configuration that the node showed last. Null: it has shown none. */
   configuration: Configuration | null;

@@ -81,7 +81,7 @@ export class Follower {
     this.tails.stop();
   }
 
-  /** It follows, and every member has shown the memory that counts. */
+  /** It follows, and every member has shown the incarnation that counts. */
   get followsAll(): boolean {
     return this.active && this.tails.views.every((view, i) => view.admitted || !this.options.membership.asks(i));
   }

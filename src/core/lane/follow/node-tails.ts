@@ -1,6 +1,6 @@
 // Tails every node for a follower (docs/PROTOCOL.md section 7). A node counts only after it has shown that it is
-// admitted. Its calls and its tail may reach two servers, so every answer of the tail must come from the memory that
-// the probe has shown (I7).
+// admitted. Its calls and its tail may reach two servers, so every answer of the tail must come from the incarnation
+// that the probe has shown (I7).
 import type { Clock } from '../../base/ports.js';
 import type { Schedule, Urgency } from '../../base/schedule.js';
 import { idBelow } from '../../format/block.js';
@@ -24,7 +24,7 @@ export interface NodeTailsOptions extends ProvenBlocksOptions {
   urgent(): boolean;
   /** True while a reader takes the blocks of this sequencer as they come. */
   isRead(): boolean;
-  /** Whether this memory of the node is the one that the configuration names (I13). */
+  /** Whether this incarnation of the node is the one that the configuration names (I13). */
   counts(node: number, incarnation: string): boolean;
   /** A node that counts has shown its configuration. Called before blocks of that term are applied. */
   onConfiguration?(configuration: Configuration | null): void;
@@ -151,7 +151,7 @@ export class NodeTails {
       this.options.nodes[i]!.connectionGeneration === generation &&
       this.options.counts(i, view.incarnation);
     if (view && (view.incarnation !== known.incarnation || generation !== known.generation)) {
-      this.readAnew(i, known); // Another memory or connection: earlier entries prove nothing about it.
+      this.readAnew(i, known); // Another incarnation or connection: earlier entries prove nothing about it.
     } else if (view && view.head > Math.max(view.floor, this.options.head().height) && known.lastId !== '') {
       // A backfilled id may be lower than one that was superseded. So a head that should have been read, and was not,
       // is read again.
@@ -233,7 +233,8 @@ export class NodeTails {
         if (!here()) return;
       } else if (reply.value.lastId === '') this.source.failed(i);
       if (node.connectionGeneration !== view.generation) {
-        view.admitted = false; // The connection was lost meanwhile. Only a new probe can tell which memory this is.
+        // The connection was lost meanwhile. Only a new probe can tell which incarnation this is.
+        view.admitted = false;
         this.probes.now('routine');
         continue;
       }
@@ -242,7 +243,7 @@ export class NodeTails {
         continue;
       }
       if (reply.incarnation !== view.incarnation) {
-        // Re-admitted, restarted, or another server. None of its entries count until a probe shows the same memory
+        // Re-admitted, restarted, or another server. None of its entries count until a probe shows the same incarnation
         // again.
         view.admitted = false;
         if (this.probes.rest() && view.strange > 0) this.probes.after(pollMs);

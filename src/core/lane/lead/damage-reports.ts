@@ -36,7 +36,7 @@ export class DamageReports {
     this.report(node);
   }
 
-  /** Call after each probe. A new incarnation is a new memory: the old damage is gone with the old memory. */
+  /** Call after each probe. The old damage is gone with the old incarnation. */
   repeat(seen: ProbeResult): void {
     seen.replies.forEach((reply, i) => {
       const known = this.known[i];
@@ -57,7 +57,7 @@ export class DamageReports {
 
   /**
    * A report may be lost, or reach a leader that was just succeeded. So it is repeated while the node shows the same
-   * memory.
+   * incarnation.
    */
   private report(node: number): void {
     const { nodes, id, random, clock } = this.options;

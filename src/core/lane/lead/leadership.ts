@@ -35,7 +35,7 @@ export interface LeadershipOptions {
   clock: Clock;
   random: Random;
   timing: Timing;
-  /** Re-admit nodes that lost their memory. */
+  /** Re-admit nodes that lost their data. */
   readmit: boolean;
   schedule: Schedule;
   emit: EmitEvent;

@@ -152,7 +152,9 @@ export class Membership {
     });
   }
 
-  /** Whether this memory of the node is the one that counts. Without a configuration, nobody compares memories. */
+  /**
+   * Whether this incarnation of the node is the one that counts. Without a configuration, nobody compares incarnations.
+   */
   counts(id: string, incarnation: string): boolean {
     return this.configuration === null || incarnationNamed(this.configuration, id) === incarnation;
   }
@@ -182,8 +184,9 @@ export class Membership {
 
   /**
    * Makes the first configuration for nodes that know none, because an older version of seq made them a cluster. It
-   * requires that all nodes answer, each as an admitted node. If one were missing, nobody could say which memory of it
-   * counts. It also requires an operator's confirmation: no node can tell whether this process was given all nodes.
+   * requires that all nodes answer, each as an admitted node. If one were missing, nobody could say which incarnation
+   * of it counts. It also requires an operator's confirmation: no node can tell whether this process was given all
+   * nodes.
    */
   private first(seen: ProbeResult): Configuration | null {
     if (!this.options.adopts) return null;

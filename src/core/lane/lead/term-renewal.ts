@@ -38,8 +38,8 @@ export class Renewals {
   }
 
   /**
-   * A node whose memory does not count refuses every epoch below its own all the same (I3). That is a node that
-   * lost its memory, or an intact server whose memory the configuration does not name. It has no vote, so it cannot
+   * A node that is not admitted still rejects lower epochs (I3). That is a node that
+   * lost its data, or an intact server whose data the configuration does not name. It has no vote, so it cannot
    * lift the new term above its epoch. So one of the voters is raised to that epoch first. A failure loses nothing: the
    * node stays out until the next renewal.
    */

@@ -51,7 +51,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
       const sequencer = aSequencer(setting, prng);
       const node = aNodeThatMayForget(setting, prng);
       if ('skip' in sequencer) return sequencer;
-      // A list that names no other server for a node touches no memory.
+      // A list that names no other server for a node touches no data.
       return 'skip' in node
         ? sequencer
         : { target: `${sequencer.target}/${node.target}`, locks: [...sequencer.locks, ...node.locks] };

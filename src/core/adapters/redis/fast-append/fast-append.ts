@@ -42,9 +42,9 @@ export class FastAppend {
   /** This server or user has no transactions, or its WATCH misses a replacement of the data: scripts only. */
   private scriptsOnly = false;
   /**
-   * The memory of the connected server. '' until it is known. A server with another memory comes with another
-   * connection, or has changed every watched key. Even so, a writer that says "admitted" must mean the same memory as
-   * `inspect`. So it is asked again from time to time, on another connection.
+   * The data id of the connected server. '' until it is known. A server with another incarnation comes with another
+   * connection, or has changed every watched key. Even so, a writer that says "admitted" must mean the same incarnation
+   * as `inspect`. So it is asked again from time to time, on another connection.
    */
   private runId = '';
   private askedAt = performance.now();
@@ -102,7 +102,7 @@ export class FastAppend {
     return answered(await this.script(call, scriptText('write_block').lua));
   }
 
-  /** True at most once in 400 ms, as often as a follower polls. The caller then asks whose memory the server has. */
+  /** True at most once in 400 ms, as often as a follower polls. The caller then asks whose data the server has. */
   asksAgain(): boolean {
     const now = performance.now();
     if (this.runId === '' || now - this.askedAt < ASK_AGAIN_MS) return false;
@@ -111,7 +111,7 @@ export class FastAppend {
   }
 
   /**
-   * The memory differs from the known one. The next block goes through the script, which says whether that memory
+   * The data id differs from the known one. The next block goes through the script, which says whether that data
    * counts.
    */
   shown(dataId: string): void {

@@ -1,6 +1,6 @@
 // The data watch (../data-watch.ts) for all lanes on one shared connection. It watches a key of its own, which nothing
 // but a replacement of the server's data touches. So it knows the earlier replication ids of the data that the server
-// still holds. A lane whose record has such an id has lost nothing (docs/PROTOCOL.md section 8, "Whose memory").
+// still holds. A lane whose record has such an id has lost nothing (docs/PROTOCOL.md section 8, "Whose data").
 import { send, type Connection } from '../connection.js';
 import { WATCHED_KEY, type NodeKeys } from '../keys.js';
 import { list, text } from '../replies.js';
@@ -11,7 +11,7 @@ import { dataIdIfUntouched, noteName, readDataId, RENEW_MS, UNHURRIED_MS } from 
 const NAMES_KEPT = 16;
 
 export class ServerWatch {
-  /** The names of one memory, the newest first, and the connection that has watched it since. */
+  /** The ids of the same data, the newest first, and the connection that has watched it since. */
   private watched: { client: Wire; names: string[] } | null = null;
   private renewal: Promise<void> | null = null;
   private renewedAt = -Infinity;

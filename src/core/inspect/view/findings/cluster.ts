@@ -122,7 +122,7 @@ const ONE_OF_MANY: NextStep = advice(
   'an emptied member of a larger cluster looks the same: then do not initialise it, name another node',
 );
 
-/** Nodes that have all lost their memory look exactly like new ones. */
+/** Nodes that have all lost their data look exactly like new ones. */
 const HAD_A_CHAIN: NextStep = advice(
   "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
 );
@@ -166,7 +166,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
 /** A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it. */
 function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Finding {
   const ids = list(sequencers.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes have lost their memory; ${ids} can give the chain back`;
+  const reason = `${empty.length} of ${configured} nodes have lost their data; ${ids} can give the chain back`;
   return crit('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
 }
 

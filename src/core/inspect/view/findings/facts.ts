@@ -19,7 +19,7 @@ export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'nex
   clocks: readonly OffClock[];
   otherLeader: OtherLeader | null;
   copied: readonly CopiedNode[];
-  /** Members whose memory was retired because the lane was removed. */
+  /** Members whose data was retired because the lane was removed. */
   retired: string[];
 };
 

@@ -12,7 +12,7 @@ const WITHOUT_SILENT = advice(
     'if all their stores run',
 );
 
-/** A quorum that has lost its memory is the sequencers' matter. The finding then says what they wait for. */
+/** A quorum that has lost its data is the sequencers' matter. The finding then says what they wait for. */
 export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
   const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
@@ -26,7 +26,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === '' || isToldLost))) return finding;
-  const lost = `${forgetful.length} of ${facts.configured} nodes have lost their memory`;
+  const lost = `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.
