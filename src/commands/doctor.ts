@@ -3,8 +3,8 @@ import { distinct, isSeq, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/base/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags.js';
-import { onlyDefaultLane, type Scope } from '../cli/compose/scope.js';
-import { checkNode, rulesWithoutNodes } from '../cli/compose/open-cluster.js';
+import { onlyDefaultLane, type Scope } from '../core/inspect/survey/scope.js';
+import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import type { Result } from '../cli/present/result.js';
@@ -41,7 +41,7 @@ export default class Doctor extends SeqCommand {
   protected readonly kind = 'doctor';
 
   /** Null: neither flags nor settings name a cluster. */
-  private async scopeIfNamed(): Promise<Scope | null> {
+  private async scopeIfNamed(): Promise<Scope<Cluster> | null> {
     try {
       return await this.scope(undefined);
     } catch (error) {

@@ -2,7 +2,7 @@ import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
-import { fleetOf } from '../cli/compose/lanes.js';
+import { fleetOf } from '../core/fleet/lane-access.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { Result } from '../cli/present/result.js';
 import { presentSnapshots } from '../cli/present/snapshot.js';

@@ -1,7 +1,7 @@
 import { SeqCommand } from '../cli/command/base-command.js';
-import type { Fleet } from '../cli/compose/listed-lanes.js';
+import type { Fleet } from '../core/inspect/survey/fleet.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
-import type { Scope } from '../cli/compose/scope.js';
+import type { Scope } from '../core/inspect/survey/scope.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { statusResult } from '../cli/present/cluster/cluster-view.js';
 import { withLocks } from '../cli/present/cluster/locks.js';

@@ -4,7 +4,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
 import { asDuration } from '../cli/config/settings.js';
-import type { Scope } from '../cli/compose/scope.js';
+import type { Scope } from '../core/inspect/survey/scope.js';
 import { LANES_FLAG } from '../cli/support/flags.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';

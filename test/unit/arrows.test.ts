@@ -71,7 +71,7 @@ const ARROWS: Record<string, string> = {
     cli/cluster cli/compose/open-cluster.ts cli/config cli/present cli/support core/adapters/backup
     core/adapters/bundle core/adapters/log core/adapters/produce core/adapters/serve core/adapters/snapshot
     core/adapters/store core/change
-    core/fleet core/fuel core/host core/inspect core/inspect/view core/lane core/nodes core/read lab`,
+    core/fleet core/fuel core/host core/inspect/view core/lane core/nodes core/read lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
   'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',

@@ -27,11 +27,11 @@ import { EXIT, SeqError } from '../../core/base/errors.js';
 import { sleep } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Surroundings } from '../cluster/settings.js';
-import type { Fleet, Listing } from '../compose/listed-lanes.js';
+import type { Fleet, Listing } from '../../core/inspect/survey/fleet.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
-import type { Scope } from '../compose/scope.js';
+import type { Scope } from '../../core/inspect/survey/scope.js';
 import { asChoice, asDuration, asText, setting, type Setting } from '../config/settings.js';
 import { unknownVariables } from '../config/variables.js';
 import type { Meta, Result } from '../present/result.js';
@@ -48,6 +48,7 @@ import { CommandNodes, type OpenRequest } from './command-nodes.js';
 import { Deadline, DEFAULT_TIMEOUT_MS, GRACE_MS } from './deadline.js';
 import { showFailure, showResult, type Showing, type Wraps } from './rendering.js';
 import { watchLoop } from './watch-loop.js';
+import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
 
 type AnyFlags = Record<string, unknown>;
 
@@ -151,28 +152,40 @@ export abstract class SeqCommand extends Command {
   }
 
   /** The lanes of `--lanes`. `withUnlisted`: a command that judges also covers those of `cluster init --lane`. */
-  protected async fleet(pattern: string, covers?: { withUnlisted: boolean }): Promise<Fleet> {
+  protected async fleet(pattern: string, covers?: { withUnlisted: boolean }): Promise<Fleet<Cluster>> {
     (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
-    const [{ Fleet }, cluster] = await Promise.all([import('../compose/listed-lanes.js'), this.cluster({ lane: '' })]);
+    const [{ Fleet }, cluster] = await Promise.all([
+      import('../../core/inspect/survey/fleet.js'),
+      this.cluster({ lane: '' }),
+    ]);
     this.step('asking every node about its lanes');
-    return Fleet.open(cluster, pattern, this.signal, covers);
+    return Fleet.open(cluster, pattern, { signal: this.signal, starts: await startsOf(cluster), ...covers });
   }
 
   /** The same, or null where the default lane is meant: without `--lanes`, and for `*` when there is no other. */
-  protected async namedLanes(pattern: string | undefined, covers?: { withUnlisted: boolean }): Promise<Fleet | null> {
+  protected async namedLanes(
+    pattern: string | undefined,
+    covers?: { withUnlisted: boolean },
+  ): Promise<Fleet<Cluster> | null> {
     if (pattern === undefined) return null;
     const fleet = await this.fleet(pattern, covers);
     return (await fleet.isDefaultAlone()) ? null : fleet;
   }
 
   /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
-  protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope> {
+  protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope<Cluster>> {
     const listed = await this.namedLanes(pattern, { withUnlisted: true });
     const [{ Scope }, cluster] = await Promise.all([
-      import('../compose/scope.js'),
+      import('../../core/inspect/survey/scope.js'),
       listed?.cluster ?? this.cluster(request),
     ]);
-    return new Scope(cluster, listed, this.signal, (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS);
+    return new Scope(
+      cluster,
+      listed,
+      this.signal,
+      (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS,
+      await startsOf(cluster),
+    );
   }
 
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
@@ -184,7 +197,8 @@ export abstract class SeqCommand extends Command {
     const fleet = await this.fleet(pattern, { withUnlisted: true });
     const progress = this.longReading('read', 'lanes');
     const shown = { progress: progress.at, brief: await this.isBrief() };
-    return fleet.runEach(listing, work, shown).finally(() => progress.end());
+    const { runEach } = await import('./each-lane.js');
+    return runEach(fleet, listing, work, shown).finally(() => progress.end());
   }
 
   /** A person reads the answer, and did not ask for its rows alone: a long list may be cut. */
@@ -290,7 +304,7 @@ export abstract class SeqCommand extends Command {
       await this.parse();
       if (await this.ranUnderAnotherPid()) return;
       if (this.given['dialect'] === 'fuel' && !this.own.readsFuel)
-        throw (await import('../compose/fuel-nodes.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
+        throw (await import('../cluster/fuel-settings.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
       // A missing context or an unreadable setting ends the command before it does anything.
       await this.surroundings();
       for (const text of unknownVariables(process.env)) this.warning(text);
@@ -431,4 +445,8 @@ export abstract class SeqCommand extends Command {
       ]);
     }
   }
+}
+
+async function startsOf({ settings }: Cluster): Promise<StartCommands> {
+  return (await import('../compose/target.js')).startCommands(settings);
 }

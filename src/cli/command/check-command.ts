@@ -14,7 +14,7 @@ import { Interrupted } from '../support/interrupt.js';
 import { writeOut } from '../support/output.js';
 import { checkResult, nagiosFailure } from '../present/cluster/check.js';
 import type { Result } from '../present/result.js';
-import { onlyDefaultLane, type Scope } from '../compose/scope.js';
+import { onlyDefaultLane, type Scope } from '../../core/inspect/survey/scope.js';
 
 export const CHECK_DESCRIPTION =
   "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +

@@ -108,7 +108,8 @@ export class CommandNodes {
     if (!cluster?.configuration?.settings.autoRecover || !SYNC_STORES.test(command.id) || command.given()['dry-run'])
       return;
     command.step('waiting until the stores have the change');
-    for (const text of await (await import('../compose/roster.js')).syncStores(cluster)) command.warning(text);
+    for (const text of await (await import('../../core/change/auto-recover.js')).syncStores(cluster))
+      command.warning(text);
   }
 
   private async live({ lane, ...options }: OpenRequest): Promise<Cluster> {

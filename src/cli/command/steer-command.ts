@@ -1,5 +1,5 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
-import { fleetOf } from '../compose/lanes.js';
+import { fleetOf } from '../../core/fleet/lane-access.js';
 import { refuseLaneFlag } from './lane-names.js';
 import { asDuration } from '../config/settings.js';
 import { ACT_FLAGS } from '../support/flags.js';

@@ -4,7 +4,8 @@ import { quorumOf } from '../../core/base/config.js';
 import { BundleFile } from '../../core/adapters/bundle/file.js';
 import { BundleNode } from '../../core/adapters/bundle/node.js';
 import type { Clock } from '../../core/base/ports.js';
-import { chosen, noteAnswers, type Cluster } from './open-cluster.js';
+import { chosen, type Cluster } from './open-cluster.js';
+import { noteAnswers } from '../../core/nodes/discovery.js';
 import { asLane } from '../config/settings.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { thisMachine } from './machine.js';
@@ -62,6 +63,7 @@ export async function openBundle(
         addresses: [],
         answers: () => nodes.filter((node, at) => answered.has(at) && asked.includes(node)).length,
         openMember: () => Promise.reject(new Error('a bundle has no other nodes')),
+        openOwnNode: () => Promise.reject(new Error('a bundle has no other nodes')),
         lanes: () => Promise.reject(new Error('a bundle holds one lane')),
         reopen: async () => nodes,
         machine: thisMachine,

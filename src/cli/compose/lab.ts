@@ -19,7 +19,7 @@ import { configPath, readConfig, updateConfig } from '../config/file.js';
 import { unconfirmed, type Asking } from '../support/confirm.js';
 import { seq } from '../../core/base/steps.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
-import { fleetOf } from './lanes.js';
+import { fleetOf } from '../../core/fleet/lane-access.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';
 import { confirmRecovery, recoveryOf } from './recovery.js';
 import { surroundings } from '../cluster/settings.js';

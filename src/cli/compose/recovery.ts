@@ -11,7 +11,7 @@ import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recov
 import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/confirm.js';
-import { laneAccess } from './lanes.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
 
 interface Reader {

@@ -13,8 +13,8 @@ import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/serve
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
-import { laneAccess } from './lanes.js';
-import { atAddress, openNode, type Cluster } from './open-cluster.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
+import type { Cluster } from './open-cluster.js';
 import { reload } from './reload.js';
 import { RunningBackup } from './run-backup.js';
 import type { RunMachine } from './run-machine.js';
@@ -110,10 +110,7 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
     openLaneNode,
     limitMs,
     openNode: (member) => cluster.openMember(member),
-    openOwnNode: (identity, { id, url }) => {
-      const address = cluster.addresses.find((one) => one.id === id) ?? cluster.addresses[0]!;
-      return openNode(cluster.machine, { ...atAddress(address, url), id }, identity);
-    },
+    openOwnNode: cluster.openOwnNode,
     agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === ''),
   };
 }

@@ -6,6 +6,7 @@ import { rowsOf, type ProcessRow } from '../../lab/status.js';
 import { nextForProcesses } from '../present/lab.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import type { Cluster } from './open-cluster.js';
+import { askingOf } from '../../core/nodes/found-cluster.js';
 
 /**
  * In the lab the command that brings a process back is known: start it if it is dead, unpause it if it is paused.
@@ -20,18 +21,9 @@ export function startCommands(settings: ClusterSettings): Pick<SummarizeOptions,
   };
 }
 
-/**
- * What every command needs that asks the members and judges their answers. All of them name the same command for the
- * same trouble.
- */
-export function askOptions({ nodes, nodeTimeoutMs, clock, identity, settings }: Cluster) {
-  return {
-    nodes,
-    limitMs: nodeTimeoutMs,
-    clock,
-    expectedCluster: identity.cluster,
-    ...startCommands(settings),
-  };
+/** All commands that judge the members name the same command for the same trouble. */
+export function askOptions(cluster: Cluster) {
+  return { ...askingOf(cluster), ...startCommands(cluster.settings) };
 }
 
 /** A recovery ends the sequencers of the old generation. The lab knows how to start them. */

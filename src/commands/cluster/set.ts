@@ -3,7 +3,7 @@ import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/compose/change-lanes.js';
-import { switchAutoRecover } from '../../cli/compose/roster.js';
+import { switchAutoRecover } from '../../core/change/auto-recover.js';
 import { setting } from '../../cli/config/settings.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import type { Result } from '../../cli/present/result.js';
@@ -74,6 +74,9 @@ export default class ClusterSet extends ChangeCommand {
     const options = { ...(await this.lanesOptions(flags, cluster)), leavesLanes: true };
     if (on === undefined) return changeInLanes(cluster, change, options);
     const inAllLanes = { ...options, leavesLanes: false, confirm: async () => undefined };
-    return switchAutoRecover(cluster, on, options, () => changeInLanes(cluster, change, inAllLanes));
+    const { result, effect } = await switchAutoRecover(cluster, on, options, () =>
+      changeInLanes(cluster, change, inAllLanes),
+    );
+    return effect === undefined ? result : { ...result, text: effect.map((line) => line.trim()).join('\n') };
   }
 }

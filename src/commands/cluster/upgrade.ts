@@ -1,5 +1,5 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { fleetOf, laneAccess } from '../../cli/compose/lanes.js';
+import { fleetOf, laneAccess } from '../../core/fleet/lane-access.js';
 import { asDuration } from '../../cli/config/settings.js';
 import { upgradeQuestion, upgradeResult } from '../../cli/present/cluster/upgrade.js';
 import type { Result } from '../../cli/present/result.js';

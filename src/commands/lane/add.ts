@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { fleetOf } from '../../cli/compose/lanes.js';
+import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { acceptedViews } from '../../core/nodes/found-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';

@@ -1,5 +1,5 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { fleetOf } from '../../cli/compose/lanes.js';
+import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { asDuration } from '../../cli/config/settings.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';

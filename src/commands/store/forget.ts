@@ -1,6 +1,6 @@
 import { Args } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { rosterAt } from '../../cli/compose/roster.js';
+import { rosterAt } from '../../core/change/auto-recover.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';

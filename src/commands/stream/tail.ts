@@ -8,7 +8,7 @@ import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.j
 import type { Result } from '../../cli/present/result.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
-import { nodesAfterRecovery } from '../../cli/compose/recovered.js';
+import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import { parseCursor } from '../../core/format/cursor.js';
 import { tailBlocks, tailFromCursor, type TailOptions } from '../../core/read/tail.js';

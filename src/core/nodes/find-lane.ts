@@ -2,7 +2,7 @@
 // section 8). The nodes of the default lane are only the starting point of the search.
 import { clusterNamed, isOfRemovedLane } from '../format/generation.js';
 import { bounded } from './ask-all.js';
-import { showsIncarnation, whichAddress } from './node-address.js';
+import { whichAddress, isSoughtElsewhere } from './node-address.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import type { Configuration, Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
@@ -102,8 +102,7 @@ async function whereIs(
   ask: (node: NodeAt) => Promise<AskedNode>,
 ): Promise<AskedNode> {
   const here = listed.find(({ id }) => id === member.id);
-  if (here !== undefined && showsIncarnation(here.reply, member, cluster)) return here;
-  if (here?.reply.outcome === 'unknown' && !seeks && member.since === undefined) return here;
+  if (here !== undefined && !isSoughtElsewhere(here.reply, member, cluster, seeks)) return here;
   const there = await ask(member);
   if (here === undefined || (there.reply.outcome === 'accepted' && isOfRemovedLane(there.reply.value))) return there;
   return whichAddress(member, cluster, { listed: here.reply, agreed: there.reply }) === 'listed' ? here : there;

@@ -1,11 +1,12 @@
 // The nodes of a cluster after their discovery (discovery.ts).
-import type { Listing, ListedNode } from './identity.js';
-import type { ClusterIdentity, NodePort } from '../base/ports.js';
-import type { Configuration } from '../protocol/configuration.js';
-import type { NodeReply, NodeView } from '../protocol/types.js';
 import { SeqError } from '../base/errors.js';
-import { quorumOf } from '../protocol/quorum.js';
+import type { Clock, ClusterIdentity, NodePort } from '../base/ports.js';
 import { seq } from '../base/steps.js';
+import type { Configuration } from '../protocol/configuration.js';
+import { quorumOf } from '../protocol/quorum.js';
+import type { NodeReply, NodeView } from '../protocol/types.js';
+import type { NodeAt } from './find-lane.js';
+import type { ListedNode, Listing } from './identity.js';
 
 /** The nodes of a cluster, opened, with what they said about who they are. */
 export interface FoundCluster {
@@ -30,6 +31,26 @@ export interface FoundCluster {
   /** Opens every node again, as a node of that cluster (`<id>.<generation>`). The caller closes them. */
   reopen(cluster: string): Promise<NodePort[]>;
   close(): Promise<void>;
+}
+
+/** A found cluster, with the ways to its other lanes and to servers that were not listed. */
+export interface OpenCluster extends FoundCluster {
+  /** The time to which answers refer: now, or when a bundle was made. */
+  clock: Clock;
+  /** Opens a node that is not listed, with the credentials of the others. `close` closes it too. */
+  openMember(member: NodeAt): Promise<NodePort>;
+  /** Opens a node at any address on connections of its own, with the credentials of its id. The caller closes it. */
+  openOwnNode(identity: ClusterIdentity, member: NodeAt): Promise<NodePort>;
+  /** For many lanes on the same nodes, over connections that they share (docs/decisions/0015). */
+  lanes(): Promise<LaneOpener>;
+}
+
+/** Closing a node of a lane leaves the shared connections open. The cluster closes them. */
+export interface LaneOpener {
+  /** `cluster`: the one that the lane's records name; the default lane's when it is absent. */
+  open(lane: string, cluster?: string): NodePort[];
+  /** One node of a lane at any address, with the credentials of the node of that id, else with those of the others. */
+  openMember(identity: ClusterIdentity, member: NodeAt): Promise<NodePort>;
 }
 
 /** What the members showed when the cluster was opened. */
@@ -66,4 +87,9 @@ export function requireCluster(cluster: FoundCluster): void {
 /** For commands that judge the cluster: its members, and the listed nodes that are not members. */
 export function everyNamed({ nodes, strangers }: Pick<FoundCluster, 'nodes' | 'strangers'>): NodePort[] {
   return [...nodes, ...strangers.map(({ port }) => port)];
+}
+
+/** What every command needs that asks the members and judges their answers. */
+export function askingOf({ nodes, nodeTimeoutMs, clock, identity }: OpenCluster) {
+  return { nodes, limitMs: nodeTimeoutMs, clock, expectedCluster: identity.cluster };
 }

@@ -58,3 +58,12 @@ function fitness(shown: Shown, member: Member, cluster: string, hasTheSay: boole
   // Another incarnation: its server was replaced, if a leader has given the node another address.
   return hasTheSay || member.since === undefined ? 2 : 0;
 }
+
+/**
+ * Is a member looked for at its agreed address, after this answer at its listed one? Without `seeksNodes`
+ * (`--listed-addresses`), a silent node is sought only if it was moved.
+ */
+export function isSoughtElsewhere(listed: Shown, member: Member, cluster: string, seeksNodes: boolean): boolean {
+  if (showsIncarnation(listed, member, cluster)) return false;
+  return seeksNodes || listed?.outcome !== 'unknown' || member.since !== undefined;
+}

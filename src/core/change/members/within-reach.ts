@@ -1,15 +1,15 @@
 // Checks that a lane stays reachable after a change of its members. A lane is found through the default lane's servers,
 // so every quorum of its members must include one of them. Otherwise it could be healthy and still not be found
 // (docs/decisions/0015).
-import { advice, seq, type NextStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { type FoundLane, type LaneAccess, findLane } from '../../nodes/find-lane.js';
-import { isSameServer, LANES_AT_ONCE, hasNoMembers, lanesHeld } from '../../fleet/lanes-held.js';
-import type { RegistryNodes } from '../../fleet/registry.js';
-import { inTurns } from '../../nodes/in-turns.js';
 import { namesText } from '../../base/names-text.js';
+import { advice, seq, type NextStep } from '../../base/steps.js';
+import { hasNoMembers, isSameServer, LANES_AT_ONCE, lanesHeld } from '../../fleet/lanes-held.js';
+import type { RegistryNodes } from '../../fleet/registry.js';
+import { clusterIdOf } from '../../format/generation.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
 
 /**
  * `url`: where node `id` is afterwards; null when it is removed. Throws LANE_OUT_OF_REACH. A step back towards the

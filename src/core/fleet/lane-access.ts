@@ -1,38 +1,37 @@
 // The lanes of a cluster as the commands need them: their names, and their nodes over shared connections.
-import type { OpenLane } from '../../core/change/members/lane-nodes.js';
-import { keepRegistry } from '../../core/fleet/keep-registry.js';
-import type { LaneAccess } from '../../core/nodes/find-lane.js';
-import type { Cluster } from './open-cluster.js';
-import { requireCluster } from '../../core/nodes/found-cluster.js';
+import { keepRegistry } from './keep-registry.js';
+import type { LaneAccess } from '../nodes/find-lane.js';
+import { requireCluster, type OpenCluster } from '../nodes/found-cluster.js';
+import type { Clock, NodePort } from '../base/ports.js';
 
 /** A call of many lanes at once waits for the others. */
 const LANE_LIMIT_MS = 1000;
 
 export interface FleetOf {
-  nodes: Cluster['nodes'];
+  nodes: NodePort[];
   limitMs: number;
-  clock: Cluster['clock'];
+  clock: Clock;
   cluster: string;
   /** Under the cluster that a lane's own records name. */
-  openLane: (lane: string, cluster?: string) => ReturnType<OpenLane>;
+  openLane: (lane: string, cluster?: string) => NodePort[];
   openLaneNode: LaneAccess['openLaneNode'];
 }
 
 /** The way to every lane on the servers of this cluster, over shared connections. */
 export async function laneAccess(
-  cluster: Cluster,
+  cluster: OpenCluster,
 ): Promise<Pick<FleetOf, 'nodes' | 'limitMs' | 'clock' | 'openLaneNode'>> {
   const lanes = await cluster.lanes();
   return {
     nodes: cluster.nodes,
     limitMs: Math.max(cluster.nodeTimeoutMs, LANE_LIMIT_MS),
-    clock: cluster.machine.clock,
+    clock: cluster.clock,
     openLaneNode: (identity, node) => lanes.openMember(identity, node),
   };
 }
 
 /** Throws as `requireCluster` does. */
-export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
+export async function fleetOf(cluster: OpenCluster): Promise<FleetOf> {
   requireCluster(cluster);
   const lanes = await cluster.lanes();
   return {
@@ -46,7 +45,7 @@ export async function fleetOf(cluster: Cluster): Promise<FleetOf> {
  * A node of the default lane was replaced or added: it is given the list of lanes at once. The leader does so as well,
  * and goes on where this command cannot.
  */
-export async function giveLanes(nodes: Cluster['nodes'], { identity, nodeTimeoutMs, clock }: Cluster): Promise<void> {
+export async function giveLanes(nodes: NodePort[], { identity, nodeTimeoutMs, clock }: OpenCluster): Promise<void> {
   if (identity.lane !== '') return;
   await keepRegistry({ nodes, limitMs: nodeTimeoutMs, clock }).catch(() => undefined);
 }

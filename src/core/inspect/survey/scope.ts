@@ -1,17 +1,17 @@
 // The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
-import { seq } from '../../core/base/steps.js';
-import { isWorse, type Judgement, type Verdict } from '../../core/base/verdicts.js';
-import { MOST_KEYS_JUDGED } from '../../core/fleet/lanes-held.js';
-import type { Overview } from '../../core/inspect/survey/overview.js';
-import { oneLane, type LaneOptions, type LaneSet, type Outside } from '../../core/inspect/survey/survey.js';
-import { isLate } from '../../core/protocol/no-answer.js';
-import { aborted } from '../../core/nodes/pause.js';
-import { tellAll } from '../../core/nodes/ask-all.js';
-import type { Cluster } from './open-cluster.js';
-import type { Fleet, Listing } from './listed-lanes.js';
-import { showsLosslessRecovery } from './recovered.js';
-import { askOptions } from './target.js';
+import { seq } from '../../base/steps.js';
+import { isWorse, type Judgement, type Verdict } from '../../base/verdicts.js';
+import { MOST_KEYS_JUDGED } from '../../fleet/lanes-held.js';
+import type { Overview } from './overview.js';
+import { oneLane, type LaneOptions, type LaneSet, type Outside } from './survey.js';
+import { isLate } from '../../protocol/no-answer.js';
+import { aborted } from '../../nodes/pause.js';
+import { tellAll } from '../../nodes/ask-all.js';
+import type { Fleet, Listing } from './fleet.js';
+import { showsLosslessRecovery } from '../../nodes/recovered.js';
+import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
+import type { StartCommands } from '../view/cluster-view.js';
 
 export interface OtherLanes extends Outside {
   /** Null: there was no time to read them. */
@@ -31,7 +31,7 @@ const NOT_READ: Judgement = {
   next: [seq('status', { lanes: '*' })],
 };
 
-export class Scope {
+export class Scope<Cluster extends OpenCluster = OpenCluster> {
   constructor(
     /** With `--lanes`, of the default lane. */
     readonly cluster: Cluster,
@@ -40,6 +40,7 @@ export class Scope {
     private readonly signal: AbortSignal,
     /** The time limit of the command. */
     private readonly timeoutMs: number,
+    private readonly starts: StartCommands,
   ) {}
 
   lanes(listing: Listing, reading?: Reading): LaneSet {
@@ -51,8 +52,14 @@ export class Scope {
   }
 
   options(reading?: Reading): LaneOptions {
-    const { cluster, signal } = this;
-    return { ...askOptions(cluster), strangers: cluster.strangers.map(({ port }) => port), signal, ...reading };
+    const { cluster, signal, starts } = this;
+    return {
+      ...askingOf(cluster),
+      ...starts,
+      strangers: cluster.strangers.map(({ port }) => port),
+      signal,
+      ...reading,
+    };
   }
 
   /** The nodes have gone on to a later generation, and the cluster has to be opened again under that name. */
@@ -80,8 +87,8 @@ export class Scope {
     const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
     if (counts.every((count) => count === 0) && !hasKeysOfLanes) return null;
     const fleet = await (
-      await import('./listed-lanes.js')
-    ).Fleet.open(this.cluster, '*', signal, { withUnlisted: true });
+      await import('./fleet.js')
+    ).Fleet.open(this.cluster, '*', { signal, starts: this.starts, withUnlisted: true });
     for (const { id, url } of skipsSilent ? nodes : []) {
       const view = views.get(id);
       if (view?.outcome === 'unknown' && isLate(view)) fleet.reader.hanging.assume(url, view);
@@ -108,7 +115,7 @@ export class Scope {
   private async readOthers(own: Verdict, signal: AbortSignal): Promise<OtherLanes | null> {
     const reader = (await this.others(signal, { skipsSilent: own !== 'OK' }))?.reader;
     if (reader === undefined) return null;
-    const { overviewOf } = await import('../../core/inspect/survey/overview.js');
+    const { overviewOf } = await import('./overview.js');
     const survey = await overviewOf(reader.over(() => reader.list()));
     const { verdict, reasonCode, reason, next } = survey.whole;
     // A lane with a warning commits.

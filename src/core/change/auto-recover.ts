@@ -1,10 +1,10 @@
-// Joins the roster of stores (core/change/roster.ts) to the nodes of a cluster and to the operator.
-import { factOf } from '../../core/format/presence.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { findLane, memberViews, openFound, type LaneAccess } from '../../core/nodes/find-lane.js';
-import { inTurns } from '../../core/nodes/in-turns.js';
-import { LANES_AT_ONCE, lanesHeld } from '../../core/fleet/lanes-held.js';
+// Turns automatic recovery on and off, and lets the stores of the roster (roster.ts) sync what an operator has changed.
+import { factOf } from '../format/presence.js';
+import { EXIT, SeqError } from '../base/errors.js';
+import { advice, seq } from '../base/steps.js';
+import { findLane, memberViews, openFound, type LaneAccess } from '../nodes/find-lane.js';
+import { inTurns } from '../nodes/in-turns.js';
+import { LANES_AT_ONCE, lanesHeld } from '../fleet/lanes-held.js';
 import {
   changeRoster,
   forgetStores,
@@ -14,22 +14,19 @@ import {
   readRoster,
   switching,
   type RosterAt,
-} from '../../core/change/roster.js';
-import { levelOf, requireLevel } from '../../core/format/level.js';
-import { pause } from '../../core/nodes/pause.js';
-import { absentStores, seatText, type Posts } from '../../core/nodes/roster-posts.js';
-import { quorumOf } from '../../core/protocol/quorum.js';
-import { isMember, isOn } from '../../core/protocol/roster.js';
-import type { Result } from '../present/result.js';
-import type { Change } from '../support/confirm.js';
-import { laneAccess } from './lanes.js';
-import type { Cluster } from './open-cluster.js';
-import { acceptedViews } from '../../core/nodes/found-cluster.js';
+} from './roster.js';
+import { levelOf, requireLevel } from '../format/level.js';
+import { pause } from '../nodes/pause.js';
+import { absentStores, seatText, type Posts } from '../nodes/roster-posts.js';
+import { quorumOf } from '../protocol/quorum.js';
+import { isMember, isOn } from '../protocol/roster.js';
+import { laneAccess } from '../fleet/lane-access.js';
+import { acceptedViews, type OpenCluster } from '../nodes/found-cluster.js';
 
 const POLL_MS = 200;
 
 /** The members of the default lane as they are now. Their connections end with the cluster's. */
-export async function rosterAt(cluster: Cluster): Promise<RosterAt & LaneAccess> {
+export async function rosterAt(cluster: OpenCluster): Promise<RosterAt & LaneAccess> {
   const access = await laneAccess(cluster);
   const home = await findLane(access, '');
   return { ...access, cluster: cluster.identity.cluster, nodes: await openFound(access, home) };
@@ -38,7 +35,7 @@ export async function rosterAt(cluster: Cluster): Promise<RosterAt & LaneAccess>
 const membersIn = ({ posts, roster }: Posts) => posts.filter((post) => post.isLive && isMember(post, roster));
 
 /** After a change: waits until the stores have it, with the hold of the command's lane. Returns warnings. */
-export async function syncStores(cluster: Cluster): Promise<string[]> {
+export async function syncStores(cluster: OpenCluster): Promise<string[]> {
   const at = await rosterAt(cluster);
   const found = await findLane(at, cluster.identity.lane);
   const holds = memberViews(found).flatMap(({ hold }) => hold ?? []);
@@ -53,7 +50,7 @@ interface Switching {
   dryRun: boolean;
   timeoutMs: number;
   signal: AbortSignal;
-  confirm(change: Change): Promise<void>;
+  confirm(change: { level: 'disruptive'; what: string; effect: string[] }): Promise<void>;
   step(doing: string): void;
 }
 
@@ -61,12 +58,12 @@ interface Switching {
  * `inLanes` sets the lanes' own setting, which keeps stores from leading that are not on the roster. The roster's
  * switch allows recoveries. It is turned on last and off first, so it is on only while all lanes have the setting.
  */
-export async function switchAutoRecover(
-  cluster: Cluster,
+export async function switchAutoRecover<Result>(
+  cluster: OpenCluster,
   on: boolean,
   request: Switching,
   inLanes: () => Promise<Result>,
-): Promise<Result> {
+): Promise<{ result: Result; effect?: string[] }> {
   if (on) requireLevel(levelOf(acceptedViews(cluster)), 2, 'automatic recovery');
   const at = await rosterAt(cluster);
   const before = await readRoster(at);
@@ -84,8 +81,7 @@ export async function switchAutoRecover(
           : ['  any other store is taken for gone: delete it, because it can fork if it meets empty servers']),
       ]
     : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
-  const shown = (result: Result): Result => ({ ...result, text: effect.map((line) => line.trim()).join('\n') });
-  if (request.dryRun) return shown(await inLanes());
+  if (request.dryRun) return { result: await inLanes(), effect };
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
   await request.confirm({ level: 'disruptive', what: `turn automatic recovery ${on ? 'on' : 'off'}`, effect });
   if (!on) requireOffInStore(await changeRoster(at, switching(false)));
@@ -96,11 +92,11 @@ export async function switchAutoRecover(
       { members: [] },
     );
   const result = await inLanes();
-  if (!on) return result;
+  if (!on) return { result };
   await untilAllJoined(at, request, !isKept);
   const least = await headsOnNodes(at);
   await changeRoster(at, (roster) => ({ ...switching(true)(roster), least }));
-  return shown(result);
+  return { result, effect };
 }
 
 /** A member whose disk hangs is not waited for. It would recover alone, without the stores that lead later. */

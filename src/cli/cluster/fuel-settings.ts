@@ -1,0 +1,46 @@
+// The settings of `--dialect fuel` (docs/FUEL.md). A command that cannot read that dialect says so.
+import { SeqError } from '../../core/base/errors.js';
+import { advice } from '../../core/base/steps.js';
+import { asCount, asDialect, asText, setting, type Sources } from '../config/settings.js';
+import { usageError } from '../support/failure.js';
+import { readOnlyDialect } from './errors.js';
+
+/** Commands that write, in addition to those that have --dry-run. */
+const WRITERS = /^(run|submit|chaos|bench|lab:|cluster:|repair|stepdown|node:(admit|replace))/;
+
+/** null: the nodes hold this program's own keys. */
+export function fuelSettings(sources: Sources): { leaseKey: string; budget: number } | null {
+  const { flags } = sources;
+  const dialect = setting<'seq' | 'fuel'>(sources, 'dialect', asDialect, 'seq').value;
+  if (dialect === 'seq') {
+    const alone = ['lease-key', 'quorum-budget'].find((name) => flags[name] !== undefined);
+    if (alone !== undefined)
+      throw usageError(`--${alone} is for --dialect fuel`, [advice(`add --dialect fuel, or leave --${alone} out`)]);
+    return null;
+  }
+  const leaseKey = setting(sources, 'lease-key', asText, '').value;
+  if (leaseKey === '')
+    throw usageError('--dialect fuel needs the key of the lock', [
+      advice('add --lease-key KEY, e.g. --lease-key poa:leader:lock'),
+    ]);
+  if (leaseKey.length > 512 || /[\u0000-\u001f\u007f]/.test(leaseKey))
+    throw usageError('--lease-key is no key of a lock', [
+      advice('give it as it is configured there: up to 512 printable characters'),
+    ]);
+  if (flags['lane'] !== undefined)
+    throw usageError('--lane is for clusters of seq', [advice('name another --lease-key instead')]);
+  const budget = setting(sources, 'quorum-budget', asCount, 0).value;
+  return { leaseKey, budget };
+}
+
+export function refuseDialect(id: string, flags: object): SeqError {
+  const command = `seq ${id.replaceAll(':', ' ')}`;
+  if ('dry-run' in flags || WRITERS.test(id)) return readOnlyDialect(command);
+  return new SeqError({
+    code: 'DIALECT_NOT_READ',
+    message: `${command} cannot read the streams of another program`,
+    why: 'it reads what only this program keeps',
+    changed: 'nothing',
+    next: [advice('status, stream inspect, stream verify, stream diff and check read them')],
+  });
+}

@@ -1,0 +1,45 @@
+// Can any sequencer ever answer for the lane of this command? In a cluster with lanes, a wrong or missing `--lane` is
+// told at once: waiting for a leader would not help. Whatever is not certain is left to the command.
+import { SeqError } from '../base/errors.js';
+import { seq } from '../base/steps.js';
+import { formatNewer } from '../format/newer.js';
+import { runsManyLanes } from '../format/presence.js';
+import type { FoundCluster } from '../nodes/found-cluster.js';
+import { newest } from '../protocol/configuration.js';
+import { whyNewerEntry } from './entries.js';
+import type { Registry } from './registry.js';
+
+/** Throws LANE_NOT_FOUND (66) or LANE_REMOVED (76). */
+export async function requireServedLane(
+  { identity: { lane }, views, quorum }: FoundCluster,
+  readRegistry: () => Promise<Registry | null>,
+): Promise<void> {
+  const seen = [...views.values()].flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
+  if (seen.length < quorum) return;
+  const running = seen.flatMap(({ sequencers }) => sequencers).filter(({ role }) => role !== 'stopping');
+  if (lane === '') {
+    // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
+    const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
+    if (wasServed || running.length === 0 || !running.every(runsManyLanes)) return;
+    throw refusal('LANE_NOT_FOUND', 'no lane is named, and the sequencers of this cluster serve lanes only');
+  }
+  if (running.length > 0) return;
+  const registry = await readRegistry();
+  if (registry === null) return;
+  const { lanes, possible } = registry;
+  const state = lanes.get(lane)?.state ?? 'open';
+  if (state === 'newer') throw formatNewer(whyNewerEntry(lane));
+  if (state !== 'open') throw refusal('LANE_REMOVED', `lane ${lane} is ${state}: it takes no items`);
+  if (lanes.size > 0 && !possible.has(lane) && seen.every(({ admission }) => admission === 'pristine'))
+    throw refusal('LANE_NOT_FOUND', `the cluster has no lane ${lane}`);
+}
+
+function refusal(code: 'LANE_NOT_FOUND' | 'LANE_REMOVED', message: string): SeqError {
+  return new SeqError({
+    code,
+    message,
+    why: 'items belong to one open lane, which --lane names',
+    changed: 'nothing',
+    next: [seq('lane ls')],
+  });
+}

@@ -1,0 +1,105 @@
+// `--lanes PATTERN` of the commands that only read: which lanes are meant.
+import { seq } from '../../base/steps.js';
+import { SeqError } from '../../base/errors.js';
+import { lanePattern } from '../../fleet/pattern.js';
+import { LaneReader, type LaneList, type ListedLane } from './reader.js';
+import type { LaneSet } from './survey.js';
+import { fleetOf, laneAccess } from '../../fleet/lane-access.js';
+import type { OpenCluster } from '../../nodes/found-cluster.js';
+import type { StartCommands } from '../view/cluster-view.js';
+
+/**
+ * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.
+ * `as shown`: the open lanes that the nodes show now, for a command that waits for more. `with doubt`: as `open`, but
+ * an unreadable list is only reported.
+ */
+export type Listing = 'open' | 'closed too' | 'as shown' | 'with doubt';
+
+interface FleetOptions {
+  signal: AbortSignal;
+  starts: StartCommands;
+  /** Also the lanes of `cluster init --lane`. */
+  withUnlisted?: boolean | undefined;
+}
+
+/** The lanes of a cluster that fit a pattern. */
+export class Fleet<Cluster extends OpenCluster = OpenCluster> {
+  private constructor(
+    /** Of the default lane. */
+    readonly cluster: Cluster,
+    readonly reader: LaneReader,
+    readonly pattern: string,
+  ) {}
+
+  /** Asks no node. Throws BAD_LANE for a pattern that no lane can fit. */
+  static async open<Cluster extends OpenCluster>(
+    cluster: Cluster,
+    pattern: string,
+    { signal, starts, withUnlisted = false }: FleetOptions,
+  ): Promise<Fleet<Cluster>> {
+    const { identity } = cluster;
+    const lanes = await cluster.lanes();
+    const reader = new LaneReader({
+      ...(await laneAccess(cluster)),
+      signal,
+      ...starts,
+      // seq-a may be running with another pattern.
+      newId: 'seq-new',
+      cluster: identity.cluster,
+      pattern,
+      withUnlisted,
+      wanted: lanePattern(pattern),
+      openLane: lanes.open,
+    });
+    return new Fleet(cluster, reader, pattern);
+  }
+
+  lanes(listing: Listing): LaneSet<ListedLane> {
+    return this.reader.over(async () => {
+      if (listing === 'as shown') {
+        const list = await this.reader.list();
+        return { ...list, entries: list.entries.filter(({ state }) => state === 'open') };
+      }
+      if (listing !== 'with doubt') return this.list(listing);
+      return this.list().catch((error: unknown) => {
+        if (!(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
+        return { entries: [], silent: [], doubt: error };
+      });
+    });
+  }
+
+  /** At least one lane. Throws LANE_NOT_FOUND when none fits, or the reason why the list cannot be read. */
+  async list(which: 'open' | 'closed too' = 'open'): Promise<LaneList> {
+    const list = await this.reader.list();
+    const entries = list.entries.filter(({ state }) => state !== 'closed' || which === 'closed too');
+    if (entries.length > 0) return { ...list, entries };
+    await this.requireCertain(list);
+    throw new SeqError({
+      code: 'LANE_NOT_FOUND',
+      message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster fits ${this.pattern}`,
+      why: 'lanes are those that seq lane add has listed',
+      changed: 'nothing',
+      next: [seq('lane ls')],
+    });
+  }
+
+  /** `*` means every lane, and the cluster is known to have none but the default lane. */
+  async isDefaultAlone(): Promise<boolean> {
+    if (this.pattern !== '*') return false;
+    const { entries, doubt } = await this.reader.list();
+    return entries.length === 0 && doubt === null;
+  }
+
+  /** For a command that waits for silent nodes. Throws what waiting cannot change, such as a wrong pattern. */
+  async refuseMistakes(which?: 'closed too'): Promise<void> {
+    await this.list(which).catch((error: unknown) => {
+      if (!(error instanceof SeqError && error.retryable)) throw error;
+    });
+  }
+
+  /** Throws when there is no cluster, or when too few nodes showed the list. */
+  async requireCertain({ doubt }: LaneList): Promise<void> {
+    await fleetOf(this.cluster);
+    if (doubt !== null) throw doubt;
+  }
+}
