@@ -134,11 +134,14 @@ describe('the command', () => {
     expect(seen([])).toContain('twelve');
   });
 
-  test('lock: inside its own job, also below another lock → LOCK_NESTED; a detached successor waits', async () => {
+  test('lock: inside its own job, below another lock and env -i → LOCK_NESTED; a detached successor waits', async () => {
     const nodes = await cluster();
     const inner = (name: string, ...more: string[]): string =>
       [process.execPath, bin, 'lock', name, ...flagsOf(nodes), ...PATIENT, ...more, '--'].join(' ');
-    const steps = [`${inner('other')} ${inner('job')} true`, `${inner('job', '--no-wait')} true`];
+    const steps = [
+      `${inner('other')} env -i PATH="$PATH" HOME="$HOME" ${inner('job')} true`,
+      `${inner('job', '--no-wait')} true`,
+    ];
     const script = `${steps.map((step) => `${step}; echo $?`).join('; ')}; setsid -f ${inner('job')} echo next; read -r a`;
     const run = lock(nodes, script);
     await run.says(/LOCK_NESTED: lock job [^]*LOCK_BUSY[^]*waiting: lock job/, 'stderr');

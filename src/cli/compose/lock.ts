@@ -43,6 +43,8 @@ export async function waitForLock(request: LockRequest): Promise<HeldLock> {
   const giveUpAt = systemClock.now() + request.waitMs;
   const who = `${operator.by.replace(/[^\w.@-]/g, '_').slice(0, 200)}:${process.pid}`;
   let told = '';
+  /** The last holder that is known not to be above this process. */
+  let stranger: string | undefined;
   for (;;) {
     const cluster = await request.open();
     requireCluster(cluster);
@@ -50,7 +52,10 @@ export async function waitForLock(request: LockRequest): Promise<HeldLock> {
     if (agreedLevel === 1 && levelOf(acceptedViews(cluster)) > 1) throw upgradeUnfinished();
     const nodes = lockNodesOf(cluster, request);
     const isFinal = (obstacle: Obstacle): boolean => {
-      if (obstacle.state === 'held' && runsUnder(obstacle.holder.owner, process.env)) throw lockNested(name);
+      if (obstacle.state === 'held' && obstacle.holder.owner !== stranger) {
+        if (runsUnder(obstacle.holder.owner, process.env)) throw lockNested(name);
+        stranger = obstacle.holder.owner;
+      }
       if (isDenied(obstacle) || wasRecovered(obstacle, cluster)) return true;
       if (obstacle.state === told || obstacle.state === 'contended' || request.waitMs === 0) return false;
       told = obstacle.state;

@@ -2,11 +2,11 @@
 // the command stays in the process group of `seq`: a group of its own would need a session of its own in Node, and so
 // lose /dev/tty, Ctrl-C and Ctrl-Z.
 import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { ancestors } from '../../base/processes.js';
+import { ancestors, processIds, readProc } from '../../base/processes.js';
 import type { GuardOrder } from './guard.js';
 import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from './job-processes.js';
 
@@ -36,6 +36,7 @@ const ENDING: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQU
 export class Job {
   readonly ended: Promise<JobEnd>;
   private readonly processes: JobProcesses;
+  private readonly owner: string;
   private guard: ChildProcess | undefined;
   private deadlines: Deadlines;
   private timer: NodeJS.Timeout | undefined;
@@ -46,6 +47,7 @@ export class Job {
   constructor(command: JobCommand, deadlines: Deadlines) {
     const mark = `${MARK}${randomBytes(8).toString('hex').toUpperCase()}`;
     this.processes = new JobProcesses({ mark, pid: 0, hasGroup: !hasTerminal() });
+    this.owner = command.owner;
     this.deadlines = deadlines;
     this.ended = this.run(command).finally(() => {
       this.isOver = true;
@@ -85,7 +87,7 @@ export class Job {
       const child = spawn(command!, args, {
         stdio: stdioWith(descriptors),
         detached: identity.hasGroup,
-        env: { ...env, [identity.mark]: `${process.pid} ${owner}` },
+        env: { ...env, [identity.mark]: owner },
       });
       identity.pid = child.pid ?? 0;
       this.watch();
@@ -123,7 +125,8 @@ export class Job {
 
   private startGuard(): ChildProcess {
     // No variable of the caller, such as NODE_OPTIONS or the mark of an outer lock, is meant for the guard.
-    const guard = spawn(process.execPath, [GUARD], { stdio: ['pipe', 'pipe', 'ignore'], detached: true, env: {} });
+    const words = [GUARD, guardNameOf(this.owner, process.pid)];
+    const guard = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, env: {} });
     this.guard = guard;
     guard.on('error', () => undefined);
     guard.stdin?.on('error', () => undefined);
@@ -140,14 +143,22 @@ export class Job {
 
 /**
  * True when this process is a part of the command that runs under the lease of `owner`. One that was detached from that
- * command is not: the command does not wait for it.
+ * command is not: the command does not wait for it. On Linux the holder is known by its guard, because `sudo` and
+ * `env -i` drop the mark from the environment.
  */
 export function runsUnder(owner: string, env: NodeJS.ProcessEnv): boolean {
   const above = ancestors();
-  return Object.entries(env).some(([name, value = '']) => {
-    const [pid, marked] = value.split(' ');
-    return name.startsWith(MARK) && marked === owner && (above.length === 0 || above.includes(Number(pid)));
+  if (above.length === 0) return Object.entries(env).some(([name, value]) => name.startsWith(MARK) && value === owner);
+  const names = above.map((pid) => guardNameOf(owner, pid));
+  return processIds().some((pid) => {
+    const [, , name = ''] = readProc(`${pid}/cmdline`).split('\0');
+    return names.includes(name);
   });
+}
+
+/** A digest, because every user can read the arguments of a process. */
+function guardNameOf(owner: string, holderPid: number): string {
+  return createHash('sha256').update(`${holderPid} ${owner}`).digest('hex').slice(0, 32);
 }
 
 function stdioWith(descriptors: readonly number[]): StdioOptions {
