@@ -2,6 +2,7 @@
 // and knows neither Redis nor the disk. Every failure is a SeqError with a stable code.
 import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/base/error-codes.js';
+import { GrowingLimit } from '../core/base/growing-limit.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/public-types.js';
 import { onAbort } from '../core/submit/on-abort.js';
@@ -41,7 +42,7 @@ import type {
   SubmitResult,
 } from './types.js';
 
-/** While no address answers, the line may be slow or its kept connections dead. `status` asks on for this long. */
+/** While no address answers, the line may be slow or its kept connections dead. `status` asks on for this long at first. */
 const SLOW_STATUS_MS = 5000;
 
 /**
@@ -59,6 +60,7 @@ export class SequencerClient {
   readonly #submitter: Submitter;
   readonly #heads: Heads;
   readonly #querier: Querier;
+  readonly #statusLimit = new GrowingLimit(SLOW_STATUS_MS);
   /** The calls that `close` ends, besides those of the session. */
   readonly #running = new Set<AbortController>();
 
@@ -177,14 +179,18 @@ export class SequencerClient {
 
   /** What each address answers now. An address that gives no answer says why, and is no error. */
   async status(options?: CallOptions): Promise<SequencerAnswer[]> {
-    const giveUpAt = performance.now() + Math.min(this.#giveUpMs, SLOW_STATUS_MS);
+    const beganAt = performance.now();
+    const limitMs = this.#statusLimit.ms;
     return this.#closable(options, async (signal) => {
       setMaxListeners(0, signal);
       for (;;) {
         const answers = await Promise.all(this.#urls.map((url) => this.#sequencers.probe(url, signal)));
         const mayBeSlow = answers.every((one) => !one.answered) && answers.some((one) => one.timedOut);
-        if (!mayBeSlow || performance.now() >= giveUpAt)
-          return answers.map((answer, at) => sequencerAnswerOf(this.#urls[at]!, answer));
+        const tookMs = performance.now() - beganAt;
+        if (mayBeSlow && tookMs < Math.min(this.#giveUpMs, limitMs)) continue;
+        if (mayBeSlow) this.#statusLimit.missed(limitMs);
+        else this.#statusLimit.answeredAfter(tookMs);
+        return answers.map((answer, at) => sequencerAnswerOf(this.#urls[at]!, answer));
       }
     });
   }

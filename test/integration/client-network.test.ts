@@ -72,6 +72,36 @@ test('probes: an answer comes late → the limit grows; none comes → it stays;
   expect(probes.limitOf(slow, 50)).toBe(50);
 });
 
+test('status: no address answers in time → the next call waits twice as long, until a quick answer', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  const probe = vi.spyOn(Sequencers.prototype, 'probe');
+  closers.push(
+    () => vi.useRealTimers(),
+    () => probe.mockRestore(),
+  );
+  const client = clientOf(['http://127.0.0.1:1']);
+  const secondsOf = async (timedOut?: true): Promise<number> => {
+    probe.mockClear().mockImplementation(async (url) => {
+      vi.advanceTimersByTime(1000);
+      return { url, answered: false, why: 'no status', timedOut };
+    });
+    await client.status();
+    return probe.mock.calls.length;
+  };
+  const seconds: number[] = [];
+  for (const timedOut of [true, true, true, true, undefined, true] as const) seconds.push(await secondsOf(timedOut));
+  expect(seconds).toEqual([5, 10, 20, 20, 1, 5]);
+});
+
+test('network: an attempt stands still beyond its limit → the limit doubles until the answer fits', async () => {
+  const url = await lineOf({ roundTripMs: 200 }).to(await serve(new FakeSequencer()));
+  const sequencers = new Sequencers({ urls: async () => [url] });
+  closers.push(() => sequencers.close());
+  const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 100 } });
+  const { retries } = await session.submit([{ number: 1, key: 'a', data: 'x', bytes: 1 }], {});
+  expect([retries > 0, sequencers.uplink.stretch > 1]).toEqual([true, true]);
+});
+
 test('network: a leader falls silent under a large batch → it is left for one that answers', async () => {
   const old = new FakeSequencer();
   const next = followerOf('seq-b');

@@ -9,6 +9,7 @@ import { SlowLink, startTcpProxy } from '../../src/lab/tcp-proxy.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
 import { openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
+import { SlowLine } from '../support/slow-line.js';
 
 /** It reads nothing until the test does. */
 function call(port: number, text: string): Socket {
@@ -202,4 +203,29 @@ test('slow: the handshake with the leader never ends, and another one leads → 
   expect([(await fetch(`${url}/v1/submit`, { method: 'POST', body: 'x' })).status, follower.items.length]).toEqual([
     200, 1,
   ]);
+});
+
+test('slow: the handshake with the leader misses its limit → the limit doubles', async () => {
+  const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const follower = new FakeSequencer('seq-b');
+  const there = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  follower.state = { role: 'follower', leader: { id: 'seq-a', epoch: 6, url: there } };
+  const { url } = await serveLanes(follower, { bounds: { connectMs: 25, holdMs: 0 } });
+  const refusal = async () => (await fetch(`${url}/v1/submit`, { method: 'POST', body: 'x' })).text();
+  for (const limitMs of [25, 50, 100, 100]) expect(await refusal()).toContain(`longer than ${limitMs} ms`);
+});
+
+test('slow: the leader is further away than the limit of a read → a later read is answered', async () => {
+  const api = new FakeSequencer();
+  const follower = new FakeSequencer('seq-b');
+  const line = new SlowLine({ roundTripMs: 250 });
+  onTestFinished(() => line.close());
+  const there = await line.to((await serveLanes(api)).url);
+  follower.state = { role: 'follower', leader: { id: api.id, epoch: 7, url: there } };
+  const { url } = await serveLanes(follower, { bounds: { connectMs: 200, headMs: 0, holdMs: 0 } });
+  const sync = async () => (await fetch(`${url}/v1/sync`)).status;
+  expect(await sync()).toBe(503);
+  await until(async () => (await sync()) === 200, 'the answer');
 });

@@ -1,6 +1,7 @@
 // From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
 // (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
 // confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
+import type { GrowingLimit } from '../../base/growing-limit.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
@@ -12,7 +13,8 @@ import { HOP_HEADER } from './forward.js';
 interface ReadIndexOptions {
   /** How long a read waits for a leader, and then for this store. */
   readMs: number;
-  connectMs: number;
+  /** The limit on each step of a call to this address. */
+  stepLimitOf: (url: string) => GrowingLimit;
   agents: Agents;
   outgoingToken?: () => string | undefined;
   outgoingTls?: () => ClientTls;
@@ -115,7 +117,10 @@ export class ReadIndex {
   }
 
   private async askLeader({ cluster, lane }: SequencerStatus, leader: { id: string; url: string }) {
-    const { readMs, connectMs, agents, outgoingToken, outgoingTls } = this.options;
+    const { readMs, stepLimitOf, agents, outgoingToken, outgoingTls } = this.options;
+    const stepLimit = stepLimitOf(leader.url);
+    const connectMs = stepLimit.ms;
+    const beganAt = performance.now();
     const succeeded = new AbortController();
     const stop = this.api.onLeadership((status) => {
       if (status.leader?.id !== leader.id) succeeded.abort('it no longer leads');
@@ -129,12 +134,14 @@ export class ReadIndex {
       tls: outgoingTls?.(),
       agents,
       signal: succeeded.signal,
-      limitMs: readMs,
+      limitMs: Math.max(readMs, connectMs),
       connectMs,
       sliding: true,
       maxReplyBytes: MAX_REPLY_BYTES,
     });
     stop();
+    if (answer.outcome === 'answered') stepLimit.answeredAfter(performance.now() - beganAt);
+    else if (answer.timedOut) stepLimit.missed(connectMs);
     if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;
     const said = parseObject(answer.body);
     const { height, hash } = said ?? {};

@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
+import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { SeqEvent } from '../../base/events.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
@@ -70,7 +71,7 @@ interface ServerTls {
 interface Bounds {
   /** A submission whose outcome is not known by then is answered as unknown. */
   submitMs: number;
-  /** For each step of connecting to the leader. It can be long, because a leader is left when its lease ends. */
+  /** For each step of connecting to the leader, at first. It can be long, because a leader is left when its lease ends. */
   connectMs: number;
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
@@ -171,7 +172,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS), 'queries');
   const recent = new RecentSubmissions();
   const outgoing = {
-    connectMs: bounds.connectMs,
+    stepLimitOf: limitsByOrigin(bounds.connectMs),
     outgoingToken: () => tokens?.()[0].token,
     ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
   };

@@ -4,6 +4,7 @@
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
 import type { BatchOrder, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../../base/ports.js';
 import type { CallStep, ClientTls, HttpAnswer } from '../../base/http-call.js';
+import type { GrowingLimit } from '../../base/growing-limit.js';
 import type { Answered } from '../../base/http-answer.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { forward } from './forward.js';
@@ -17,7 +18,8 @@ export interface RoutingOptions {
   outgoingTls?: () => ClientTls;
   /** A submission whose outcome is not known after this time is answered as unknown. */
   submitMs: number;
-  connectMs: number;
+  /** The limit on each step of connecting to this address. */
+  stepLimitOf: (url: string) => GrowingLimit;
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
 }
@@ -275,7 +277,10 @@ async function passOn(
   options: RoutingOptions,
   limitMs: number,
 ): Promise<HttpAnswer> {
-  const { api, connectMs } = options;
+  const { api } = options;
+  const stepLimit = options.stepLimitOf(leader.url);
+  const connectMs = stepLimit.ms;
+  const beganAt = performance.now();
   const token = options.outgoingToken?.();
   const tls = options.outgoingTls?.();
   const { body, headers, items } = submission;
@@ -299,7 +304,7 @@ async function passOn(
   try {
     if (gone.aborted) left();
     const { cluster, lane } = api.status();
-    return await forward(`${cluster}/${lane}`, {
+    const answer = await forward(`${cluster}/${lane}`, {
       url: leader.url,
       body,
       headers,
@@ -310,6 +315,9 @@ async function passOn(
       token,
       tls,
     });
+    if (answer.outcome === 'answered') stepLimit.answeredAfter(performance.now() - beganAt);
+    else if (answer.timedOut && !isConnected) stepLimit.missed(connectMs);
+    return answer;
   } finally {
     stop();
     clearTimeout(succeeded);

@@ -19,7 +19,7 @@ import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js
 import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
 
 const COMMAND = 'seq cluster recover';
-const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, maxReplyBytes: 65_536 };
+const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, sliding: true, maxReplyBytes: 65_536 };
 
 export interface VouchedOptions {
   /** Its id. */

@@ -6,7 +6,7 @@ import type { StoredTerm } from '../../base/ports.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Height } from '../../protocol/types.js';
 
-const LIMITS = { limitMs: 2000, connectMs: 1000, maxReplyBytes: 1024 * 1024 };
+const LIMITS = { limitMs: 2000, connectMs: 2000, sliding: true, maxReplyBytes: 1024 * 1024 };
 const NUMBERS = ['epoch', 'heightFrom', 'heightTo', 'firstAt', 'lastAt'] as const;
 
 export interface Wanted {
