@@ -242,6 +242,8 @@ export default class Watch extends SeqCommand {
             ...(flags.interval === undefined ? [] : ['--interval', `${flags.interval}ms`]),
             ...(flags.count === undefined ? [] : ['--count', String(flags.count)]),
           ];
+    // The framework names only a command that it has loaded itself. Advice must name the one that was typed.
+    Status.id = Watch.id;
     await Status.run(
       [...kept, ...watch, ...(flags.output !== undefined || flags.json ? [] : ['-o', 'ndjson'])],
       this.config,

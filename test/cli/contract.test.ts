@@ -263,13 +263,16 @@ describe('config file', () => {
       (one) => `--setting=${one}`,
     );
     await runSeq(own, ['context', 'set', 'a', '--use', '--node', 'redis://127.0.0.1:1', ...settings]);
-    const { stdout } = await runSeq(own, ['config', 'show', '-o', 'json'], { env: { SEQ_LOG_LEVEL: 'debug' } });
+    const { stdout } = await runSeq(own, ['config', 'show', '-o', 'json'], {
+      env: { SEQ_LOG_LEVEL: 'debug', SEQ_LANES: 't-*' },
+    });
     expect(JSON.parse(stdout).data.settings).toEqual(
       expect.arrayContaining([
         { name: 'keep', value: '7d', origin: 'context', from: 'context a' },
         { name: 'eager', value: true, origin: 'context', from: 'context a' },
         { name: 'store', value: '/data', origin: 'context', from: 'context a' },
         { name: 'log-level', value: 'debug', origin: 'environment', from: 'SEQ_LOG_LEVEL' },
+        { name: 'lanes', value: 't-*', origin: 'environment', from: 'SEQ_LANES' },
       ]),
     );
     expect([stdout.includes('"peer"'), stdout.includes('secret')]).toEqual([true, false]);

@@ -188,11 +188,11 @@ test('password needed, wrong, right → NOAUTH twice, then accepted; no secret i
 
 test.each([
   ['s3cret-pw\n\n \r\n', /accepted/],
-  ['', /NOAUTH.*the password file is empty/],
+  ['', /NOAUTH.*the password file is empty: \/.*\/password/],
   ['\n', /NOAUTH.*is empty/],
   ['s3cret-pw  \n', /NOAUTH.*begins or ends with spaces/],
   ['\ufeffs3cret-pw', /NOAUTH.*byte-order mark/],
-  ['s3cret-pw\n# of r1\n', /NOAUTH.*several lines/],
+  ['s3cret-pw\n# of r1\n', /NOAUTH.*several lines: \/.*\/password/],
 ])('a password file that holds %j → %s', async (text, expected) => {
   const server = await redisServer(['--requirepass', 's3cret-pw']);
   const passwordFile = join(server.dir, 'password');

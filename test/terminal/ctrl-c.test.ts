@@ -28,7 +28,10 @@ test.each([
   ['a lock that waits',      'seq lock held -- true',                                 'waiting', STOPS],
   ['behind a wrapper',       'timeout --foreground 600 "$0" "$1" lock held -- true',  'waiting', STOPS],
   ['a screen in raw mode',   'seq watch',                                             'quit',    STOPS],
+  ['a screen as lines',      'seq watch -o plain',                                    'verdict', /run seq watch again[^]*bash: -2\n$/],
   ['a question in raw mode', 'seq lane add a >/dev/null; seq lane rm a',              'to go on', STOPS],
+  ['a sequencer exits with 0', 'seq run --id a --ttl 20s',                                      'epoch',   /next step after 0/],
+  ['a sequencer and a trap', 'trap "exit 130" INT; seq run --id a --ttl 20s',                   'epoch',   /bash: 130\n$/],
   ['a script with a trap',   'trap : INT; seq lock held -- true',                     'waiting', /next step after 130/],
 ])('Ctrl-C in a bash script: %s', async (_, command, prompt, end) => {
   const nodes = { r1: await redis() };

@@ -10,6 +10,7 @@ import type { NodeSettings } from './settings.js';
 
 /** What is read again. A part that is absent stays as it was. */
 interface Renewed extends Pick<NodeAddress, 'password' | 'tls'> {
+  passwordFile?: string;
   sentinelPassword?: string;
 }
 
@@ -104,6 +105,7 @@ function renewalOf(node: NodeSettings, id: string, env: NodeJS.ProcessEnv): Node
     const [secret, tls, sentinelPassword] = await Promise.all([password(), tlsOf(node, id), ofSentinels()]);
     return {
       ...(secret === undefined ? {} : { password: secret }),
+      ...(node.passwordFile === undefined ? {} : { passwordFile: node.passwordFile }),
       ...(tls === undefined ? {} : { tls }),
       ...(sentinelPassword === undefined ? {} : { sentinelPassword }),
     };

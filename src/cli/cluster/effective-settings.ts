@@ -13,6 +13,7 @@ import {
   SETTING_READERS,
   type Sources,
 } from '../config/settings.js';
+import { VARIABLE_FLAGS } from '../config/variables.js';
 import { withoutSecrets } from '../support/node-url.js';
 import { formatDuration, formatSize } from '../support/units.js';
 import type { NodeSettings, Surroundings } from './settings.js';
@@ -33,6 +34,8 @@ export interface EffectiveNode {
   password: string | null;
   tls: boolean;
 }
+
+const SHOWN_APART = ['context', 'node'];
 
 export function effectiveSettings(around: Surroundings): { settings: EffectiveSetting[]; nodes: EffectiveNode[] } {
   const { sources } = around;
@@ -62,9 +65,11 @@ export function effectiveSettings(around: Surroundings): { settings: EffectiveSe
     from,
     value: typeof value === 'boolean' ? value : show ? show(value as never) : String(value),
   }));
-  const others = Object.keys(SETTING_READERS)
-    .map((key) => key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`))
-    .filter((name) => !settings.some((shown) => shown.name === name))
+  const ofFile = Object.keys(SETTING_READERS).map((key) =>
+    key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
+  );
+  const others = [...new Set([...ofFile, ...VARIABLE_FLAGS, 'disable'])]
+    .filter((name) => !SHOWN_APART.includes(name) && !settings.some((shown) => shown.name === name))
     .flatMap((name) => ifSet(sources, name));
   return { settings: [...settings, ...others], nodes: nodesOf(around) };
 }

@@ -3,7 +3,7 @@
 import { suggest } from '../support/suggest.js';
 
 /** Flags that are read from the environment as well (settings.ts), by what they are for. */
-const FLAGS = [
+export const VARIABLE_FLAGS = [
   'context',
   'node',
   'on',
@@ -67,7 +67,7 @@ export const NODE_VARIABLES = [
 ];
 /** Variables that are no flags. */
 const OTHERS = ['SEQ_CONFIG', 'SEQ_DISABLE', 'SEQ_HANDED_OVER', 'SEQ_ASCII', 'SEQ_REDIS_SERVER', ...NODE_VARIABLES];
-const KNOWN = [...FLAGS.map((flag) => `SEQ_${flag.toUpperCase().replaceAll('-', '_')}`), ...OTHERS];
+const KNOWN = [...VARIABLE_FLAGS.map((flag) => `SEQ_${flag.toUpperCase().replaceAll('-', '_')}`), ...OTHERS];
 /** What Kubernetes sets in every container beside a service whose name begins with `seq`. */
 const KUBERNETES = /_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$/;
 /** Variables of scripts and tests of this package. */

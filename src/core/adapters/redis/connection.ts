@@ -34,6 +34,7 @@ export interface TlsSettings {
 /** What may have changed since the last connect. A part that is absent stays as it was. */
 interface Renewed {
   password?: string;
+  passwordFile?: string;
   tls?: TlsSettings;
   /** The password for the sentinels. */
   sentinelPassword?: string;
@@ -43,6 +44,8 @@ export interface ConnectionSettings {
   address: NodeUrl;
   username?: string;
   password?: string;
+  /** Where the password was read, for messages. */
+  passwordFile?: string;
   tls?: TlsSettings;
   sentinel?: SentinelSettings;
   /** Reads secrets and certificates again. Called before every connect, because they are rotated while this runs. */
@@ -360,7 +363,7 @@ async function handshake(client: Wire, settings: ConnectionSettings): Promise<vo
   if (password !== undefined)
     sent.push(
       send(client, 'auth', username === undefined ? [password] : [username, password]).catch((error: unknown) =>
-        refusePassword(error, password),
+        refusePassword(error, password, settings.passwordFile),
       ),
     );
   if (settings.address.db !== 0) sent.push(send(client, 'select', [settings.address.db]));
@@ -377,13 +380,15 @@ async function handshake(client: Wire, settings: ConnectionSettings): Promise<vo
  * A password for a server that has none is a configuration matter, not a reason to refuse the server. White space that
  * an editor left in a password cannot be seen, so the refusal names it.
  */
-function refusePassword(error: unknown, password: string): void {
+function refusePassword(error: unknown, password: string, file: string | undefined): void {
   if (!isErrorReply(error)) throw error;
   if (error.message.includes('without any password configured')) return;
   if (error.message.startsWith('WRONGPASS') && password === '')
-    error.message = 'WRONGPASS the password file is empty, or the password command prints nothing';
+    error.message = `WRONGPASS the password ${file === undefined ? 'command prints nothing' : `file is empty: ${file}`}`;
   if (error.message.startsWith('WRONGPASS') && /^\s|\s$|\n/.test(password))
-    error.message = 'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines';
+    error.message =
+      'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines' +
+      (file === undefined ? '' : `: ${file}`);
   throw error;
 }
 
