@@ -30,6 +30,7 @@ const ORDER = [
   'crowd',
   'store',
   'disk',
+  'backup',
   'half-alive',
   'readmission',
   'resize',
