@@ -1,40 +1,27 @@
 // Joins the plan of a restore, the readers of a backup, and the new store.
-import { eachAhead, fewAtOnce } from '../../core/adapters/backup/ahead.js';
+import { eachAhead } from '../../core/adapters/backup/ahead.js';
 import { readCatalog, requireCatalog, type Catalog } from '../../core/adapters/backup/catalog.js';
 import { floorOf } from '../../core/adapters/backup/chain-state.js';
-import {
-  backupDamaged,
-  backupNotFound,
-  keysMissing,
-  laneName,
-  type Damage,
-} from '../../core/adapters/backup/errors.js';
+import { backupNotFound, keysMissing, laneName, type Damage } from '../../core/adapters/backup/errors.js';
 import { headOf } from '../../core/adapters/backup/holdings.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
 import { headersAt, readChains } from '../../core/adapters/backup/read.js';
-import { planRestore, type PlannedLane, type RestoreWish } from '../../core/adapters/backup/restore-plan.js';
-import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
+import { planRestore, registryAt, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
+import { restoreRefused, type AskedRestore } from '../../core/adapters/backup/restore-refusal.js';
+import { BackedSnapshots, snapshotsAtOnce } from '../../core/adapters/backup/snapshots.js';
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import type { Restoring } from '../../core/adapters/store/restore.js';
-import type { SeqError } from '../../core/base/errors.js';
-import { seq, type NextStep } from '../../core/base/steps.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
+import type { Hash } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
 
 /** A prune may give up the oldest blocks before they are read. The restore then goes on with a new plan. */
 const MOST_PLANS = 5;
-/** More damaged lanes than these are not left out by a printed command. */
-const MOST_LEFT_OUT = 50;
 
-export interface Restore extends Watcher, Omit<RestoreWish, 'isWanted'> {
+export interface Restore extends Watcher, AskedRestore {
   target: BackupTarget;
-  dir: string;
-  /** Every lane without these two. */
-  lane?: string | undefined;
-  lanes?: string | undefined;
-  acceptsMissingKeys?: boolean;
   warn?(text: string): void;
 }
 
@@ -69,7 +56,7 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
       throw usageError(`--to-height needs --lane: the backup has ${names.size} lanes, each with its own heights`, []);
     const isWanted = (name: string): boolean => (lane === undefined ? fits(name) : name === catalog.lane);
     const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted });
-    if (damages.length > 0) throw refusal(request, lanes, damages);
+    if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
     const short = lanes.find(({ height, keysWholeAt }) => height < keysWholeAt);
     if (short && request.acceptsMissingKeys !== true)
       throw keysMissing(target.name, request.dir, { ...short, lane: short.chain.lane }, headOf(short.chain));
@@ -85,23 +72,10 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
   }
 }
 
-/** It offers the sound lanes, because no store is made without a lane unless the operator has asked for that. */
-function refusal(request: Restore, planned: readonly PlannedLane[], damages: Damage[]): SeqError {
-  const { target, dir, lanes = '*', fromHeight, toTimeMs } = request;
-  const damaged = new Set(damages.map(({ lane }) => lane));
-  const hasSound = planned.some(({ chain }) => !damaged.has(chain.lane)) && damages.every(({ of }) => of !== 'round');
-  const others: NextStep = seq('backup restore', target.name, {
-    store: dir,
-    lanes: [lanes, ...[...damaged].map((lane) => `!${lane || 'default'}`)].join(),
-    'from-height': fromHeight === Infinity ? 'head' : fromHeight,
-    'to-time': toTimeMs === undefined ? undefined : new Date(toTimeMs).toISOString(),
-    'accept-missing-keys': request.acceptsMissingKeys,
-  });
-  return backupDamaged(target.name, damages, hasSound && damaged.size <= MOST_LEFT_OUT ? [others] : []);
-}
-
 function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & { mayPlanAgain: boolean }): Restoring {
   const { target, signal } = request;
+  /** By lane: the hash of its snapshot's block. */
+  const hashes = new Map<string, Hash | undefined>();
   const refuse = async (damages: Damage[]): Promise<void> => {
     if (damages.length === 0) return;
     const { chains } = await readCatalog(target, { lane: catalog.lane, cache: catalog.cache });
@@ -110,7 +84,8 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
       damages.some(({ lane }) => lane === chain.lane) &&
       (floorOf({ floor: floors.get(chain.folder) }) > floorOf(chain) ||
         floors.get(chain.folder)?.snapshot !== chain.floor?.snapshot);
-    throw request.mayPlanAgain && lanes.some(isOvertaken) ? new Overtaken() : refusal(request, lanes, damages);
+    if (request.mayPlanAgain && lanes.some(isOvertaken)) throw new Overtaken();
+    throw restoreRefused(catalog, request, { planned: lanes, damages });
   };
   return {
     key: JSON.stringify([target.name, request.toHeight, request.toTimeMs, String(request.fromHeight)]),
@@ -122,11 +97,12 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
       keysWholeAt: Number.isFinite(keysWholeAt) ? keysWholeAt : height + 1,
       revision: chain.history.revision,
     })),
-    registry: catalog.registry,
+    registry: registryAt(catalog.registry, request.toTimeMs),
     async *blocks(heads) {
-      const wants = lanes.map(({ chain, first, height: to }) => {
+      const wants = lanes.map(({ chain, first, height: to, snapshot }) => {
         const { height, hash } = heads.get(chain.lane)!;
-        return height + 1 >= first ? { chain, from: height + 1, to, parent: hash } : { chain, from: first, to };
+        const parent = height + 1 >= first ? hash : undefined;
+        return { chain, from: Math.max(first, height + 1), to, parent, snapshot };
       });
       const total = lanes.reduce((sum, { first, height }) => sum + height - first + 1, 0);
       let done = wants.reduce((sum, { from, to }) => sum - (to - from + 1), total);
@@ -135,7 +111,10 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
         signal.throwIfAborted();
         if ('damage' in piece) damages.push(piece.damage);
         else {
-          yield { lane: piece.want.chain.lane, blocks: piece.blocks };
+          const { chain, snapshot } = piece.want;
+          const atSnapshot = piece.blocks.find(({ height }) => height === snapshot?.height);
+          if (atSnapshot) hashes.set(chain.lane, atSnapshot.hash);
+          yield { lane: chain.lane, blocks: piece.blocks };
           request.progress((done += piece.blocks.length), total);
         }
       }
@@ -152,14 +131,16 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
     },
     async snapshots(store) {
       const chosen = lanes.flatMap(({ chain, snapshot }) => (snapshot ? [{ chain, ...snapshot }] : []));
-      const headers = await headersAt(catalog, chosen);
+      const unread = chosen.filter(({ chain }) => !hashes.has(chain.lane));
+      for (const [at, header] of (await headersAt(catalog, unread)).entries())
+        hashes.set(unread[at]!.chain.lane, header?.hash);
       const damages: Damage[] = [];
-      await eachAhead(chosen.entries(), Math.min(4, fewAtOnce(target)), async ([at, { chain, id }]) => {
+      await eachAhead(chosen, snapshotsAtOnce(target, chosen), async ({ chain, id }) => {
         signal.throwIfAborted();
         const backed = new BackedSnapshots(target, chain.folder);
         try {
           await backed.list();
-          await manifestIn(backed, id, headers[at]?.hash);
+          await manifestIn(backed, id, hashes.get(chain.lane));
           await snapshotFolder(store, { cluster: chain.note.cluster, lane: chain.lane }).install(backed, id);
         } catch (error) {
           damages.push(asDamage(error, backed, { lane: chain.lane, id }));

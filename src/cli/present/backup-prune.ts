@@ -1,5 +1,5 @@
 // What `seq backup prune` asks and answers. The names in `data` are a contract (schemas/backup.prune.json).
-import { describeDamage, laneName } from '../../core/adapters/backup/errors.js';
+import { describeDamage, describeDamages, laneName } from '../../core/adapters/backup/errors.js';
 import type { KeptFor } from '../../core/adapters/backup/expire.js';
 import type { PrunePlan, Pruned } from '../../core/adapters/backup/prune.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
@@ -40,7 +40,7 @@ export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptiv
 
 /** `apply`: the command that carries out a dry run. */
 export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, apply?: NextStep): Result {
-  const { lanes } = plan;
+  const { lanes, missing } = plan;
   const target = plan.catalog.target.name;
   const expired = expiredText(plan);
   const removed = `${count(counts.removedFiles, 'file')} (${formatSize(counts.removedBytes)})`;
@@ -48,7 +48,10 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
   const done = apply
     ? `about ${removed} would be merged or removed; ${expired ?? 'no block'} would be given up`
     : `${removed} removed, ${written} written; ${expired ?? 'no block'} given up`;
-  const held = lanes.filter(({ keptFor }) => keptFor === 'child' || keptFor === 'unknown-child');
+  // No process of a fleet knows whether the default lane has a child, and while they hold it, it hardly grows.
+  const held = lanes.filter(
+    ({ lane, keptFor }) => keptFor === 'child' || (keptFor === 'unknown-child' && (lane !== '' || lanes.length === 1)),
+  );
   const columns = [
     LANE,
     FIRST,
@@ -65,11 +68,12 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
     ],
     warnings: [
       ...damages.map((damage) => `left as it is: ${describeDamage(damage)}`),
+      ...(missing.length === 0 ? [] : [`the backup is not whole: ${describeDamages(missing)}`]),
       ...held.slice(0, 1).map(({ lane, keptFor }) => {
-        const others = held.length > 1 ? `; so do ${count(held.length - 1, 'other lane')}` : '';
+        const others = held.length > 1 ? `; the same holds for ${count(held.length - 1, 'other lane')}` : '';
         return `${laneName(lane)} keeps every block for ${KEPT_FOR[keptFor!]}${others}`;
       }),
     ],
-    next: apply ? [apply] : damages.length > 0 ? [seq('backup verify', target)] : [],
+    next: apply ? [apply] : damages.length + missing.length > 0 ? [seq('backup verify', target)] : [],
   };
 }

@@ -55,6 +55,11 @@ const damageData = ({ lane, of, range, snapshot, file, why }: Damage) => ({
   why,
 });
 
+function damageRow(damage: ReturnType<typeof damageData>): typeof damage {
+  if (damage.of === 'round') return { ...damage, lane: '*' };
+  return named(damage.of === 'history' ? { ...damage, why: `their history: ${damage.why}` } : damage);
+}
+
 const lanesOf = ({ chains }: Catalog) =>
   chains.map((chain) => ({
     lane: chain.lane,
@@ -151,10 +156,12 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     data,
     verdict: { verdict: 'CRIT', reason: `${describeDamage(found[0]!)}${more}`, reasonCode: 'BACKUP_DAMAGED' },
     warnings,
-    tables: [{ columns, rows: damages.map((one) => (one.of === 'round' ? { ...one, lane: '*' } : named(one))) }],
+    tables: [{ columns, rows: damages.map(damageRow) }],
     next: [
       advice('move the damaged files out of the backup (-o wide names them); the next command writes what is missing'),
       seq('backup create', target, { store: blank('DIR') }),
+      advice('what no store has any more stays missing, until seq backup prune --keep gives up that time'),
+      advice('after the loss of all stores, seq backup restore says what it can still restore'),
     ],
     exit: EXIT.no,
   };

@@ -9,7 +9,7 @@ import type { Pair } from './compare.js';
 import type { Draft } from './draft.js';
 import { sourceEnded } from './errors.js';
 import { SEGMENT_BYTES, shortHash } from './files.js';
-import { encodeEntries, historyFile, spanOf, type HistoryEntry } from './history.js';
+import { encodeEntries, historyFile, inSpans, type HistoryEntry } from './history.js';
 import { headOf, heldOf, missingHistoryOf, neverSaved } from './holdings.js';
 import { addRange, gapsIn, rangeAt, within, type Range } from './ranges.js';
 import { BlockRun } from './segments.js';
@@ -145,13 +145,6 @@ export async function copyHistory({ source, chain }: Pair, { draft, onlyGaps, no
       draft.update(chain, { history: { ...grown, filedTo: range.to } });
     } else await draft.add({ folder: chain.folder, track: 'history', ...range, plain }, { history: grown });
   }
-}
-
-function inSpans({ from, to }: Range): Range[] {
-  const ranges: Range[] = [];
-  for (let next = from; next <= to; next = spanOf(next).to + 1)
-    ranges.push({ from: next, to: Math.min(to, spanOf(next).to) });
-  return ranges;
 }
 
 function entriesIn(

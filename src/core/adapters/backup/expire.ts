@@ -1,6 +1,8 @@
 // Which blocks and snapshots does no restore to a time within an age need? The block at the beginning of that age must
 // be restored with its remembered keys, and a child must reach it from a snapshot. What is not known counts as needed.
 import { heightOfSnapshot } from '../../format/snapshot.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
+import { AGREED_PRODUCERS } from '../../protocol/producers.js';
 import type { Height } from '../../protocol/types.js';
 import type { Catalog } from './catalog.js';
 import { floorOf, type Floor } from './chain-state.js';
@@ -39,11 +41,14 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
   return [...plans.values()];
 }
 
-const mayHaveChild = ({ child, snapshots, snapshot }: BackedChain): boolean =>
-  child !== 'no' || snapshots.length > 0 || snapshot !== undefined;
+/** The sequencers that have the child need not be those that write the backup. */
+function hasChild({ child, snapshots, snapshot, note }: BackedChain): boolean {
+  const isProduced = parseConfiguration(note?.config ?? '')?.settings.producer === AGREED_PRODUCERS.exec;
+  return child === 'yes' || snapshots.length > 0 || snapshot !== undefined || isProduced;
+}
 
-const childOf = ({ child, snapshots }: BackedChain): KeptFor =>
-  child === 'yes' || snapshots.length > 0 ? 'child' : 'unknown-child';
+const mayHaveChild = (chain: BackedChain): boolean => chain.child !== 'no' || hasChild(chain);
+const childOf = (chain: BackedChain): KeptFor => (hasChild(chain) ? 'child' : 'unknown-child');
 
 async function expiryOf(
   { target }: Catalog,

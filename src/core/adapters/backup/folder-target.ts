@@ -18,8 +18,17 @@ export function folderTarget(root: string): BackupTarget {
   let seen: string | undefined;
   const see = (name: string): void => void (seen ??= join(root, name.split('/')[0]!));
   const write = async (name: string, bytes: Buffer): Promise<void> => {
-    if (seen !== undefined) await stat(seen);
-    await writeWhole(resolve(root, name), bytes);
+    const attempt = async (): Promise<void> => {
+      if (seen !== undefined) await stat(seen);
+      await writeWhole(resolve(root, name), bytes);
+    };
+    try {
+      await attempt();
+    } catch (error) {
+      // A prune removes a folder that is empty, also one that was just made for this file.
+      unlessMissing(error as NodeJS.ErrnoException);
+      await attempt();
+    }
     see(name);
   };
   return {

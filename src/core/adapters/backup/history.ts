@@ -20,6 +20,13 @@ export function spanOf(height: Height): Range {
   return { from, to: from + SPAN - 1 };
 }
 
+export function inSpans({ from, to }: Range): Range[] {
+  const ranges: Range[] = [];
+  for (let next = from; next <= to; next = spanOf(next).to + 1)
+    ranges.push({ from: next, to: Math.min(to, spanOf(next).to) });
+  return ranges;
+}
+
 export const historyFrom = (folder: string, height: Height): string => `${folder}/history/${digits(height, 16)}`;
 
 export function encodeEntries(entries: readonly HistoryEntry[]): Buffer {

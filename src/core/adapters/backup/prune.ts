@@ -10,7 +10,7 @@ import { backupDamaged, type Damage } from './errors.js';
 import { planExpiry, type Expiry, type KeptFor } from './expire.js';
 import { SEGMENT_BYTES } from './files.js';
 import { foldRounds } from './fold.js';
-import { firstOf, headOf, heldOf } from './holdings.js';
+import { absencesOf, firstOf, headOf, heldOf } from './holdings.js';
 import { isExpired, mergeOwnFiles, ownFiles } from './merge.js';
 import { Pruning, type PruneCounts } from './pruning.js';
 import { sizeOf, within } from './ranges.js';
@@ -32,6 +32,8 @@ export interface PrunePlan {
   catalog: Catalog;
   expiries: Expiry[];
   lanes: PrunedLane[];
+  /** What the backup should still hold afterwards, and lacks. */
+  missing: Damage[];
 }
 
 export interface Pruned extends PruneCounts {
@@ -57,7 +59,11 @@ export async function planPrune(catalog: Catalog, sinceMs: number | undefined): 
       keptFor,
     };
   });
-  return { catalog, expiries, lanes };
+  const missing = [
+    ...catalog.damages.filter(({ isHarmless }) => !isHarmless),
+    ...catalog.chains.flatMap((chain) => absencesOf({ ...chain, floor: byChain.get(chain)?.floor ?? chain.floor })),
+  ];
+  return { catalog, expiries, lanes, missing };
 }
 
 /** Progress is counted in files. Throws BACKUP_UNREACHABLE (74), also where the target forbids deleting. */

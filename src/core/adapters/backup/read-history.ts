@@ -2,14 +2,17 @@
 import { decodeHistoryRecord } from '../../format/state-history.js';
 import type { HistoryRecord } from '../../base/state-history.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { readAhead } from './ahead.js';
+import { mapAhead, readAhead } from './ahead.js';
 import { fileOf, unpack, type HistoryFile } from './files.js';
-import { NewestEntries, decodeEntries, historyFrom, spanOf, type HistoryEntry } from './history.js';
+import { NewestEntries, decodeEntries, historyFrom, inSpans, spanOf, type HistoryEntry } from './history.js';
+import type { Range } from './ranges.js';
 import type { Backup, Want } from './read.js';
 import type { RoundLog } from './round-log.js';
 import type { BackupTarget } from './target.js';
 
 const MOST_LISTINGS = 3;
+/** What an entry takes in memory. */
+const ENTRY_BYTES = 256;
 
 type Piece<Wanted> = { want: Wanted; entries: HistoryEntry[] } | { want: Wanted; damaged: string };
 
@@ -25,8 +28,13 @@ export async function* readHistory<Wanted extends Want>(
   const saved = wants.filter((want) => want.from <= endOf(want));
   const inRounds = saved.filter((want) => endOf(want) > want.chain.history.filedTo);
   if (log && inRounds.length > 0) yield* fromRounds(log, inRounds, endOf);
-  for (const want of saved)
-    for (let from = want.from; from <= endOf(want); from = spanOf(from).to + 1) yield* fromSpan(target, want, from);
+  const spans = saved.flatMap((want) => inSpans({ from: want.from, to: endOf(want) }).map((span) => ({ want, span })));
+  const limits = {
+    atOnce: Math.ceil(target.atOnce / 2),
+    bytesOf: ({ span }: { span: Range }) => (span.to - spanOf(span.from).from + 1) * ENTRY_BYTES,
+  };
+  for await (const pieces of mapAhead(spans, limits, ({ want, span }) => fromSpan(target, want, span.from)))
+    yield* pieces;
 }
 
 const inside = ({ from, to }: Want, entries: Iterable<HistoryEntry>): HistoryEntry[] =>
@@ -54,11 +62,11 @@ async function* fromRounds<Wanted extends Want>(
   }
 }
 
-async function* fromSpan<Wanted extends Want>(
+async function fromSpan<Wanted extends Want>(
   target: BackupTarget,
   want: Wanted,
   height: Height,
-): AsyncGenerator<Piece<Wanted>> {
+): Promise<Piece<Wanted>[]> {
   const span = spanOf(height);
   const { folder } = want.chain;
   async function* files(): AsyncGenerator<HistoryFile> {
@@ -70,16 +78,17 @@ async function* fromSpan<Wanted extends Want>(
     }
   }
   const newest = new NewestEntries();
+  const damaged: Piece<Wanted>[] = [];
   for (let listings = 0, hasMoved = true; hasMoved && listings < MOST_LISTINGS; listings++) {
     hasMoved = false;
     for await (const { file, bytes } of readAhead(target, files())) {
       const plain = bytes && (await unpack(file.name, bytes));
       if (plain === undefined) hasMoved = true;
-      else if (typeof plain === 'string') yield { want, damaged: file.name };
+      else if (typeof plain === 'string') damaged.push({ want, damaged: file.name });
       else newest.add(decodeEntries(plain));
     }
   }
-  yield { want, entries: inside(want, newest.sorted()) };
+  return [...damaged, { want, entries: inside(want, newest.sorted()) }];
 }
 
 /** For a reader that asks in rising heights. It holds the records of one span. */

@@ -1,5 +1,8 @@
 // Decides what a restore takes of each lane: its range of blocks, and its snapshot. Whatever a listing can show to be
 // missing is refused here, before a block is written.
+import type { RegistryCopy } from '../../base/ports.js';
+import { entriesOf } from '../../fleet/entries.js';
+import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import { unsavedLanes, type Catalog } from './catalog.js';
@@ -7,7 +10,14 @@ import { floorOf } from './chain-state.js';
 import { currentChains } from './current.js';
 import { backupNotFound, describeDamage, laneName, type Damage } from './errors.js';
 import { firstOf, headOf, heldOf, keysWholeAt, missingOf, missingSnapshots, neverSaved } from './holdings.js';
-import { noteMissing, notHeld, snapshotMissing, type BackedChain, type NotedChain } from './holdings.js';
+import {
+  noteMissing,
+  notHeld,
+  snapshotMissing,
+  type BackedChain,
+  type BackedSnapshot,
+  type NotedChain,
+} from './holdings.js';
 import { rangeAt, within } from './ranges.js';
 import { heightsAt, keyWindows, type AtTime, type KeyWindow } from './search.js';
 
@@ -25,7 +35,7 @@ export interface PlannedLane {
   height: Height;
   /** Above `height`: the store may lack remembered keys. Infinity: the blocks that have them were lost. */
   keysWholeAt: Height;
-  snapshot?: { id: string; height: Height } | undefined;
+  snapshot?: BackedSnapshot | undefined;
 }
 
 export interface RestorePlan {
@@ -47,6 +57,7 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
     damages: concerned.filter(({ isHarmless }) => !isHarmless),
     warnings: [...concerned.filter(({ isHarmless }) => isHarmless).map(describeDamage), ...doubtsOf(whole, wish)],
   };
+  if (atTime) plan.warnings.push(...endsEarlier(atTime, toTimeMs!));
   const ends: { chain: NotedChain; to: Height }[] = [];
   for (const chain of await currentChains(catalog, timesMs)) {
     const to = atTime ? heightOfTime(catalog, chain, atTime.get(chain)!) : (toHeight ?? headOf(chain));
@@ -68,6 +79,26 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
   const windows = new Map((await keyWindows(catalog, searched)).map((window, at) => [searched[at]!.chain, window]));
   for (const { chain, to } of ends) planLane(plan, chain, { fromHeight, to, window: windows.get(chain) });
   return plan;
+}
+
+/** The lanes may have rested until that time, or the backup may have been behind. */
+function endsEarlier(atTime: ReadonlyMap<BackedChain, AtTime>, timeMs: number): string[] {
+  if ([...atTime].some(([chain, { height }]) => height < headOf(chain))) return [];
+  const lastMs = [...atTime.values()].reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
+  if (lastMs === 0 || lastMs === timeMs) return [];
+  return [`the backup ends before that time: its newest block is of ${new Date(lastMs).toISOString()}`];
+}
+
+/**
+ * The list of lanes for a restore to a time. A lane that was removed later has no entry, so a recovery lists it again
+ * for its chain. Any other store that knows of the removal still overrules that.
+ */
+export function registryAt(registry: RegistryCopy | undefined, timeMs = Infinity): RegistryCopy | undefined {
+  if (registry === undefined) return undefined;
+  const entries = entriesOf(registry.entries);
+  const isRemovedLater = (name: string): boolean =>
+    name !== LIST_WAS_LOST && entries.get(name)?.state === 'removed' && entries.get(name)!.atMs > timeMs;
+  return { ...registry, entries: registry.entries.filter(({ name }) => !isRemovedLater(name)) };
 }
 
 function heightOfTime({ target }: Catalog, chain: BackedChain, { height, damage }: AtTime): Height | Damage {

@@ -76,7 +76,9 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
       do {
         const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken };
         const page = await ask('read', () => client.send(new ListObjectsV2Command(asked), { abortSignal }));
-        for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { name: Key.slice(base.length), bytes: Size };
+        for (const { Key = '', Size = 0 } of page.Contents ?? [])
+          // Some servers also give names that sort before `StartAfter`.
+          if (Key > (StartAfter ?? '')) yield { name: Key.slice(base.length), bytes: Size };
         ContinuationToken = page.NextContinuationToken;
       } while (ContinuationToken);
     },

@@ -3,6 +3,7 @@
 import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
+import { eachAhead } from './ahead.js';
 import { compareChains, type Pair } from './compare.js';
 import { copySnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
@@ -47,6 +48,8 @@ export interface WriterOptions {
 const OF_ONE_CHAIN = ['BACKUP_FOREIGN', 'BLOCK_TRIMMED', 'STORE_DAMAGED', 'STORE_UNREADABLE'];
 /** A single run gives so many lanes files of their own: the loss of a file then costs one lane, and not all. */
 const FEW_LANES = 8;
+/** Each holds a part in memory. */
+const SNAPSHOTS_AT_ONCE = 4;
 
 /** How a round left a chain. */
 interface Left {
@@ -194,7 +197,8 @@ class Round {
       watcher.signal.throwIfAborted();
       watcher.ofSnapshot?.(done, total);
     };
-    for (const pair of this.sound())
+    // The lanes of a fleet take their snapshots at about the same time, and no block is saved meanwhile.
+    await eachAhead(this.sound(), Math.min(SNAPSHOTS_AT_ONCE, draft.catalog.target.atOnce), async (pair) => {
       try {
         const added = await copySnapshot(pair, { ...how, draft }, progress);
         if (added) this.snapshots.push(added);
@@ -204,6 +208,7 @@ class Round {
         if (code === 'BACKUP_UNREACHABLE') throw error;
         this.warnings.push(`no snapshot of ${laneName(pair.chain.lane)} was added: ${message}${why ? `: ${why}` : ''}`);
       }
+    });
     await draft.publish();
   }
 
@@ -214,7 +219,7 @@ class Round {
     return {
       asOfMs,
       lanes: this.sound().map((pair) => ({ lane: pair.chain.lane, height: savedTo(pair), ...this.added.get(pair)! })),
-      snapshots: this.snapshots,
+      snapshots: this.snapshots.toSorted((a, b) => a.lane.localeCompare(b.lane)),
       failures: [...this.failures].map(([{ chain }, error]) => ({ lane: chain.lane, error })),
       warnings: this.warnings,
       missing: [

@@ -17,7 +17,20 @@ import { MOST_FILE_BYTES, NOT_ITS_DIGEST, SEGMENT_BYTES, digestOf, matchesName, 
 import type { BackedSnapshot } from './holdings.js';
 import type { BackupTarget } from './target.js';
 
+const SMALL_SNAPSHOT_BYTES = 64 * 1024;
 const FILE = new RegExp(`^(${SNAPSHOT_ID})/((?:index-)?[0-9a-f]{32}\\.(?:gz|json))$`);
+
+/** Small snapshots cost round trips, and large ones memory. */
+export function snapshotsAtOnce(target: BackupTarget, snapshots: readonly { bytes: number }[]): number {
+  const areSmall = snapshots.every(({ bytes }) => bytes < SMALL_SNAPSHOT_BYTES);
+  return Math.min(target.atOnce, areSmall ? 32 : 4);
+}
+
+interface Opened {
+  id: string;
+  parts: string[];
+  manifest?: Buffer;
+}
 
 /** Reads one chain's snapshots. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
 export class BackedSnapshots implements SnapshotSource {
@@ -27,6 +40,8 @@ export class BackedSnapshots implements SnapshotSource {
   private readonly prefix: string;
   /** By id: the size of each file. */
   private readonly files = new Map<string, Map<string, number>>();
+  /** The snapshot that was read last. Its readers ask for its manifest several times. */
+  private opened: Opened | undefined;
 
   /** `folder`: of the chain. */
   constructor(
@@ -39,6 +54,7 @@ export class BackedSnapshots implements SnapshotSource {
 
   async list(): Promise<string[]> {
     this.files.clear();
+    this.opened = undefined;
     for await (const { name, bytes } of this.target.list(this.prefix)) {
       const [, id, file] = FILE.exec(name.slice(this.prefix.length)) ?? [];
       if (id !== undefined) this.files.set(id, (this.files.get(id) ?? new Map<string, number>()).set(file!, bytes));
@@ -54,12 +70,14 @@ export class BackedSnapshots implements SnapshotSource {
   }
 
   async manifest(id: string): Promise<Buffer> {
-    const [name] = await this.partsOf(id);
-    return this.unpacked(id, name!, await this.read(id, name!));
+    const opened = await this.open(id);
+    const name = opened.parts[0]!;
+    opened.manifest ??= await this.unpacked(id, name, await this.read(id, name));
+    return opened.manifest;
   }
 
   async *content(id: string): AsyncGenerator<Uint8Array> {
-    const files = (await this.partsOf(id))
+    const files = (await this.open(id)).parts
       .slice(1)
       .map((part) => ({ part, name: `${this.prefix}${id}/${part}`, bytes: this.files.get(id)!.get(part)! }));
     for await (const { file, bytes } of readAhead(this.target, files)) yield await this.unpacked(id, file.part, bytes);
@@ -102,6 +120,11 @@ export class BackedSnapshots implements SnapshotSource {
     if (size > 0) await add(Buffer.concat(pieces));
     await write('index-', Buffer.from(`${JSON.stringify({ parts })}\n`));
     return [...sizes.values()].reduce((sum, each) => sum + each);
+  }
+
+  private async open(id: string): Promise<Opened> {
+    if (this.opened?.id !== id) this.opened = { id, parts: await this.partsOf(id) };
+    return this.opened;
   }
 
   private indexOf(id: string): string | undefined {

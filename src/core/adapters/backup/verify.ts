@@ -3,7 +3,7 @@
 import type { CommittedBlock } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
+import { eachAhead, readAhead } from './ahead.js';
 import { readCatalog, type Catalog } from './catalog.js';
 import { floorOf } from './chain-state.js';
 import type { Damage } from './errors.js';
@@ -14,7 +14,7 @@ import { addRange, within, without, type Range } from './ranges.js';
 import { NOT_LINKED, readChains } from './read.js';
 import { GONE } from './round-log.js';
 import { decodeBlocks, decodeSegment, hashIn } from './segments.js';
-import { BackedSnapshots } from './snapshots.js';
+import { BackedSnapshots, snapshotsAtOnce } from './snapshots.js';
 import type { Watcher } from './target.js';
 
 /** What the files that were read so far say of one chain. */
@@ -151,7 +151,8 @@ async function* checkRounds(
 async function checkSnapshots(catalog: Catalog, checks: readonly ChainCheck[], read: () => void): Promise<Damage[]> {
   const damages: Damage[] = [];
   const withSnapshots = checks.filter(({ chain }) => chain.snapshots.length > 0);
-  await eachAhead(withSnapshots, Math.min(4, fewAtOnce(catalog.target)), async ({ chain, atSnapshots }) => {
+  const all = withSnapshots.flatMap(({ chain }) => chain.snapshots);
+  await eachAhead(withSnapshots, snapshotsAtOnce(catalog.target, all), async ({ chain, atSnapshots }) => {
     const backed = new BackedSnapshots(catalog.target, chain.folder);
     await backed.list();
     for (const { id, height } of chain.snapshots) {

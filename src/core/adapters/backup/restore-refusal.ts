@@ -1,0 +1,73 @@
+// Refuses the restore of a damaged backup, and says what can still be restored. No store may be left to mend the
+// backup from. Nothing is left out of a store unless the operator has asked for that.
+import type { SeqError } from '../../base/errors.js';
+import { advice, seq, type NextStep, type StepFlags } from '../../base/steps.js';
+import type { Catalog } from './catalog.js';
+import { backupDamaged, type Damage } from './errors.js';
+import { headOf } from './holdings.js';
+import type { PlannedLane, RestoreWish } from './restore-plan.js';
+
+/** More damaged lanes than these are not left out by a printed command. */
+const MOST_LEFT_OUT = 50;
+
+export interface AskedRestore extends Omit<RestoreWish, 'isWanted'> {
+  dir: string;
+  /** Every lane without these two. */
+  lane?: string | undefined;
+  lanes?: string | undefined;
+  acceptsMissingKeys?: boolean;
+}
+
+/** `planned`: the lanes in which a listing shows no damage. */
+export function restoreRefused(
+  catalog: Catalog,
+  asked: AskedRestore,
+  { planned, damages }: { planned: readonly PlannedLane[]; damages: Damage[] },
+): SeqError {
+  const { name } = catalog.target;
+  const again = (changes: StepFlags): NextStep => seq('backup restore', name, flagsOf(asked), changes);
+  const shared = damages.find(({ of }) => of === 'round');
+  if (shared) {
+    const text = `if no whole copy is left, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
+    return backupDamaged(name, damages, [advice(text)]);
+  }
+  const next: NextStep[] = [];
+  const damaged = new Set(damages.map(({ lane }) => lane));
+  const sound = planned.filter(({ chain }) => !damaged.has(chain.lane));
+  const above = heightAbove(catalog, asked, damages);
+  // The default lane alone is of little use where the others can be had from above their damage.
+  if (sound.some(({ chain }) => chain.lane !== '' || above === undefined) && damaged.size <= MOST_LEFT_OUT)
+    next.push(again({ lanes: [asked.lanes ?? '*', ...[...damaged].map((lane) => `!${lane || 'default'}`)].join() }));
+  if (above !== undefined)
+    next.push(
+      advice('the next command leaves out the damaged blocks and those below them, and keeps the newest'),
+      again({ 'from-height': above }),
+    );
+  const snapshot = damages.find((damage) => damage.snapshot !== undefined && damage.file !== null);
+  if (snapshot)
+    next.push(advice(`move the folder of ${snapshot.file} out of the target: a restore then takes an older snapshot`));
+  if (damages.some(({ range }) => range !== null && range.from > 1))
+    next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
+  return backupDamaged(name, damages, next);
+}
+
+function flagsOf({ dir, lanes, fromHeight, toHeight, toTimeMs, acceptsMissingKeys }: AskedRestore): StepFlags {
+  return {
+    store: dir,
+    lanes,
+    'from-height': fromHeight === Infinity ? 'head' : fromHeight,
+    'to-height': toHeight,
+    'to-time': toTimeMs === undefined ? undefined : new Date(toTimeMs).toISOString(),
+    'accept-missing-keys': acceptsMissingKeys,
+  };
+}
+
+/** The `--from-height` that leaves out all the damage, if there are blocks above it. Each lane has its own heights. */
+function heightAbove({ chains }: Catalog, asked: AskedRestore, damages: Damage[]): number | 'head' | undefined {
+  const heads = new Map(chains.map((chain) => [chain.lane, asked.toHeight ?? headOf(chain)]));
+  const isBelowHead = ({ lane, range }: Damage): boolean => range !== null && range.to < (heads.get(lane) ?? 0);
+  if (!damages.every(isBelowHead)) return undefined;
+  const height = damages.reduce((highest, { range }) => Math.max(highest, range!.to + 1), 0);
+  if ((asked.fromHeight ?? 1) >= height) return undefined;
+  return heads.size === 1 ? height : 'head';
+}
