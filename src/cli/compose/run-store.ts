@@ -65,8 +65,8 @@ export async function openRunStore(
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
     const store = await stores.lane(options);
-    // A fleet only holds the default lane, and gives its child none of that lane's blocks.
-    await stores.noteChild(lane, settings.exec !== null && !(isFleet && lane === ''));
+    // A fleet only holds the default lane. It cannot know whether the sequencers of that lane have a child.
+    if (!(isFleet && lane === '')) await stores.noteChild(lane, settings.exec !== null);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;
