@@ -8,6 +8,7 @@ import { SeqError } from '../../base/errors.js';
 import { syncDirectory, type ChainFile, type FileOnDisk, type Table } from './chain-file.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
+import { PageReader } from './page-reader.js';
 import { lmdbSays, unreadable } from './store-errors.js';
 import { MOST_PAGES } from './tree-pages.js';
 
@@ -75,9 +76,9 @@ export function openEnvironment(dir: string, path: string, { readOnly = false, a
 function openTables(dir: string, path: string, readOnly: boolean): Tables {
   try {
     const room = new MapRoom(dir, path, mapBytes(dir, path));
+    if (readOnly) return { ...readerTables(path), room };
     const root = open<Buffer, Buffer>({
       path,
-      readOnly,
       noSubdir: true,
       overlappingSync: false,
       maxDbs: 8,
@@ -99,6 +100,13 @@ function openTables(dir: string, path: string, readOnly: boolean): Tables {
     if (error instanceof SeqError) throw error;
     throw unreadable(dir, lmdbSays(error), error);
   }
+}
+
+/** LMDB must not open a file beside its writer (page-reader.ts). These tables lack the methods that write. */
+function readerTables(path: string): Omit<Tables, 'room'> {
+  const root = new PageReader(path);
+  const [meta, headers, blocks, keys] = ['meta', 'headers', 'blocks', 'keys'].map((name) => root.table(name));
+  return { root, meta, headers, blocks, keys } as unknown as Tables;
 }
 
 /** The lanes that have records in `lanes.mdb`. It reads one key of each. */
