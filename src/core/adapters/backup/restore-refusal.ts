@@ -28,7 +28,7 @@ export function restoreRefused(
   const again = (changes: StepFlags): NextStep => seq('backup restore', name, flagsOf(asked), changes);
   const shared = damages.find(({ of }) => of === 'round');
   if (shared) {
-    const text = `if no whole copy is left, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
+    const text = `without a whole copy, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
     return backupDamaged(name, damages, [advice(text)]);
   }
   const next: NextStep[] = [];
