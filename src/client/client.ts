@@ -42,7 +42,7 @@ import type {
   SubmitResult,
 } from './types.js';
 
-/** While no address answers, the line may be slow or its kept connections dead. `status` asks on for this long at first. */
+/** While no address answers, the line may be slow or its connections dead. `status` asks on for this long at first. */
 const SLOW_STATUS_MS = 5000;
 
 /**

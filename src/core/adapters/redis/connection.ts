@@ -384,7 +384,10 @@ function refusePassword(error: unknown, password: string, file: string | undefin
   if (!isErrorReply(error)) throw error;
   if (error.message.includes('without any password configured')) return;
   if (error.message.startsWith('WRONGPASS') && password === '')
-    error.message = `WRONGPASS the password ${file === undefined ? 'command prints nothing' : `file is empty: ${file}`}`;
+    error.message =
+      file === undefined
+        ? 'WRONGPASS the password command prints nothing'
+        : `WRONGPASS the password file is empty: ${file}`;
   if (error.message.startsWith('WRONGPASS') && /^\s|\s$|\n/.test(password))
     error.message =
       'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines' +

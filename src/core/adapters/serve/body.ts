@@ -65,7 +65,7 @@ export class BodyReader {
     throw unavailable(
       'BUSY',
       `too many ${this.kind} are being held`,
-      `request bodies that wait for their answer fill this lane's share of memory, at most ${limits.maxHeldBytes} bytes`,
+      `request bodies that wait for their answer fill this lane's share of memory, ${limits.maxHeldBytes} bytes`,
     );
   }
 

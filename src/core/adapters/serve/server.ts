@@ -71,7 +71,7 @@ interface ServerTls {
 interface Bounds {
   /** A submission whose outcome is not known by then is answered as unknown. */
   submitMs: number;
-  /** For each step of connecting to the leader, at first. It can be long, because a leader is left when its lease ends. */
+  /** For each step of connecting to the leader, at first. It can be long: a leader is left when its lease ends. */
   connectMs: number;
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
