@@ -1,5 +1,5 @@
-// The parts of one sequencer, and how they are joined. Many need each other, so each gets the whole record, or
-// functions that read it, and uses it only once everything is made.
+// The parts of one sequencer, made in order. A part that is needed at once is an argument of its own, so the compiler
+// checks that it is made already. The whole record (`parts`) is for calls that come later, when everything is made.
 import { genesisHash } from '../format/block.js';
 import { familyOf } from '../format/generation.js';
 import { probe } from '../nodes/probe.js';
@@ -28,50 +28,99 @@ import { NodeAddresses } from './lead/node-addresses.js';
 import { Retention } from './lead/retention.js';
 import { Renewals } from './lead/term-renewal.js';
 import { LeaderRequests } from './leader-requests.js';
-import { Leader, type LeaderParts } from './leader.js';
+import { Leader } from './leader.js';
 import { localChain } from './local-chain.js';
 import type { SequencerOptions } from './options.js';
 import { OwnPresence } from './own-presence.js';
 import { Presences } from './presence.js';
-import { ProbeReview, type ProbeReviewParts } from './probe-review.js';
-import { Role, type RoleParts } from './role.js';
+import { ProbeReview } from './probe-review.js';
+import { Role } from './role.js';
 import { LaneChild } from './state/lane-child.js';
-import { newsOf, presenceOf, statusOf, type StatusParts } from './status.js';
+import { newsOf, presenceOf, statusOf } from './status.js';
 import { StoreRepairs } from './store-repairs.js';
+import type { SequencerStatus } from '../base/public-types.js';
 
 const KEYS_IN_DOUBT = 'its store is rebuilding its key index';
 /** A follower holds at most this much payload of one node, when every block is as large as allowed. */
 const FOLLOW_BYTES = 16 * 1024 * 1024;
 
-export interface Parts extends LeaderParts, ProbeReviewParts, RoleParts, StatusParts {
-  addresses: NodeAddresses;
-  requests: LeaderRequests;
+export class Parts {
+  readonly startedAtMs: number;
+  readonly role: Role;
+  readonly failure: Failure;
+  readonly own: OwnPresence;
+  readonly duplicates: DuplicateIdWatch;
+  readonly membership: Membership;
+  readonly clusterState: ClusterState;
+  readonly chainTime: ChainTime;
+  readonly clocks: ClockWatch;
+  readonly damage: DamageReports;
+  readonly addresses: NodeAddresses;
+  readonly presences: Presences;
+  readonly window: AgreedWindow;
+  readonly commits: Commits;
+  readonly disk: DiskWatch;
+  readonly storeRepairs: StoreRepairs;
+  readonly child: LaneChild;
+  readonly contradictions: Contradictions;
+  readonly review: ProbeReview;
+  readonly election: ElectionDriver;
+  readonly eligibility: Eligibility;
+  readonly follower: Follower;
+  readonly leader: Leader;
+  readonly laneSettings: LaneSettings;
+  readonly retention: Retention;
+  readonly requests: LeaderRequests;
+  readonly blockBuilder: BlockBuilder;
+  readonly leadership: Leadership;
+  readonly status: () => SequencerStatus;
+
+  constructor(options: SequencerOptions) {
+    const { id, instance = '', nodes, clock, store, limits, chosen, producer, emit } = options;
+    this.status = () => statusOf(options, this);
+    this.startedAtMs = clock.wall();
+    this.role = new Role(options, this);
+    this.failure = new Failure(emit, () => this.leadership.driver?.state.epoch ?? 0);
+    this.own = new OwnPresence(store, limits);
+    this.duplicates = new DuplicateIdWatch({ id, instance, startedAtMs: this.startedAtMs });
+
+    this.membership = makeMembership(options, this);
+    this.clusterState = new ClusterState(nodes, this.membership, emit);
+    this.chainTime = new ChainTime(() => this.membership.quorum);
+    this.clocks = new ClockWatch(options, this.chainTime);
+    this.damage = new DamageReports({ ...options, leader: () => this.clusterState.leader });
+    this.addresses = makeAddresses(options, this);
+    this.presences = makePresences(options, this);
+
+    this.window = new AgreedWindow(store, chosen);
+    this.commits = new Commits(options, this);
+    this.disk = makeDiskWatch(options, this);
+    this.storeRepairs = makeStoreRepairs(options, this.membership, this.role);
+    this.child = new LaneChild(options, this);
+
+    this.contradictions = new Contradictions(options, this.failure);
+    this.review = new ProbeReview(options, this);
+    this.election = new ElectionDriver(options, this);
+    this.eligibility = makeEligibility(options, new BringUp(options, this.role.stopping, this.commits), this);
+    this.follower = makeFollower(options, this.membership, this);
+
+    this.leader = new Leader(options, this);
+    this.laneSettings = makeLaneSettings(options, this.membership);
+    this.retention = makeRetention(options, this.membership);
+    this.requests = makeRequests(options, this.membership, this);
+    this.blockBuilder = makeBlockBuilder(options, this.commits, this);
+    this.leadership = makeLeadership(
+      options,
+      { blockBuilder: this.blockBuilder, damage: this.damage, membership: this.membership, retention: this.retention },
+      this,
+    );
+    producer.onFailure((why) => this.leader.producerFailed(why));
+  }
 }
 
-export function joinParts(options: SequencerOptions): Parts {
-  const parts = {} as Parts;
-  joinState(options, parts);
-  joinNodes(options, parts);
-  joinStore(options, parts);
-  parts.child = new LaneChild(options, parts);
-  joinFollowing(options, parts);
-  joinLeading(options, parts);
-  return parts;
-}
-
-function joinState(options: SequencerOptions, parts: Parts): void {
-  const { id, instance = '', clock, store, limits, emit } = options;
-  parts.startedAtMs = clock.wall();
-  parts.status = () => statusOf(options, parts);
-  parts.role = new Role(options, parts);
-  parts.failure = new Failure(emit, () => parts.leadership.driver?.state.epoch ?? 0);
-  parts.own = new OwnPresence(store, limits);
-  parts.duplicates = new DuplicateIdWatch({ id, instance, startedAtMs: parts.startedAtMs });
-}
-
-function joinNodes(options: SequencerOptions, parts: Parts): void {
-  const { nodes, identity, openNode, adoptNodes = true, chosen, schedule, clock, timing, random, emit } = options;
-  const membership = new Membership({
+function makeMembership(options: SequencerOptions, parts: Parts): Membership {
+  const { nodes, identity, openNode, adoptNodes = true, chosen } = options;
+  return new Membership({
     nodes,
     cluster: identity.cluster,
     ...(openNode && { open: openNode }),
@@ -87,31 +136,6 @@ function joinNodes(options: SequencerOptions, parts: Parts): void {
     },
     opened: (id) => memberOpened(options, parts, id),
   });
-  parts.membership = membership;
-  parts.clusterState = new ClusterState(nodes, membership, emit);
-  parts.chainTime = new ChainTime(() => membership.quorum);
-  parts.clocks = new ClockWatch(options, parts.chainTime);
-  parts.damage = new DamageReports({ ...options, leader: () => parts.clusterState.leader });
-  parts.addresses = new NodeAddresses({
-    nodes,
-    schedule,
-    emit,
-    cluster: identity.cluster,
-    nodeTimeoutMs: timing.nodeTimeoutMs,
-    configuration: () => membership.configuration,
-    inDoubt: () => !parts.follower.followsAll && !parts.clusterState.claimsAll,
-  });
-  parts.presences = new Presences({
-    clock,
-    timing,
-    schedule,
-    spread: random.unit(),
-    nodes: () => membership.nodes,
-    presence: () => presenceOf(options, parts),
-    news: () => newsOf(options, parts),
-    onMemory: (facts, askedAt) => parts.leader.learnMemory(facts, askedAt),
-    onTime: (heard) => parts.clocks.hear(heard),
-  });
 }
 
 /** A member that is not in this process's node list is followed and asked like the others from now on. */
@@ -124,19 +148,48 @@ function memberOpened({ nodes, emit }: SequencerOptions, parts: Parts, id: strin
   parts.follower.restart();
 }
 
-function joinStore(options: SequencerOptions, parts: Parts): void {
-  const { nodes, clock, store, timing, schedule, chosen } = options;
-  const { membership, role } = parts;
-  parts.window = new AgreedWindow(store, chosen);
-  parts.commits = new Commits(options, parts);
-  parts.disk = new DiskWatch({
+function makeAddresses(options: SequencerOptions, parts: Parts): NodeAddresses {
+  const { nodes, identity, schedule, timing, emit } = options;
+  return new NodeAddresses({
+    nodes,
+    schedule,
+    emit,
+    cluster: identity.cluster,
+    nodeTimeoutMs: timing.nodeTimeoutMs,
+    configuration: () => parts.membership.configuration,
+    inDoubt: () => !parts.follower.followsAll && !parts.clusterState.claimsAll,
+  });
+}
+
+function makePresences(options: SequencerOptions, parts: Parts): Presences {
+  const { schedule, clock, timing, random } = options;
+  return new Presences({
+    clock,
+    timing,
+    schedule,
+    spread: random.unit(),
+    nodes: () => parts.membership.nodes,
+    presence: () => presenceOf(options, parts),
+    news: () => newsOf(options, parts),
+    onMemory: (facts, askedAt) => parts.leader.learnMemory(facts, askedAt),
+    onTime: (heard) => parts.clocks.hear(heard),
+  });
+}
+
+function makeDiskWatch(options: SequencerOptions, parts: Parts): DiskWatch {
+  const { clock, store, schedule } = options;
+  return new DiskWatch({
     clock,
     boundMs: schedule.times.syncLimitMs,
     ...(store.checkDisk && { check: () => store.checkDisk!() }),
-    over: () => role.stopping.aborted,
+    over: () => parts.role.stopping.aborted,
     changed: () => parts.leader.diskChanged(),
   });
-  parts.storeRepairs = new StoreRepairs(
+}
+
+function makeStoreRepairs(options: SequencerOptions, membership: Membership, role: Role): StoreRepairs {
+  const { nodes, clock, timing } = options;
+  return new StoreRepairs(
     options,
     () => membership.nodes,
     () => probe(nodes, membership.quorum, timing.nodeTimeoutMs, clock, membership.asks),
@@ -144,19 +197,14 @@ function joinStore(options: SequencerOptions, parts: Parts): void {
   );
 }
 
-function joinFollowing(options: SequencerOptions, parts: Parts): void {
-  const { id, nodes, clock, store, timing, limits, random, schedule, producer, emit } = options;
-  const { membership, role, commits, failure } = parts;
-  const bringUp = new BringUp(options, role.stopping, commits);
-  parts.contradictions = new Contradictions(options, failure);
-  parts.review = new ProbeReview(options, parts);
-  parts.election = new ElectionDriver(options, parts);
-  parts.eligibility = new Eligibility({
+function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Parts): Eligibility {
+  const { id, store, producer, emit } = options;
+  return new Eligibility({
     id,
     producer,
     emit,
-    quorum: () => membership.quorum,
-    knowsMembers: () => membership.configuration !== null,
+    quorum: () => parts.membership.quorum,
+    knowsMembers: () => parts.membership.configuration !== null,
     backoff: (seen) => parts.election.backoff(seen),
     trouble: () =>
       parts.disk.why ||
@@ -167,14 +215,18 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     height: () => store.head().height,
     pace: (seen) =>
       linkPace(
-        membership.nodes.map(({ reading }) => reading),
+        parts.membership.nodes.map(({ reading }) => reading),
         seen,
       ),
     needsPeer: (seen) => void bringUp.from(seen),
     stranded: () => bringUp.stranded,
     isBehind: () => parts.follower.probeAfter(TIMES.turnMs),
   });
-  parts.follower = new Follower({
+}
+
+function makeFollower(options: SequencerOptions, membership: Membership, parts: Parts): Follower {
+  const { id, nodes, clock, store, timing, limits, random, schedule, emit } = options;
+  return new Follower({
     ...timing,
     id,
     nodes,
@@ -184,36 +236,38 @@ function joinFollowing(options: SequencerOptions, parts: Parts): void {
     schedule,
     readLimit: Math.max(4, Math.min(128, Math.floor(FOLLOW_BYTES / limits.maxBlockBytes))),
     isSettled: () => parts.review.settled,
-    urgent: () => role.awaited,
-    isRead: () => commits.feed.isFollowed,
+    urgent: () => parts.role.awaited,
+    isRead: () => parts.commits.feed.isFollowed,
     counts: (node, incarnation) => membership.counts(nodes[node]!.id, incarnation),
     head: () => store.head(),
     mayApply: () => parts.leader.barred === '',
     apply: (block, epoch) => {
       parts.contradictions.clear();
-      return commits.follow(block, epoch);
+      return parts.commits.follow(block, epoch);
     },
     onProbe: (seen, at) => parts.review.probed(seen, at),
     onConfiguration: (configuration) => parts.window.shown(configuration),
     onAnomaly: (anomaly) => parts.contradictions.found(anomaly),
     onDamaged: (node, incarnation, why) => parts.damage.found(node, incarnation, why),
     onCut: (node, why) => emit({ type: 'alarm', code: 'READS_CUT', node: nodes[node]!.id, reason: why }),
-    onFailure: (error) => failure.fail('BUG', 'following cannot go on', error),
+    onFailure: (error) => parts.failure.fail('BUG', 'following cannot go on', error),
   });
 }
 
-function joinLeading(options: SequencerOptions, parts: Parts): void {
-  const { store, limits, agreedProducer, chosen = {}, producer, emit } = options;
-  const { membership } = parts;
+function makeLaneSettings(options: SequencerOptions, membership: Membership): LaneSettings {
+  const { store, agreedProducer, chosen = {} } = options;
   const configuration = () => membership.configuration;
-  parts.leader = new Leader(options, parts);
-  parts.laneSettings = new LaneSettings({
+  return new LaneSettings({
     producer: agreedProducer ? new LaneProducer({ ...agreedProducer, store, configuration }) : null,
     chosen,
     configuration,
     recordLevel: () => membership.recordLevel,
   });
-  parts.retention = new Retention({
+}
+
+function makeRetention(options: SequencerOptions, membership: Membership): Retention {
+  const { store, limits, emit } = options;
+  return new Retention({
     limits,
     spare: () => membership.nodes.length - membership.quorum,
     head: () => store.head().height,
@@ -221,20 +275,19 @@ function joinLeading(options: SequencerOptions, parts: Parts): void {
       store.head().height - store.retainedFloor({ blocks: retainBlocks, bytes: retainBytes }),
     changed: (change) => emit({ type: 'window', ...change }),
   });
-  parts.requests = new LeaderRequests({
+}
+
+function makeRequests(options: SequencerOptions, membership: Membership, parts: Parts): LeaderRequests {
+  return new LeaderRequests({
     ...options,
     membership,
     driver: () => parts.leadership.driver,
     stepdown: (driver, { to, by, reason }) => parts.leadership.handOver(driver, to, `${by} asked for it: ${reason}`),
   });
-  parts.blockBuilder = makeBlockBuilder(options, parts);
-  parts.leadership = makeLeadership(options, parts);
-  producer.onFailure((why) => parts.leader.producerFailed(why));
 }
 
-function makeBlockBuilder(options: SequencerOptions, parts: Parts): BlockBuilder {
+function makeBlockBuilder(options: SequencerOptions, { pipeline, times }: Commits, parts: Parts): BlockBuilder {
   const { clock, store, timing, limits, inbox, producer, eager, rests = false, maxItemsBytes, emit } = options;
-  const { pipeline, times } = parts.commits;
   return new BlockBuilder({
     producer,
     inbox,
@@ -257,31 +310,31 @@ function makeBlockBuilder(options: SequencerOptions, parts: Parts): BlockBuilder
   });
 }
 
-function makeLeadership(options: SequencerOptions, parts: Parts): Leadership {
+function makeLeadership(
+  options: SequencerOptions,
+  made: Pick<Parts, 'blockBuilder' | 'damage' | 'membership' | 'retention'>,
+  parts: Parts,
+): Leadership {
   const { store, identity } = options;
-  const { blockBuilder, damage, membership, retention, role, leader, commits, follower } = parts;
   return new Leadership(options, {
-    blockBuilder,
-    damage,
-    membership,
-    retention,
+    ...made,
     renewals: new Renewals(options),
     chain: () =>
       localChain(
         store,
         genesisHash(familyOf(identity.cluster), identity.lane),
-        () => retention.limits(),
-        () => commits.pipeline.height,
-        (height, hash) => follower.seen(height, hash),
+        () => parts.retention.limits(),
+        () => parts.commits.pipeline.height,
+        (height, hash) => parts.follower.seen(height, hash),
       ),
-    stopping: () => role.stopping.aborted,
-    promoting: () => role.become('promoting', 'the lease is free'),
-    leads: (first) => leader.leads(first),
-    take: (block, epoch, commitMs) => leader.committed(block, epoch, commitMs),
+    stopping: () => parts.role.stopping.aborted,
+    promoting: () => parts.role.become('promoting', 'the lease is free'),
+    leads: (first) => parts.leader.leads(first),
+    take: (block, epoch, commitMs) => parts.leader.committed(block, epoch, commitMs),
     request: (request) => void parts.requests.take(request),
     node: (...standing) => parts.clusterState.stands(...standing),
     over: (reason) => {
-      role.become('follower', reason);
+      parts.role.become('follower', reason);
       parts.eligibility.ended(reason);
     },
   });

@@ -16,7 +16,7 @@ import type { HandOver } from '../base/schedule.js';
 import type { DiskWatch } from './disk-watch.js';
 import { handOver } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
-import { joinParts, type Parts } from './parts.js';
+import { Parts } from './parts.js';
 import { stop } from './stop.js';
 import { storedTerms } from './stored-terms.js';
 
@@ -27,7 +27,7 @@ export class Sequencer implements SequencerApi {
   private stopped: Promise<void> | null = null;
 
   constructor(private readonly options: SequencerOptions) {
-    this.parts = joinParts(options);
+    this.parts = new Parts(options);
   }
 
   /** Resolves with the reason when this sequencer cannot go on by itself. */
