@@ -1,7 +1,7 @@
 // What a release stored opens whole: the same blocks, and the same receipts for old keys. The files were written by
 // the released programs (record.ts). Today's program is asked from outside alone, so it may migrate them as it likes.
 import { createHash } from 'node:crypto';
-import { appendFileSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { FIRST, RELEASES } from '../../scripts/releases.mjs';
@@ -97,7 +97,7 @@ test.each(RELEASES)('the config file of %s → the same contexts and settings', 
   }),
 );
 
-test.each(RELEASES)('a lab that %s kept → it comes up with its chain', (commit) =>
+test.each(RELEASES)('a lab that %s kept → it comes up with its chain, which goes on', (commit) =>
   onStage(async (stage) => {
     const data = readData<LabData>(commit, 'lab');
     const pairs: [string, string][] = [[data.home, stage.home]];
@@ -114,8 +114,11 @@ test.each(RELEASES)('a lab that %s kept → it comes up with its chain', (commit
       const range = ['--from', '1', '--to', String(data.blocks.length)];
       const read = await stage.succeed(root, ['stream', 'tail', '-c', 'lab', ...range, '-o', 'ndjson', ...PATIENT]);
       expect(chainOf(ndjson(read))).toEqual(chainOf(data.blocks));
-      const again = await stage.succeed(root, ['submit', 'items.txt', '-c', 'lab', '-o', 'json', ...PATIENT]);
-      expect(JSON.parse(again).data).toMatchObject({ items: 2, duplicates: 2 });
+      // A lab forgets keys after a day, so the old ones are asked for in the recordings above, which do not age.
+      writeFileSync(join(stage.home, 'more.txt'), 'line 3\nline 4\n');
+      const more = JSON.parse(await stage.succeed(root, ['submit', 'more.txt', '-c', 'lab', '-o', 'json', ...PATIENT]));
+      expect(more.data).toMatchObject({ items: 2, sequenced: 2 });
+      expect(Number(more.data.first.height)).toBeGreaterThan(data.blocks.length);
     } finally {
       await stage.run(root, ['lab', 'down']);
     }

@@ -144,15 +144,22 @@ async function observeApplication(stage: Stage, program: string): Promise<Surfac
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await stage.succeed(program, ['cluster', 'init', '--auto-recover', ...PATIENT]);
   const child = ['--apply', '--', process.execPath, TALLY];
-  const { address } = await stage.start(program, 'seq-a', [...SEQUENCER, '--store', 'store', ...child]);
-  const routes = routesOf(address, null);
+  const start = () => stage.start(program, 'seq-a', [...SEQUENCER, '--store', 'store', ...child]);
+  const first = await start();
+  const routes = routesOf(first.address, null);
   await answerOf(`${routes}/submit`, { method: 'POST', body: 'first', headers: { 'idempotency-key': 'first' } });
   await call('POST /submit?wait=result', `${routes}/submit?wait=result`, { method: 'POST', body: 'second' });
   await call('POST /query', `${routes}/query`, { method: 'POST', body: 'null' });
   await call('POST /snapshots', `${routes}/snapshots`, { method: 'POST' });
-  for (const path of ['/sync', '/terms', '/snapshots', '/status']) await call(`GET ${path}`, routes + path);
+  for (const path of ['/sync', '/snapshots', '/status']) await call(`GET ${path}`, routes + path);
   for (const line of OF_AN_APPLICATION) await ask(line);
-  surface['metrics'] = metricsOf(await answerOf(`${address}/metrics`));
+  surface['metrics'] = metricsOf(await answerOf(`${first.address}/metrics`));
+
+  // Only a second term has a gap before it.
+  expect(await first.stop()).toBe(0);
+  const again = routesOf((await start()).address, null);
+  await answerOf(`${again}/submit`, { method: 'POST', body: 'third', headers: { 'idempotency-key': 'third' } });
+  await call('GET /terms', `${again}/terms`);
   return surface;
 }
 
