@@ -1,6 +1,6 @@
 import { seq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { commandLine, confirmChange } from '../cli/support/confirm.js';
+import { confirmChange, givenCommand } from '../cli/support/confirm.js';
 import { openBenchLane } from '../cli/compose/open-cluster.js';
 import { usageError } from '../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../cli/support/flags.js';
@@ -65,7 +65,7 @@ export default class Bench extends SeqCommand {
       ]);
     const cluster = await this.cluster();
     const lane = `bench-${systemRandom.hex(4)}`;
-    const command = commandLine(this.id ?? '', this.argv);
+    const command = givenCommand(this.id ?? '', this.argv);
     if (flags['dry-run']) return benchPlan(asked, lane, cluster.nodes.length, command);
     await confirmChange(
       {

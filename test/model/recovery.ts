@@ -5,6 +5,7 @@
 // - Everything that a quorum of one generation ever showed has one block at each height.
 // - Calls of the old generation change nothing on a node of the new one.
 // - A run that reports a recovered cluster is right.
+import { given } from '../../src/core/base/steps.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { carryOut } from '../../src/core/change/recovery/recover.js';
@@ -82,7 +83,7 @@ async function recover({ ports, clock, random }: Open): Promise<string> {
     limitMs: 1,
     clock,
     random,
-    command: 'recover',
+    command: given('cluster recover'),
     step: () => undefined,
     changed: () => undefined,
   });

@@ -3,6 +3,7 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { given } from '../../src/core/base/steps.js';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
@@ -212,9 +213,10 @@ test('verdicts: 1,000 generated states → recover, repair plan, watch and ready
       // A repair of the streams is no good news while nothing can be committed.
       if (status.answered > 0) {
         const { plan } = await plannedRepair({
-          ...asked, lane: '', expectedCluster: '', progress: () => undefined, choose: [], without: [], command: 'seq repair plan',
+          ...asked, lane: '', expectedCluster: '', progress: () => undefined, choose: [], without: [],
+          command: given('repair plan'),
         }); // prettier-ignore
-        const { verdict, next } = planResult(plan, 'seq repair apply -c x');
+        const { verdict, next } = planResult(plan, given('repair apply', '-c', 'x'));
         const proven = provenResult(plan, { total: 0, first: '' }).verdict!;
         count(`plan by ${plan.hand.by}, ${verdict!.verdict}`);
         if (forAll !== null)

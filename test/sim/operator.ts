@@ -2,6 +2,7 @@
 // to every node and runs the real commands (repair, cluster recover, node replace, cluster init, …). A command may be
 // killed at any call, or be paused and continue much later. A command that must be finished is repeated until it
 // succeeds.
+import { given } from '../../src/core/base/steps.js';
 import type { ErrorCode } from '../../src/core/base/error-codes.js';
 import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
 import { commonCluster } from '../../src/core/nodes/cluster-name.js';
@@ -242,7 +243,7 @@ export class Operator {
       limitMs: LIMIT_MS,
       clock,
       random: this.prng,
-      command: '',
+      command: given('cluster recover'),
       step: () => {},
       changed: () => {},
     };

@@ -1,6 +1,9 @@
 // A command that is repeated as a next step keeps what the operator typed, without the confirmation of an earlier plan.
 import { expect, test } from 'vitest';
-import { commandLine, unconfirmed } from '../../src/cli/support/confirm.js';
+import { givenCommand } from '../../src/cli/support/confirm.js';
+import { stepLine } from '../../src/core/base/step-lines.js';
+import { unconfirmed, withFlags } from '../../src/core/base/given-step.js';
+import { blank } from '../../src/core/base/steps.js';
 
 test.each([
   [['--yes', '--dry-run'], ''],
@@ -9,5 +12,19 @@ test.each([
   [['--reason', 'retry -y later', '-y'], " --reason 'retry -y later'"],
   [['--reason', "it's --yes today", '--yes'], " --reason 'it'\\''s --yes today'"],
 ])('%j', (argv, kept) => {
-  expect(unconfirmed(commandLine('cluster:recover', argv))).toBe(`seq cluster recover${kept}`);
+  expect(stepLine(unconfirmed(givenCommand('cluster:recover', argv))).text).toBe(`seq cluster recover${kept}`);
+});
+
+test('a flag is added before `--`, and the arguments after it stay', () => {
+  const typed = givenCommand('lane:rm', ['--yes', '--', 'a', '-y']);
+  expect(stepLine(withFlags(unconfirmed(typed), { confirm: 'ab12' })).text).toBe('seq lane rm --confirm ab12 -- a -y');
+});
+
+test('an added value is quoted, and one that only the reader knows makes the line advice', () => {
+  const typed = givenCommand('repair:apply', []);
+  expect(stepLine(withFlags(typed, { 'without-store': ["it's", 'b'] }))).toEqual({
+    label: 'next',
+    text: "seq repair apply --without-store 'it'\\''s' --without-store b",
+  });
+  expect(stepLine(withFlags(typed, { store: blank('DIR') })).label).toBe('advice');
 });

@@ -1,7 +1,8 @@
 // What lets a change go on: nothing, --yes, the plan's digest, and a flag named after the rule. Every other way ends
 // before anything is done.
 import { describe, expect, test } from 'vitest';
-import { commandLine, confirmChange, type Asking, type Change } from '../../src/cli/support/confirm.js';
+import { confirmChange, givenCommand, type Asking, type Change } from '../../src/cli/support/confirm.js';
+import { stepLine } from '../../src/core/base/step-lines.js';
 import { SeqError } from '../../src/core/base/errors.js';
 
 const DIGEST = 'ab12cd34ef56ab12';
@@ -23,7 +24,7 @@ async function outcome(
     yes: given.yes ?? false,
     confirm: given.confirm,
     mayAsk: given.answer !== undefined,
-    command: 'seq x',
+    command: givenCommand('x', []),
     signal: new AbortController().signal,
     say: (text) => said.push(text),
     ask: async (question) => {
@@ -82,8 +83,8 @@ describe('confirm', () => {
   });
 
   test('confirm: what is shown for repetition → quoted for a shell, without --dry-run and secrets', () => {
-    expect(commandLine('epoch:heal', ['--node', 'redis://u:pw@h:1', '--reason', "it's late", '--dry-run'])).toBe(
-      "seq epoch heal --node 'redis://u:***@h:1' --reason 'it'\\''s late'",
-    );
+    expect(
+      stepLine(givenCommand('epoch:heal', ['--node', 'redis://u:pw@h:1', '--reason', "it's late", '--dry-run'])).text,
+    ).toBe("seq epoch heal --node 'redis://u:***@h:1' --reason 'it'\\''s late'");
   });
 });

@@ -2,7 +2,7 @@
 // two lead, or the nodes were set back. A part that is in order is no good news then.
 import { describe, expect, test } from 'vitest';
 import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
-import { seq } from '../../src/core/base/steps.js';
+import { given, seq } from '../../src/core/base/steps.js';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
@@ -56,7 +56,7 @@ const said = (view: ClusterView) => {
   );
   return {
     'epoch show': epochResult(epochsOf(view, probes)).verdict,
-    'repair plan': planResult(planFor(view), 'seq repair apply').verdict,
+    'repair plan': planResult(planFor(view), given('repair apply')).verdict,
     'repair verify': provenResult(planFor(view), { total: 0, first: '' }).verdict,
     'stream verify': verified(view).verdict,
     recover: recover.facts!.some(([what]) => what === 'and yet'),

@@ -4,10 +4,11 @@ import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { askOptions } from '../compose/target.js';
 import { asDuration } from '../config/settings.js';
-import { commandLine, confirmChange, type Asking, type Change } from '../support/confirm.js';
+import { confirmChange, givenCommand, type Asking, type Change } from '../support/confirm.js';
 import { expectationOf } from '../support/expectation.js';
 import { operatorOf } from '../support/operator.js';
 import { SeqCommand } from './base-command.js';
+import type { GivenStep } from '../../core/base/steps.js';
 
 /** The values of ACT_FLAGS. */
 export interface ChangeFlags {
@@ -29,8 +30,8 @@ export abstract class ChangeCommand extends SeqCommand {
   protected abstract override kind: string;
 
   /** The command as it was given. A refusal repeats it with one flag more. */
-  protected get asGiven(): string {
-    return commandLine(this.id ?? '', this.argv);
+  protected get asGiven(): GivenStep {
+    return givenCommand(this.id ?? '', this.argv);
   }
 
   /** Resolves when the operator has agreed, by flag or by answer. Throws otherwise. */

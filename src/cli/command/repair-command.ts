@@ -2,7 +2,8 @@
 // sequence plan, show, confirm, apply, verify.
 import { Flags } from '@oclif/core';
 import { hostname } from 'node:os';
-import { advice } from '../../core/base/steps.js';
+import { withFlags } from '../../core/base/given-step.js';
+import { advice, type GivenStep } from '../../core/base/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
@@ -10,7 +11,7 @@ import { keepLocks } from '../../core/nodes/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';
-import { commandLine, confirmChange, type Change } from '../support/confirm.js';
+import { confirmChange, givenCommand, type Change } from '../support/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { expectationOf } from '../support/expectation.js';
 import { LANES_FLAG } from '../support/flags.js';
@@ -85,7 +86,7 @@ export abstract class RepairCommand extends SeqCommand {
     cluster: Cluster,
     flags: RepairFlags,
   ): EvidenceOptions & RepairWish & { endProgress: () => void } {
-    // Of many lanes the lanes are counted, not the heights of each.
+    // With --lanes, progress counts lanes.
     const progress = flags.lanes === undefined ? this.longReading('read') : { at: () => {}, end: () => {} };
     return {
       ...askOptions(cluster),
@@ -94,7 +95,7 @@ export abstract class RepairCommand extends SeqCommand {
       signal: this.signal,
       choose: flags['choose-block'] ?? [],
       without: flags['without-store'] ?? [],
-      command: this.commandFor(cluster, this.id ?? '') + (flags['dry-run'] === true ? ' --dry-run' : ''),
+      command: withFlags(this.commandFor(cluster, this.id ?? ''), { 'dry-run': flags['dry-run'] === true }),
       progress: progress.at,
       endProgress: () => progress.end(),
       archives: (view) =>
@@ -111,20 +112,20 @@ export abstract class RepairCommand extends SeqCommand {
   }
 
   /** This command line as command `id`, with the one lane in place of `--lanes`: a repair is confirmed lane by lane. */
-  protected commandFor({ identity }: Cluster, id: string): string {
+  protected commandFor({ identity }: Cluster, id: string): GivenStep {
     const at = this.argv.findIndex((arg) => /^--lanes(=|$)/.test(arg));
     const words = this.argv[at] === '--lanes' ? 2 : 1;
-    return commandLine(id, at < 0 ? this.argv : this.argv.toSpliced(at, words, '--lane', identity.lane));
+    return givenCommand(id, at < 0 ? this.argv : this.argv.toSpliced(at, words, '--lane', identity.lane));
   }
 
   /** The options for carrying out a repair or undoing it. */
   protected async applyOptions(
     flags: ApplyFlags,
     against: Against | null,
-  ): Promise<{ options: RepairOptions; command: string; endProgress: () => void; cluster: Cluster }> {
+  ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
     const timeoutMs = (await this.setting('timeout', asDuration, TIMEOUT_MS)).value;
     const cluster = await this.cluster();
-    const command = commandLine(this.id ?? '', this.argv);
+    const command = givenCommand(this.id ?? '', this.argv);
     const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);
     const options: RepairOptions = {
       ...evidence,

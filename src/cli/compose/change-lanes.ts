@@ -1,6 +1,7 @@
 // Joins a change of members or settings (core/change/members/cluster-change.ts) to the operator: the question and the
 // answer. Without --lanes the answer is that of the home lane, with the other lanes beside it.
-import { shellLine } from '../../core/base/steps.js';
+import { asDryRun, unconfirmed, withFlags } from '../../core/base/given-step.js';
+import type { GivenStep } from '../../core/base/steps.js';
 import {
   changeCluster,
   nextAfter,
@@ -12,11 +13,11 @@ import type { SharedOptions } from '../../core/change/members/lane-changes.js';
 import type { NodeAt } from '../../core/nodes/find-lane.js';
 import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';
 import type { Result } from '../present/result.js';
-import { unconfirmed, type Change } from '../support/confirm.js';
+import type { Change } from '../support/confirm.js';
 import type { Cluster } from './open-cluster.js';
 
 export interface LanesRequest extends LaneFlags, Omit<SharedOptions, 'openLaneNode'> {
-  command: string;
+  command: GivenStep;
   confirm(change: Change): Promise<void>;
 }
 
@@ -44,16 +45,16 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
   };
   const { done, digest, nodes, isLast } = await changeCluster(cluster, change, {
     ...request,
-    again: shellLine(command),
-    inAllLanes: shellLine(`${unconfirmed(command)}${pattern === undefined ? " --lanes '*'" : ''} --dry-run`),
+    again: command,
+    inAllLanes: asDryRun(withFlags(unconfirmed(command), { lanes: pattern === undefined && '*' })),
     confirm,
   });
   if (pattern === undefined) {
     const answer = change.answer(done.lanes.at(-1)!.result!, { isLast, nodes, digest });
     return { ...withLanes(answer, done), meta: { nodesAnswered: cluster.nodes.length } };
   }
-  const confirmed = `${unconfirmed(command)} ${digest === null ? '--yes' : `--confirm ${digest.slice(0, 8)}`}`;
+  const confirmed = withFlags(unconfirmed(command), digest === null ? { yes: true } : { confirm: digest.slice(0, 8) });
   const isPlanned = dryRun && done.lanes.some(({ state }) => state === 'planned');
-  const next = isPlanned ? [shellLine(confirmed)] : nextAfter(cluster.settings.context, node, done.lanes, nodes);
+  const next = isPlanned ? [confirmed] : nextAfter(cluster.settings.context, node, done.lanes, nodes);
   return everyLaneResult(done, { change: what, digest: digest?.slice(0, 16) ?? null, dryRun, next });
 }

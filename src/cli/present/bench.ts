@@ -1,5 +1,5 @@
 // A measurement → Result. Pure. The names in `data` are a contract (schemas/bench.json).
-import { shellLine } from '../../core/base/steps.js';
+import type { GivenStep } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { BenchReport, Timing } from '../../core/bench/bench.js';
 import type { Result } from './result.js';
@@ -31,11 +31,11 @@ export function benchEffect(asked: BenchAsked, lane: string, nodes: number): str
   ];
 }
 
-export function benchPlan(asked: BenchAsked, lane: string, nodes: number, command: string): Result {
+export function benchPlan(asked: BenchAsked, lane: string, nodes: number, command: GivenStep): Result {
   return {
     data: { dryRun: true, lane, asked, report: null },
     facts: benchEffect(asked, lane, nodes).map((text, at) => [at === 0 ? 'would do' : 'meanwhile', text]),
-    next: [shellLine(command)],
+    next: [command],
   };
 }
 

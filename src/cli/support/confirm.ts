@@ -4,10 +4,10 @@
 // Invariant: these functions return only after the operator confirmed. Otherwise nothing has been done (exit 81, or 76
 // for another plan's digest).
 import { createInterface } from 'node:readline';
+import { asDryRun, unconfirmed, withFlags } from '../../core/base/given-step.js';
 import { printable } from '../../core/base/printable.js';
-import { shellLine } from '../../core/base/steps.js';
+import { given, type GivenStep } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
-import { shellWord } from '../../core/base/step-lines.js';
 import { withoutSecrets } from './node-url.js';
 import { noteCtrlCKey } from './interrupt.js';
 import { terminalWrap } from './terminal-wrap.js';
@@ -34,7 +34,7 @@ export interface Asking {
   /** A terminal on stdin and stderr, and no --no-input. */
   mayAsk: boolean;
   /** The command as it was given, to be repeated with one more flag. */
-  command: string;
+  command: GivenStep;
   signal: AbortSignal;
   /** Writes to stderr. */
   say: (text: string) => void;
@@ -46,10 +46,10 @@ export interface Asking {
 export async function confirmChange(change: Change, asking: Asking): Promise<void> {
   const { against, level, digest = '', what } = change;
   if (against && !against.given) {
-    const also = level === 'decides-data' && asking.confirm === undefined ? ` --confirm ${digest.slice(0, TYPED)}` : '';
+    const confirm = level === 'decides-data' && asking.confirm === undefined && digest.slice(0, TYPED);
     throw needed(
       `${what} goes against a safety rule: ${against.rule}`,
-      `${asking.command} --${against.flag}${also}`,
+      withFlags(asking.command, { [against.flag]: true, confirm }),
       `--${against.flag}`,
     );
   }
@@ -62,12 +62,15 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
       message: `--confirm ${asking.confirm} is not the digest of what would be done now (${digest.slice(0, TYPED)})`,
       why: 'the plan was made from another state of the cluster, or the digest is mistyped',
       changed: 'nothing',
-      next: [shellLine(`${unconfirmed(asking.command)} --dry-run`)],
+      next: [asDryRun(unconfirmed(asking.command))],
     });
   }
   const flag = level === 'disruptive' ? '--yes' : `--confirm ${digest.slice(0, TYPED)}`;
-  if (!asking.mayAsk)
-    throw needed(`${what} must be confirmed, and there is no terminal to ask on`, `${asking.command} ${flag}`, flag);
+  const confirmed = withFlags(
+    asking.command,
+    level === 'disruptive' ? { yes: true } : { confirm: digest.slice(0, TYPED) },
+  );
+  if (!asking.mayAsk) throw needed(`${what} must be confirmed, and there is no terminal to ask on`, confirmed, flag);
   for (const line of change.effect) asking.say(printable(line));
   const question = level === 'disruptive' ? `${what}? [y/N] ` : `${what}: type ${digest.slice(0, TYPED)} to go on: `;
   const answer = (await (asking.ask ?? askTerminal)(question, asking.signal))?.trim() ?? '';
@@ -79,19 +82,14 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
     message: `${what}: not confirmed, nothing was done`,
     why: answer === '' ? 'No is the default' : `the answer was '${answer.slice(0, 40)}'`,
     changed: 'nothing',
-    next: [shellLine(`${asking.command} ${flag}`)],
+    next: [confirmed],
   });
 }
 
-/** The command line as it can be repeated: quoted where a shell needs it, without --dry-run and secrets. */
-export function commandLine(id: string, argv: readonly string[]): string {
-  const kept = argv.filter((arg) => arg !== '--dry-run' && arg !== '-n').map((arg) => shellWord(withoutSecrets(arg)));
-  return ['seq', ...id.split(':'), ...kept].join(' ');
-}
-
-/** The line of `commandLine` without the confirmation of an earlier plan. Quoted words stay as they are. */
-export function unconfirmed(command: string): string {
-  return command.replace(/('[^']*'|\\')| (?:--confirm[ =]\S+|--yes|-y)(?= |$)/g, '$1');
+/** The command line as it can be repeated: without --dry-run and secrets. */
+export function givenCommand(id: string, argv: readonly string[]): GivenStep {
+  const kept = argv.filter((arg) => arg !== '--dry-run' && arg !== '-n');
+  return given(id.replaceAll(':', ' '), ...kept.map((arg) => withoutSecrets(arg)));
 }
 
 /** The text has at least as many digits as a person must type, and they match. */
@@ -99,13 +97,13 @@ function fits(given: string, digest: string): boolean {
   return given.length >= TYPED && digest.length >= TYPED && digest.startsWith(given.toLowerCase());
 }
 
-function needed(message: string, command: string, flag: string): SeqError {
+function needed(message: string, command: GivenStep, flag: string): SeqError {
   return new SeqError({
     code: 'CONFIRMATION_NEEDED',
     message,
     why: `it needs ${flag}`,
     changed: 'nothing',
-    next: [shellLine(command)],
+    next: [command],
   });
 }
 

@@ -1,10 +1,15 @@
 // Who makes a change? For the audit record: user, host, and the command without secrets. Also finds those secrets.
 import { hostname, userInfo } from 'node:os';
 import type { Operator } from '../../core/nodes/audit-record.js';
-import { commandLine } from './confirm.js';
+import { givenCommand } from './confirm.js';
+import { stepLine } from '../../core/base/step-lines.js';
 
 export function operatorOf(id: string, argv: readonly string[]): Operator {
-  return { by: `${userName()}@${hostname()}`, host: hostname(), command: commandLine(id, argv).slice(0, 500) };
+  return {
+    by: `${userName()}@${hostname()}`,
+    host: hostname(),
+    command: stepLine(givenCommand(id, argv)).text.slice(0, 500),
+  };
 }
 
 /** A user id without an entry in the system's user list has no name. */

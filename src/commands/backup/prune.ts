@@ -3,13 +3,13 @@ import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { asAge } from '../../cli/config/settings.js';
 import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js';
 import type { Result } from '../../cli/present/result.js';
-import { commandLine, confirmChange } from '../../cli/support/confirm.js';
+import { confirmChange, givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { requireCatalog } from '../../core/adapters/backup/catalog.js';
 import { estimatePrune, planPrune, pruneBackup } from '../../core/adapters/backup/prune.js';
-import { shellLine } from '../../core/base/steps.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
+import { withFlags } from '../../core/base/given-step.js';
 
 export default class BackupPrune extends BackupCommand {
   static override summary = 'Merge the small files of a backup, and remove what is too old';
@@ -41,9 +41,9 @@ export default class BackupPrune extends BackupCommand {
     const catalog = await requireCatalog(await this.openTarget(args.target));
     this.step('finding what the age needs');
     const plan = await planPrune(catalog, keepMs === Infinity ? undefined : systemClock.wall() - keepMs);
-    const command = commandLine(this.id ?? '', this.argv);
+    const command = givenCommand(this.id ?? '', this.argv);
     if (flags['dry-run'])
-      return presentPruned(plan, await estimatePrune(plan), shellLine(flags.yes ? command : `${command} --yes`));
+      return presentPruned(plan, await estimatePrune(plan), withFlags(command, { yes: !flags.yes }));
     await confirmChange(pruneQuestion(plan), {
       yes: Boolean(flags.yes),
       confirm: undefined,

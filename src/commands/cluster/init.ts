@@ -1,11 +1,11 @@
 import { Flags } from '@oclif/core';
-import { advice, shellLine } from '../../core/base/steps.js';
+import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/run/agreed-given.js';
 import { setting } from '../../cli/config/settings.js';
-import { commandLine } from '../../cli/support/confirm.js';
+import { givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
@@ -97,7 +97,7 @@ export default class ClusterInit extends SeqCommand {
       warnings: made.warnings,
       next: [
         made.how === 'planned'
-          ? shellLine(commandLine('cluster:init', this.argv))
+          ? givenCommand('cluster:init', this.argv)
           : runStep({ producer: agreed.producer.value }, { id: 'seq-a' }),
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },

@@ -3,11 +3,10 @@ import { fleetOf, laneAccess } from '../../core/fleet/lane-access.js';
 import { asDuration } from '../../cli/config/settings.js';
 import { upgradeQuestion, upgradeResult } from '../../cli/present/cluster/upgrade.js';
 import type { Result } from '../../cli/present/result.js';
-import { unconfirmed } from '../../cli/support/confirm.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { shellLine } from '../../core/base/steps.js';
 import { upgradeCluster } from '../../core/change/upgrade.js';
 import { lanesHeld } from '../../core/fleet/lanes-held.js';
+import { unconfirmed, withFlags } from '../../core/base/given-step.js';
 
 export default class ClusterUpgrade extends ChangeCommand {
   static override summary = 'Raise the format level, once every sequencer runs this release';
@@ -39,10 +38,10 @@ export default class ClusterUpgrade extends ChangeCommand {
       timeoutMs,
       home,
       otherLanes,
-      again: shellLine(this.asGiven),
+      again: this.asGiven,
       confirm: (plan) => this.confirmed({ level: 'disruptive', ...upgradeQuestion(plan) }, flags),
     });
-    const apply = shellLine(`${unconfirmed(this.asGiven)} --yes`);
+    const apply = withFlags(unconfirmed(this.asGiven), { yes: true });
     return upgradeResult(done, { dryRun: Boolean(flags['dry-run']), home, apply });
   }
 }

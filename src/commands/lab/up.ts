@@ -1,7 +1,8 @@
 import { Flags } from '@oclif/core';
+import { unconfirmed } from '../../core/base/given-step.js';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { commandLine } from '../../cli/support/confirm.js';
+import { givenCommand } from '../../cli/support/confirm.js';
 import { durationFlag, positiveFlag } from '../../cli/support/flags.js';
 import { LAB_CONTEXT, labOutside } from '../../cli/compose/lab.js';
 import { operatorOf } from '../../cli/support/operator.js';
@@ -76,10 +77,7 @@ export default class LabUp extends SeqCommand {
       acceptLoss: Boolean(flags['accept-possible-loss']),
       reason: flags.reason ?? 'seq lab up',
       mayAsk: this.mayAsk,
-      command: commandLine(
-        this.id ?? '',
-        this.argv.filter((arg) => !/^(-y|--yes)$/.test(arg)),
-      ),
+      command: unconfirmed(givenCommand(this.id ?? '', this.argv)),
       say: (text) => this.note(text),
       operator: operatorOf(this.id ?? '', this.argv),
       step: (doing) => this.step(doing),

@@ -1,5 +1,6 @@
 import { Flags } from '@oclif/core';
-import { blank, seq, shellLine } from '../../core/base/steps.js';
+import { withFlags } from '../../core/base/given-step.js';
+import { blank, seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -76,7 +77,7 @@ export default class NodeAdmit extends ChangeCommand {
             ['leader', plan.leader],
             ['margin', `${plan.margin}, ${plan.margin - 1} meanwhile`],
           ],
-          next: [shellLine(`${this.asGiven} --yes`)],
+          next: [withFlags(this.asGiven, { yes: true })],
         };
     }
     const waiting = {

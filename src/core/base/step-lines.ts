@@ -57,6 +57,8 @@ function written(step: NextStep, aim: Aim): StepLine {
       return { label: 'advice', text: step.text };
     case 'shell':
       return { label: 'next', text: step.line };
+    case 'given':
+      return commandLine(['seq', ...step.command.split(' '), ...step.words]);
     case 'program':
       return commandLine(step.words);
     case 'redis':
@@ -89,7 +91,7 @@ function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
   return { ...(has(step, 'c', 'context', 'node') ? {} : aim.cluster), ...(lane === '' ? {} : { lane }) };
 }
 
-function flagWords(flags: StepFlags): Word[] {
+export function flagWords(flags: StepFlags): Word[] {
   return Object.entries(flags).flatMap(([name, value]) => {
     const flag = `${name.length === 1 ? '-' : '--'}${name}`;
     if (value === undefined || typeof value === 'boolean') return value ? [flag] : [];

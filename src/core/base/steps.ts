@@ -26,6 +26,15 @@ export interface SeqStep {
   fallback?: true;
 }
 
+/** The operator's own command line, to be repeated. It names its cluster and lane already. */
+export interface GivenStep {
+  kind: 'given';
+  /** As it is typed, e.g. `cluster recover`. */
+  command: string;
+  /** What stood after the command, in its order. */
+  words: readonly Word[];
+}
+
 export interface RedisStep {
   kind: 'redis';
   url: string;
@@ -36,6 +45,7 @@ export interface RedisStep {
 
 export type NextStep =
   | SeqStep
+  | GivenStep
   | RedisStep
   | { kind: 'program'; words: readonly Word[] }
   | { kind: 'shell'; line: string }
@@ -46,6 +56,10 @@ export function seq(command: string, ...parts: (Word | StepFlags)[]): SeqStep {
   const args = parts.filter(isWord);
   const flags = Object.assign({}, ...parts.filter((part) => !isWord(part))) as StepFlags;
   return { kind: 'seq', command, args, flags };
+}
+
+export function given(command: string, ...words: Word[]): GivenStep {
+  return { kind: 'given', command, words };
 }
 
 /** A command for one Redis server. The edge adds TLS, user and password. */
@@ -63,7 +77,7 @@ export function program(...words: Word[]): NextStep {
   return { kind: 'program', words };
 }
 
-/** A complete line that runs as it stands: the operator's own command line, or a pipeline. Its maker quotes it. */
+/** A complete line that runs as it stands: a pipeline, or a line that another process wrote. Its maker quotes it. */
 export function shellLine(line: string): NextStep {
   return { kind: 'shell', line };
 }

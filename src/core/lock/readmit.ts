@@ -1,6 +1,7 @@
 // Who re-admits a node where no sequencer runs? `seq lock` does, by the term of a repair (docs/PROTOCOL.md section 5).
 // It carries out only what a leader would do by itself, and leaves every decision to `seq repair`.
 import type { NodePort } from '../base/ports.js';
+import { given } from '../base/steps.js';
 import { applyRepair, plannedRepair, type RepairOptions } from '../change/repair/repair.js';
 import type { RepairPlan } from '../change/repair/plan.js';
 import { keepRegistry } from '../fleet/keep-registry.js';
@@ -14,9 +15,9 @@ export type ReadmitOptions = Pick<
 const NOTHING = (): void => undefined;
 
 /** Returns the nodes that were brought up to date. Throws what a repair throws. */
-export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOptions): Promise<string[]> {
+export async function readmitAlone(nodes: readonly NodePort[], access: ReadmitOptions): Promise<string[]> {
   const options: RepairOptions = {
-    ...given,
+    ...access,
     nodes,
     lane: '',
     choose: [],
@@ -24,7 +25,7 @@ export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOpt
     expect: {},
     dryRun: false,
     timeoutMs: 0,
-    command: 'seq repair',
+    command: given('repair'),
     progress: NOTHING,
     changing: NOTHING,
     unchanged: NOTHING,
@@ -35,9 +36,9 @@ export async function readmitAlone(nodes: readonly NodePort[], given: ReadmitOpt
     },
   };
   // A sequencer that does not re-admit was told not to, or is about to lead.
-  if ((await hasSequencer(nodes, given)) || !isRoutine((await plannedRepair(options)).plan)) return [];
+  if ((await hasSequencer(nodes, access)) || !isRoutine((await plannedRepair(options)).plan)) return [];
   const { done } = await applyRepair(options);
-  await keepRegistry({ ...given, nodes }).catch(NOTHING);
+  await keepRegistry({ ...access, nodes }).catch(NOTHING);
   return done?.nodes.map(({ node }) => node) ?? [];
 }
 

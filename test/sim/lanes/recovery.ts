@@ -1,5 +1,6 @@
 // The operator of a simulated fleet after a power cut: `seq cluster recover` with the store of every process, again and
 // again until it has gone through. It runs the shipped recovery.
+import { given } from '../../../src/core/base/steps.js';
 import { SeqError } from '../../../src/core/base/errors.js';
 import { entryText } from '../../../src/core/fleet/entries.js';
 import { pause } from '../../../src/core/nodes/pause.js';
@@ -57,7 +58,7 @@ function requestOf(fleet: SimFleet, hosts: readonly FleetHost[], life: OneLife, 
     stores: hosts.map((host) => folderOf(host, fleet)),
     random,
     reason: 'power cut',
-    command: 'seq cluster recover',
+    command: given('cluster recover'),
     signal: new AbortController().signal,
     operator: { by: 'sim', host: 'sim', command: 'seq cluster recover' },
     insteadOf: () => [],

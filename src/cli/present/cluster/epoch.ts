@@ -1,6 +1,7 @@
 // Epochs of the nodes → Result. Pure. The names in `data` are a contract (schemas/epoch.show.json,
 // schemas/epoch.heal.json).
-import { seq, shellLine } from '../../../core/base/steps.js';
+import { withFlags } from '../../../core/base/given-step.js';
+import { seq, type GivenStep } from '../../../core/base/steps.js';
 import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
 import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.js';
@@ -91,7 +92,7 @@ export function healEffect(plan: HealPlan): string[] {
   ];
 }
 
-export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean, command: string): Result {
+export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean, command: GivenStep): Result {
   const nothing = plan.steps.length === 0;
   return {
     data: {
@@ -114,7 +115,7 @@ export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean,
       ],
       ...(nothing ? [] : [['digest', plan.digest.slice(0, 16)] as [string, string]]),
     ],
-    next: dryRun && !nothing ? [shellLine(`${command} --confirm ${plan.digest.slice(0, 8)}`)] : [],
+    next: dryRun && !nothing ? [withFlags(command, { confirm: plan.digest.slice(0, 8) })] : [],
   };
 }
 

@@ -1,10 +1,10 @@
 // Hold and resume → Result. Pure. The names in `data` are a contract (schemas/hold.json, schemas/resume.json).
-import { advice, seq, shellLine } from '../../../core/base/steps.js';
+import { advice, seq, type GivenStep } from '../../../core/base/steps.js';
 import type { HoldDone } from '../../../core/change/operate/hold.js';
 import { seconds } from './cluster-view.js';
 import type { Result } from '../result.js';
 
-export function holdResult(done: HoldDone, dryRun: boolean, command: string, forMs: number): Result {
+export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, forMs: number): Result {
   const { before, after, leader, nodes, warnings } = done;
   const undo = seq('resume');
   return {
@@ -27,11 +27,11 @@ export function holdResult(done: HoldDone, dryRun: boolean, command: string, for
           : `${leader} goes on leading; if it fails, nobody takes over`,
       ],
     ],
-    next: [dryRun ? shellLine(command) : undo],
+    next: [dryRun ? command : undo],
   };
 }
 
-export function resumeResult(done: HoldDone, dryRun: boolean, command: string): Result {
+export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep): Result {
   const { before, after, leader, nodes, warnings } = done;
   const rest = `the rest of a hold, on ${done.heldOn.join(', ')}`;
   const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;
@@ -53,6 +53,6 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: string): 
               : `set again by ${after.by}`,
       ],
     ],
-    next: dryRun ? [shellLine(command)] : again,
+    next: dryRun ? [command] : again,
   };
 }

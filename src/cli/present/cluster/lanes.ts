@@ -1,6 +1,7 @@
 // `seq lane add|rm` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/lane.add.json, schemas/lane.rm.json).
-import { seq, shellLine } from '../../../core/base/steps.js';
+import { withFlags } from '../../../core/base/given-step.js';
+import { seq, type GivenStep } from '../../../core/base/steps.js';
 import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
 import { namesText } from '../../../core/base/names-text.js';
 import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
@@ -32,13 +33,13 @@ export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, 
       },
     ],
     items: lanes,
-    next: [dryRun ? shellLine(around.command) : seq('lane ls')],
+    next: [dryRun ? around.command : seq('lane ls')],
   };
 }
 
 interface Around {
   /** As it was given, without --dry-run. */
-  command: string;
+  command: GivenStep;
 }
 
 export function removeText({ lanes }: RemovePlan): string {
@@ -83,6 +84,6 @@ export function removedResult({ plan, removed, warnings }: RemoveLanesDone, arou
         })),
       },
     ],
-    next: [removed === null ? shellLine(`${around.command} --confirm ${digest.slice(0, 8)}`) : seq('lane ls')],
+    next: [removed === null ? withFlags(around.command, { confirm: digest.slice(0, 8) }) : seq('lane ls')],
   };
 }

@@ -1,6 +1,7 @@
 // `seq cluster resize` and `seq cluster set` → lines before the question, and Result. Pure. The names in `data` are a
 // contract (schemas/cluster.resize.json, schemas/cluster.set.json).
-import { advice, seq, shellLine, type NextStep } from '../../../core/base/steps.js';
+import { withFlags } from '../../../core/base/given-step.js';
+import { advice, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
 import { producerText } from '../../../core/protocol/producers.js';
 import { duration } from '../../../core/base/duration.js';
 import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/operate/change-members.js';
@@ -47,7 +48,7 @@ function settingsText({
 }
 
 /** The question and the answer of a change of members or settings, for the home lane. */
-export function membersChange(command: string, context: string | null) {
+export function membersChange(command: GivenStep, context: string | null) {
   return {
     question: ({ plan }: ChangeDone) =>
       plan.done ? null : { level: 'disruptive' as const, what: changeText(plan.change), effect: changeEffect(plan) },
@@ -75,7 +76,7 @@ function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
 }
 
 interface Around {
-  command: string;
+  command: GivenStep;
   /** False: other lanes may still count a removed server. */
   isLast?: boolean;
   context: string | null;
@@ -118,7 +119,7 @@ export function membersResult({ plan, made, warnings }: ChangeDone, around: Arou
     },
     warnings,
     facts,
-    next: made === null ? [shellLine(`${around.command} --yes`)] : nextAfter(plan, made.retired, around),
+    next: made === null ? [withFlags(around.command, { yes: true })] : nextAfter(plan, made.retired, around),
   };
 }
 

@@ -1,6 +1,7 @@
 // `seq node replace` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/node.replace.json).
-import { advice, shellLine } from '../../../core/base/steps.js';
+import { withFlags } from '../../../core/base/given-step.js';
+import { advice, type GivenStep } from '../../../core/base/steps.js';
 import type { ReplaceDone, ReplacePlan } from '../../../core/change/operate/replace-node.js';
 import type { Result } from '../result.js';
 import { KEEP_SERVER } from './members.js';
@@ -12,7 +13,7 @@ const OLD = {
 } as const;
 
 /** The question and the answer of a replacement, for the home lane. `digest`: that of many lanes takes its place. */
-export function replaceChange(command: string, context: string | null) {
+export function replaceChange(command: GivenStep, context: string | null) {
   return {
     question: ({ plan }: ReplaceDone) => ({
       level: 'decides-data' as const,
@@ -38,7 +39,7 @@ function replaceEffect(plan: ReplacePlan): string[] {
 /** `isLast`: no other lane counts the old server. */
 export function replaceResult(
   { plan, admitted, warnings }: ReplaceDone,
-  command: string,
+  command: GivenStep,
   context: string | null,
   isLast: boolean,
 ): Result {
@@ -74,7 +75,7 @@ export function replaceResult(
     facts,
     next:
       admitted === null
-        ? [shellLine(`${command} --confirm ${digest.slice(0, 8)}`)]
+        ? [withFlags(command, { confirm: digest.slice(0, 8) })]
         : !isLast
           ? [KEEP_SERVER]
           : [

@@ -1,12 +1,12 @@
 // What `seq lane move`, `pin`, `unpin`, `balance` and `drain` answer.
-import { seq, shellLine } from '../../../core/base/steps.js';
+import { seq, type GivenStep } from '../../../core/base/steps.js';
 import { remainingText } from '../../../core/fleet/processes.js';
 import type { Drained } from '../../../core/change/steer/drain-process.js';
 import type { Placed, PlacedLane } from '../../../core/change/steer/place-lanes.js';
 import type { Result, Table } from '../result.js';
 
 interface Around {
-  command: string;
+  command: GivenStep;
 }
 
 const moves = ({ from, to }: PlacedLane): boolean => to !== null && to !== from;
@@ -18,7 +18,7 @@ export function placedResult({ lanes, changed, dryRun, warnings }: Placed, aroun
     warnings,
     facts: [[dryRun ? 'would move' : 'moved', `${moved} of ${lanes.length} lanes`]],
     tables: [laneTable(lanes)],
-    next: [dryRun && moved + changed > 0 ? shellLine(around.command) : seq('lane ls')],
+    next: [dryRun && moved + changed > 0 ? around.command : seq('lane ls')],
   };
 }
 
@@ -64,7 +64,7 @@ export function drainEffect({ id, led, successors }: Drained): string[] {
 export function drainedResult({ warnings, ...drained }: Drained, around: Around, isUndone = false): Result {
   const { id, state, remaining, successors } = drained;
   const next = {
-    running: shellLine(around.command),
+    running: around.command,
     draining: seq('lane drain', id, { wait: true }),
     ended: seq('lane ls'),
   };

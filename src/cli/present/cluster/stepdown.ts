@@ -1,6 +1,6 @@
 // A hand-over → Result, and what is shown before it is confirmed. Pure. The names in `data` are a contract
 // (schemas/stepdown.json).
-import { shellLine } from '../../../core/base/steps.js';
+import type { GivenStep } from '../../../core/base/steps.js';
 import type { StepdownDone } from '../../../core/change/operate/stepdown.js';
 import type { StepdownPlan } from '../../../core/change/operate/stepdown-plan.js';
 import type { Result, Table } from '../result.js';
@@ -21,7 +21,7 @@ export function stepdownEffect(plan: StepdownPlan): string[] {
   ];
 }
 
-export function stepdownResult({ plan, done, warnings }: StepdownDone, command: string): Result {
+export function stepdownResult({ plan, done, warnings }: StepdownDone, command: GivenStep): Result {
   const { leader, candidates } = plan;
   const data = {
     from: leader.id,
@@ -41,7 +41,7 @@ export function stepdownResult({ plan, done, warnings }: StepdownDone, command: 
       data,
       warnings,
       tables: [candidateTable(candidates)],
-      next: [shellLine(command)],
+      next: [command],
       facts: [
         ['would ask', `${leader.id}, epoch ${leader.epoch}`],
         ['to hand over to', plan.to],
@@ -105,7 +105,7 @@ export function freeLocksEffect({ locks, candidates }: FreeLocksPlan): string[] 
 export function freedLocksResult(
   { plan, nodes, warnings, next }: FreedLocks,
   dryRun: boolean,
-  command: string,
+  command: GivenStep,
 ): Result {
   return {
     data: { ...plan, nodes, dryRun },
@@ -122,6 +122,6 @@ export function freedLocksResult(
         rows: plan.locks.map(({ node, holder, why }) => ({ node, holder, why })),
       },
     ],
-    next: dryRun ? [shellLine(command)] : next,
+    next: dryRun ? [command] : next,
   };
 }

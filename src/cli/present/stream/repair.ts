@@ -1,6 +1,8 @@
 // A repair as text and data: what is wrong on which node, what each step writes, what cannot be decided and why. Pure.
 // The names in `data` are a contract (schemas/repair.plan.json, repair.apply.json, repair.json, repair.verify.json).
-import { advice, distinct, seq, shellLine } from '../../../core/base/steps.js';
+import { stepLine } from '../../../core/base/step-lines.js';
+import { withFlags } from '../../../core/base/given-step.js';
+import { advice, distinct, seq, type GivenStep } from '../../../core/base/steps.js';
 import { EXIT } from '../../../core/base/errors.js';
 import { type Verdict, VERDICT_RANK } from '../../../core/base/verdicts.js';
 import type { RepairPlan, Undecidable } from '../../../core/change/repair/plan.js';
@@ -99,11 +101,11 @@ function planData(plan: RepairPlan) {
   };
 }
 
-export function planResult(plan: RepairPlan, apply: string): Result {
+export function planResult(plan: RepairPlan, apply: GivenStep): Result {
   const verdict = planVerdict(plan);
   const next =
     plan.steps.length > 0 && plan.hand.by !== 'nobody'
-      ? [shellLine(`${apply} --confirm ${plan.digest.slice(0, SHORT)}`)]
+      ? [withFlags(apply, { confirm: plan.digest.slice(0, SHORT) })]
       : plan.hand.by === 'nobody' && plan.steps.length > 0
         ? plan.hand.next
         : [];
@@ -194,7 +196,7 @@ function openTables(undecidable: readonly Undecidable[]) {
   ];
 }
 
-export function repairedResult(repaired: Repaired, dryRun: boolean, command: string): Result {
+export function repairedResult(repaired: Repaired, dryRun: boolean, command: GivenStep): Result {
   const { plan, done, after, warnings } = repaired;
   if (done === null) {
     const shown = planResult(plan, command);
@@ -287,7 +289,7 @@ export function provenResult(plan: RepairPlan, violations: { total: number; firs
   };
 }
 
-export function undoneResult(undone: Undone, dryRun: boolean, command: string): Result {
+export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep): Result {
   const { last, plan, why, done, warnings } = undone;
   const said =
     plan === null
@@ -322,14 +324,12 @@ export function undoneResult(undone: Undone, dryRun: boolean, command: string): 
     ],
     ...(plan === null ? {} : { tables: [stepTable(plan)] }),
     next:
-      plan !== null && done === null
-        ? [
-            advice(
-              `${command}${command.includes('--replace-committed') ? '' : ' --replace-committed'} --confirm ` +
-                `${plan.digest.slice(0, SHORT)}`,
-            ),
-          ]
-        : [seq('repair verify')],
+      plan !== null && done === null ? [advice(stepLine(confirmedUndo(command, plan)).text)] : [seq('repair verify')],
     warnings,
   };
+}
+
+function confirmedUndo(command: GivenStep, { digest }: RepairPlan): GivenStep {
+  const isMissing = !command.words.includes('--replace-committed');
+  return withFlags(command, { 'replace-committed': isMissing, confirm: digest.slice(0, SHORT) });
 }

@@ -1,7 +1,6 @@
 // Adds lanes to a cluster (`seq lane add`): makes each one on the nodes, then lists them in the registry
 // (docs/decisions/0015). So an open entry names a lane that exists. Many lanes are added in batches. After an
 // interruption the same command continues: it finds the lanes that were made, and skips those that are listed.
-import { shellLine } from '../../base/steps.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap.js';
 import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
@@ -83,7 +82,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
       });
     options.step('listing them on the nodes');
     options.changing('unknown', []);
-    const { stored, failed } = await changeLanes(options, registry, entries, [shellLine(command)]);
+    const { stored, failed } = await changeLanes(options, registry, entries, [command]);
     options.changing('some', stored);
     for (const { node, why } of failed) if (at === 0) warnings.push(`${node} does not list them yet: ${why}`);
   }

@@ -1,7 +1,7 @@
 // Makes one lane on the nodes, for `seq lane add`. Invariant: a new lane can never pass for an earlier lane of its
 // name. Where the registry and the nodes prove that there was none, it gets the cluster's id. Otherwise it gets an id
 // of its own, and with that another genesis block (docs/decisions/0015).
-import { advice, seq, shellLine } from '../../base/steps.js';
+import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
@@ -41,7 +41,7 @@ export interface MakeOptions extends LaneAccess {
   anew?: boolean;
   changing: (state: 'unknown' | 'some', nodes: string[]) => void;
   /** The command, to be repeated after a break. */
-  command: string;
+  command: GivenStep;
 }
 
 /** The format level from which every process runs a lane that has a cluster id of its own. */
@@ -112,11 +112,11 @@ function howToFinish({ members, configuration }: FoundLane): Omit<MadeLane, 'how
 }
 
 /** A bootstrap speaks of a cluster that is made. Here it is a lane, and the same command goes on. */
-function aboutLane(name: string, error: unknown, command: string): unknown {
+function aboutLane(name: string, error: unknown, command: GivenStep): unknown {
   if (!(error instanceof SeqError) || error.code.startsWith('LANE_')) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
   const again = code === 'BOOTSTRAP_BROKEN_OFF' || code === 'NODE_UNREACHABLE';
-  const next = again ? [shellLine(command)] : [seq('status', { lane: name })];
+  const next = again ? [command] : [seq('status', { lane: name })];
   return new SeqError({
     code,
     exit,

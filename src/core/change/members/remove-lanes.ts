@@ -2,7 +2,7 @@
 // the lane, retires its data on the nodes so that nobody can lead it any more, and only then deletes its keys. The
 // entry stays, as removed. After an interruption the same command continues.
 import { createHash } from 'node:crypto';
-import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
+import { advice, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
 import { auditChange } from '../../nodes/audit-record.js';
@@ -25,7 +25,7 @@ export interface RemoveLanesOptions extends AwaitedChange, RegistryNodes, Pick<L
   cluster: string;
   names: readonly string[];
   confirm: (plan: RemovePlan) => Promise<void>;
-  command: string;
+  command: GivenStep;
 }
 
 export interface RemoveLanesDone {
@@ -52,7 +52,7 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   if (options.dryRun) return { plan, removed: null, warnings: [] };
   await options.confirm(plan);
   options.changing('unknown', []);
-  await setState(options, (await keepRegistry(options)).registry, 'closed', [shellLine(command)]);
+  await setState(options, (await keepRegistry(options)).registry, 'closed', [command]);
   options.changing(
     'some',
     options.nodes.map(({ id }) => id),
@@ -63,7 +63,7 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
   });
   const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
-  await setState(options, (await keepRegistry(options)).registry, 'removed', [shellLine(command)]);
+  await setState(options, (await keepRegistry(options)).registry, 'removed', [command]);
   const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome: 'removed' };
   return { plan, removed: [...names], warnings: [...new Set(left.flat()), ...(await auditChange(options, change))] };
 }
@@ -136,7 +136,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
         why: 'the lanes are closed now; a sequencer that was started for one lane alone does not read that',
         changed: 'some',
         changedNodes: options.nodes.map(({ id }) => id),
-        next: [advice(`stop ${ids.join(', ')}`), shellLine(command)],
+        next: [advice(`stop ${ids.join(', ')}`), command],
         retryable: true,
       });
     }

@@ -1,7 +1,7 @@
 // Retires a lane on its members for good (`seq lane rm`). First a quorum of them is retired, and only then are their
 // keys deleted. Deleting also removes the configuration, which a second run needs for as long as the lane could still
 // be led.
-import { shellLine } from '../../base/steps.js';
+import type { GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterNamed, clusterIdOf, isRetired, REMOVED } from '../../format/generation.js';
@@ -10,7 +10,7 @@ import { describeReply } from '../../protocol/describe.js';
 import type { NodeCall } from '../../protocol/types.js';
 import { findLane, type AskedNode, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 
-type Options = LaneAccess & { cluster: string; command: string };
+type Options = LaneAccess & { cluster: string; command: GivenStep };
 
 /** Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: it could be led again. */
 export async function retireLane(options: Options, lane: string): Promise<string[]> {
@@ -26,7 +26,7 @@ export async function retireLane(options: Options, lane: string): Promise<string
       why: 'a lane is removed when a quorum of its nodes has given it up',
       changed: 'some',
       changedNodes: retired,
-      next: [shellLine(options.command)],
+      next: [options.command],
       retryable: true,
     });
   }

@@ -1,6 +1,8 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
 // command that accepts it, and that is a command only when no known store holds more than the plan.
-import { advice, distinct, inLane, isSeq, seq, shellLine, type NextStep } from '../../base/steps.js';
+import { stepLine } from '../../base/step-lines.js';
+import { withFlags } from '../../base/given-step.js';
+import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import type { ProbeOptions } from './probe.js';
 import type { Recovery } from './recovery.js';
 
@@ -8,17 +10,19 @@ import type { Recovery } from './recovery.js';
 const MOST_REMEDIES = 5;
 
 /** After a dry run. `command`: the operator's line without its confirmation. */
-export function stepsToApply(plan: Recovery, command: string, acceptsLoss: boolean): NextStep[] {
+export function stepsToApply(plan: Recovery, command: GivenStep, acceptsLoss: boolean): NextStep[] {
   const { lanes, recovers, relists, digest } = plan;
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
   if (!relists && !lanes.some(({ state }) => state === 'planned')) return later;
   const doubts = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.doubts : []));
   const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? [])).slice(0, MOST_REMEDIES);
-  const loss = doubts.length > 0 && !acceptsLoss ? ' --accept-possible-loss' : '';
-  const line = `${command}${loss}${recovers.length > 0 ? ` --confirm ${digest.slice(0, 8)}` : ''}`;
+  const confirmed = withFlags(command, {
+    'accept-possible-loss': doubts.length > 0 && !acceptsLoss,
+    confirm: recovers.length > 0 && digest.slice(0, 8),
+  });
   const isOutdone = doubts.some(({ kind }) => kind === 'outdone');
-  const apply = isOutdone ? advice(`only to give up what that store holds: ${line}`) : shellLine(line);
+  const apply = isOutdone ? advice(`only to give up what that store holds: ${stepLine(confirmed).text}`) : confirmed;
   // A refused lane is given up only after the others have been recovered: that needs the list of lanes on the nodes.
   return distinct([...remedies, ...later.filter((step) => !isSeq(step, 'lane add')), apply]);
 }
@@ -27,10 +31,10 @@ export function stepsToApply(plan: Recovery, command: string, acceptsLoss: boole
 export function insteadOfRecovery(
   why: Parameters<ProbeOptions['insteadOf']>[0],
   lane: string,
-  command: string,
+  command: GivenStep,
 ): NextStep[] {
   if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
-  const give = advice(`${command} --store DIR`);
+  const give = withFlags(command, { store: blank('DIR') });
   if (why === 'NOT_INITIALISED') return [give, seq('cluster init')];
   if (lane === '') return [give, seq('status')];
   const anew = { ...seq('lane add', lane, { anew: true, 'dry-run': true }), lane: '' };

@@ -1,6 +1,7 @@
 // Reads the evidence for one lane's recovery, and makes its plan (docs/PROTOCOL.md section 8). Nothing is written here.
 // A lane that cannot be recovered is an error that says what is missing.
-import { advice, seq, shellLine, type NextStep } from '../../base/steps.js';
+import { asDryRun, withFlags } from '../../base/given-step.js';
+import { advice, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
 import { familyOf } from '../../format/generation.js';
@@ -23,7 +24,7 @@ export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 
   /** Nodes of which the operator says that no other server runs for them than the listed one. */
   oldGone: readonly string[];
   /** The command line that repeats the recovery, without a confirmation. */
-  command: string;
+  command: GivenStep;
   /** What to do instead when no recovery is possible. */
   insteadOf(why: Impossible['code'], lane: string): NextStep[];
 }
@@ -132,7 +133,7 @@ function impossible(
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
     advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
-    shellLine(`${command} --old-server-is-gone ${unsure.join(',')} --dry-run`),
+    asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
   const stores = (roster?.others ?? []).flatMap(({ seat, isRunning }) => (isRunning ? [] : startStore(seat)));
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
@@ -146,7 +147,7 @@ function impossible(
     message: why,
     why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
     changed: 'nothing',
-    next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), shellLine(`${command} --dry-run`)],
+    next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,
   });
 }

@@ -2,7 +2,8 @@
 // admit, verify. Marks come first, on every node of the plan. So of two recoveries at most one goes on. Once a quorum
 // is marked, no term of the old generation can commit. After an interruption the next run plans from what it finds, and
 // goes on to a generation of its own.
-import { shellLine } from '../../base/steps.js';
+import { asDryRun } from '../../base/given-step.js';
+import type { GivenStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
 import { configurationText } from '../../protocol/configuration.js';
@@ -28,7 +29,7 @@ export interface RecoverOptions {
   limitMs: number;
   clock: Clock;
   random: Random;
-  command: string;
+  command: GivenStep;
   /** An operator's hold that the nodes may have forgotten. `lifted`: they may have one from an old dump. */
   hold?: { by: string; reason: string; ttlMs: number } | 'lifted' | undefined;
   step(doing: string): void;
@@ -253,7 +254,7 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
       message: `the nodes moved since the plan was made: ${reasons.join('; ')}`,
       why: 'a plan is carried out only on what it was made from',
       changed: 'nothing',
-      next: [shellLine(`${options.command} --dry-run`)],
+      next: [asDryRun(options.command)],
       retryable: true,
     });
   }
@@ -264,7 +265,7 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
     why: 'no node takes part in anything before the whole chain is on a quorum; what was marked waits',
     changed: nodes.length > 0 ? 'some' : 'unknown',
     changedNodes: nodes,
-    next: [shellLine(`${options.command} --dry-run`)],
+    next: [asDryRun(options.command)],
     retryable: true,
   });
 }

@@ -3,7 +3,9 @@
 // caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { advice, seq, shellLine } from '../../base/steps.js';
+import { stepLine } from '../../base/step-lines.js';
+import { asDryRun } from '../../base/given-step.js';
+import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { genesisHash } from '../../format/block.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { runsManyLanes } from '../../format/presence.js';
@@ -145,7 +147,9 @@ function refuseOtherFleet(
     changed: 'nothing',
     next: [
       seq('status'),
-      advice(`if cluster ${ours} was made by mistake: stop its sequencers, empty its nodes, then ${command}`),
+      advice(
+        `if cluster ${ours} was made by mistake: stop its sequencers, empty its nodes, then ${stepLine(command).text}`,
+      ),
     ],
   });
 }
@@ -196,7 +200,7 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
     ...request,
     access,
     names: knownLanes.names,
-    again: shellLine(`${request.command} --dry-run`),
+    again: asDryRun(request.command),
     change: {
       plan: async (found, others) =>
         request.vouched?.lanes.includes(found.lane) === false ||
@@ -387,13 +391,13 @@ function digestOf(lanes: readonly LaneOutcome[]): string {
   return createHash('sha256').update(digests).digest('hex').slice(0, 16);
 }
 
-function planStale(command: string): SeqError {
+function planStale(command: GivenStep): SeqError {
   return new SeqError({
     code: 'PLAN_STALE',
     message: 'the nodes or stores changed since the plan was made',
     why: 'a plan is carried out only on what it was made from',
     changed: 'nothing',
-    next: [shellLine(`${command} --dry-run`)],
+    next: [asDryRun(command)],
     retryable: true,
   });
 }

@@ -1,6 +1,7 @@
 // The recovery that sequencers run themselves (docs/PROTOCOL.md section 8). It is the plan of `seq cluster recover`.
 // Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
 // in which it has no doubts.
+import { given } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
@@ -18,7 +19,7 @@ import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
 import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
 
-const COMMAND = 'seq cluster recover';
+const COMMAND = given('cluster recover');
 const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, sliding: true, maxReplyBytes: 65_536 };
 
 export interface VouchedOptions {

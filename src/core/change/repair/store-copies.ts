@@ -2,7 +2,9 @@
 // acknowledged. A store answers "this block", "my chain ends below that height", or it gives no answer. A store without
 // an answer may hold the block that would be set aside. So the operator must name that store explicitly to continue
 // without it.
-import { advice, shellLine } from '../../base/steps.js';
+import { shellWord } from '../../base/step-lines.js';
+import { withFlags } from '../../base/given-step.js';
+import { advice, type GivenStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { NotReached, type Archive } from '../../read/tail-archive.js';
@@ -24,7 +26,7 @@ export interface SilentStores {
   /** Stores for which the operator answers, although they do not answer. */
   without?: readonly string[];
   /** The command as it was given, to be repeated with one more flag. */
-  command?: string;
+  command?: GivenStep;
 }
 
 const STORE_MS = 2000;
@@ -58,13 +60,13 @@ async function askStore(archive: Archive, height: Height, signal: AbortSignal | 
 export function refuseSilentStores(
   copies: readonly StoreCopy[],
   what: string,
-  { without = [], command = '' }: SilentStores,
+  { without = [], command }: SilentStores,
 ): string[] {
   const silent = copies.filter(({ answered }, at) => !answered && copies.findIndex(sameStore(copies[at]!)) === at);
   const unknown = silent.filter(({ id }) => !without.includes(id));
   if (unknown.length === 0)
     return silent.map(({ store, why }) => `${store} did not answer (${why}); you answer for it`);
-  const flags = unknown.map(({ id }) => ` --without-store ${/^[\w./:-]+$/.test(id) ? id : `'${id}'`}`);
+  const ids = unknown.map(({ id }) => id);
   throw new SeqError({
     code: 'STORE_SILENT',
     message: `${what}: ${unknown.map(({ store, why }) => `${store} did not answer (${why})`).join('; ')}`,
@@ -74,7 +76,9 @@ export function refuseSilentStores(
     changed: 'nothing',
     next: [
       advice('start these sequencers, or name their stores by --store or --peer, and try again'),
-      command === '' ? advice(flags.join('').trim()) : shellLine(`${command}${flags.join('')}`),
+      command === undefined
+        ? advice(ids.map((id) => `--without-store ${shellWord(id)}`).join(' '))
+        : withFlags(command, { 'without-store': ids }),
     ],
     retryable: true,
   });

@@ -1,6 +1,6 @@
 // `seq lane drain` (docs/LANES.md): leaves an order for one process on the nodes, and reads from its presence record
 // what remains. The process hands its lanes over by itself, and ends. A second order takes the drain back.
-import { advice, inLane, seq, shellLine } from '../../base/steps.js';
+import { advice, inLane, seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
@@ -169,7 +169,7 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
     next: [
       ...stuck.slice(0, 1).flatMap(({ lane }) => inLane(lane, [seq('status')])),
       seq('lane ls', { sort: 'trouble' }),
-      shellLine(options.command),
+      options.command,
       advice(`to keep the process: seq lane drain ${id} --undo`),
     ],
     retryable: true,

@@ -1,5 +1,5 @@
 // What the commands that steer a fleet read and write: its processes, orders to them, and who leads each lane.
-import { seq } from '../../base/steps.js';
+import { seq, type GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -27,7 +27,7 @@ export interface SteerOptions extends ProcessAccess {
   changing: (state: 'unknown' | 'some', nodes: string[]) => void;
   step: (doing: string) => void;
   /** The command as it was given, and the flags that name its cluster. */
-  command: string;
+  command: GivenStep;
 }
 
 export interface LaneLead {

@@ -1,7 +1,7 @@
 // `seq lane move`, `pin`, `unpin` and `balance` (docs/LANES.md). They move nothing themselves: they write into the
 // registry where a lane belongs, and watch its leader hand it over. So a command that is interrupted leaves nothing
 // half done, and two of them cannot pull a lane to and fro.
-import { seq, shellLine } from '../../base/steps.js';
+import { seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
@@ -103,7 +103,7 @@ function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): Lan
       'LANE_PINNED',
       `${namesText(pinned)}: pinned to another process`,
       'a pin holds until it is changed or removed',
-      [shellLine(options.command.replace('lane move', 'lane pin'))],
+      [{ ...options.command, command: 'lane pin' }],
     );
   return wish.names.map((name) => lanes.get(name)!);
 }
@@ -159,7 +159,7 @@ async function write(
   const entries = changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
   options.step('writing where the lanes belong');
   options.changing('unknown', []);
-  options.changing('some', (await changeLanes(options, registry, entries, [shellLine(command)])).stored);
+  options.changing('some', (await changeLanes(options, registry, entries, [command])).stored);
   const before = namesText(changed.map(({ name }) => name));
   const after = 'to' in wish ? `on ${wish.to}` : 'by rank';
   return auditChange(options, { what: `lane ${wish.verb}`, before, after, outcome: 'placed' });
@@ -191,7 +191,7 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
           ? `${to} has not committed in ${first.lane} yet`
           : `${to} cannot lead ${first.lane}: ${unready}`) + '; the fleet goes on trying',
       changed: wrote ? 'some' : 'nothing',
-      next: [seq('status', { lane: first.lane }), shellLine(options.command)],
+      next: [seq('status', { lane: first.lane }), options.command],
       retryable: true,
     });
   }

@@ -1,7 +1,7 @@
 // Decides whether a process may leave the fleet: each of its lanes needs another process that stays. Invariant: of
 // drains that are asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and
 // then reads a quorum.
-import { advice, shellLine } from '../../base/steps.js';
+import { advice } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
@@ -123,6 +123,6 @@ function noSuccessor(message: string, { command }: SteerOptions): SeqError {
     message,
     why: 'a drain hands lanes to other processes; SIGTERM ends a process without them',
     changed: 'nothing',
-    next: [advice('start another process for these lanes with seq run --lanes'), shellLine(command)],
+    next: [advice('start another process for these lanes with seq run --lanes'), command],
   });
 }
