@@ -44,8 +44,11 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
     lanes = {}
 
     def wish(state):
-        at = wake_at and wake_at(state)
-        return max(0, math.ceil(at)) if at is not None and math.isfinite(at) else None
+        """The field wakeAt. Null says that no timer is set: seq warns of a child that never says anything."""
+        if not wake_at:
+            return ""
+        at = wake_at(state)
+        return f',"wakeAt":{max(0, math.ceil(at)) if at is not None and math.isfinite(at) else "null"}'
 
     def open_lane(lane, snapshot):
         lanes.pop(lane, None)
@@ -53,7 +56,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
         if state is None:
             return _say("opened", lane=lane, height=0, declined=True)
         lanes[lane] = (state, _Digests())
-        _say("opened", lane=lane, height=snapshot["height"] if snapshot else 0, wakeAt=wish(state))
+        _say("opened", wish(state), lane=lane, height=snapshot["height"] if snapshot else 0)
 
     def handle(message, lane, state, digests):
         kind = message["type"]
@@ -64,7 +67,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             # Each is written at once: a result may be a part of the state, which the next item changes.
             results = ",".join(_json_of(apply(state, _item_of(item), block)) for item in message["items"])
             hashed = digest(state) if digest else digests.at(block.height, state)
-            _say("ack", f',"results":[{results}]', lane=lane, state=hashed, wakeAt=wish(state))
+            _say("ack", f'{wish(state)},"results":[{results}]', lane=lane, state=hashed)
         elif kind == "query":
             _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
         elif kind == "snapshot":

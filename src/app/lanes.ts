@@ -105,10 +105,14 @@ export class Lanes {
     }
   }
 
-  /** `Math.min()` of no timers is Infinity, which means no wish, too. */
-  private wakeAt(state: object): number | undefined {
-    const at = this.app.wakeAt?.(state);
-    return Number.isFinite(at) ? Math.max(0, Math.ceil(at!)) : undefined;
+  /**
+   * Null says that no timer is set: `seq` warns of a child that never says anything. `Math.min()` of no timers is
+   * Infinity, which means no wish, too.
+   */
+  private wakeAt(state: object): number | null | undefined {
+    if (!this.app.wakeAt) return undefined;
+    const at = this.app.wakeAt(state);
+    return Number.isFinite(at) ? Math.max(0, Math.ceil(at!)) : null;
   }
 }
 

@@ -171,7 +171,7 @@ for (const kit of KITS)
     test('timers → empty blocks are asked for, tick comes before the items, and wakeAt is passed on', async () => {
       const { replies } = await run([open(), block(1, []), block(2, ['a'])], kit.timers);
       expect(replies[0]!['features']).toContain('empty-blocks');
-      expect(replies.map(({ wakeAt }) => wakeAt)).toEqual([undefined, 8, 8, undefined]);
+      expect(replies.map(({ wakeAt }) => wakeAt)).toEqual([undefined, 8, 8, null]);
       expect(replies[3]!['results']).toEqual([[1000, 2000, 'a']]);
     });
 
