@@ -62,7 +62,7 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
   const candidates = candidatesOf(view, probes, leader);
   const own = view.sequencers.find(({ id }) => id === leader.id);
   const to = wish.to ?? '';
-  if (to === '') requireSuccessor(candidates, leader, wish);
+  if (to === '') requireSuccessor(view, candidates, leader, wish);
   else requireCandidate(to, candidates, leader);
   const readiest = candidates
     .filter((one) => one.ready)
@@ -153,10 +153,19 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
 }
 
 /** Without a name, anybody that is ready will do. */
-function requireSuccessor(candidates: readonly Candidate[], leader: LeaderRow, wish: StepdownWish): void {
+function requireSuccessor(
+  view: ClusterView,
+  candidates: readonly Candidate[],
+  leader: LeaderRow,
+  wish: StepdownWish,
+): void {
   if (candidates.some((one) => one.ready)) return;
   const reasons = candidates.map((one) => `${one.id}: ${one.why}`).join('; ');
   const starts = wish.startSequencers?.() ?? [];
+  const another = starts.length === 0 ? [seq('run', { id: blank('ID'), store: blank('DIR') })] : starts;
+  const lagging = view.sequencers.find(
+    ({ id, alive, child }) => id !== leader.id && alive && child?.behind !== undefined,
+  );
   throw refused(
     'NO_SUCCESSOR',
     `nobody could take over from ${leader.id}` +
@@ -164,7 +173,7 @@ function requireSuccessor(candidates: readonly Candidate[], leader: LeaderRow, w
     'stepping down now would only stop the chain',
     [
       seq('status', { o: 'wide' }),
-      ...(starts.length === 0 ? [seq('run', { id: blank('ID'), store: blank('DIR') })] : starts),
+      ...(lagging ? [seq('wait', { for: `follower=${lagging.id}`, timeout: '10m' })] : another),
     ],
   );
 }
