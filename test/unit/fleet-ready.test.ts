@@ -45,7 +45,8 @@ test.each([
     isListed: () => !now.includes('unread'),
   };
   const app = Fastify();
-  healthRoutes(app, { lanes } as HealthRouteOptions);
+  const options: Partial<HealthRouteOptions> = { lanes, readable: () => undefined };
+  healthRoutes(app, options as HealthRouteOptions);
   const statuses = [];
   for (const step of steps) {
     now = step.split(' ');

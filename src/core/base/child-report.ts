@@ -12,8 +12,10 @@ export interface ReplayPlan {
 }
 
 export interface ChildFailure {
-  /** What happened, what the child was doing, and its last words. */
+  /** What happened, and what the child was doing. Every caller of the lane may be told. */
   why: string;
+  /** The end of its stderr. It may hold items or secrets, so it is for those who may read the lane. */
+  lastWords?: string | undefined;
   /** A child has caught up since. */
   isOver: boolean;
   /** Absent where the blocks alone do not show it again. */

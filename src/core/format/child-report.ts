@@ -23,10 +23,10 @@ export function readChildReport(text: string): ChildReport | undefined {
 }
 
 function isFailure(value: unknown): value is ChildFailure {
-  const { why, isOver, replay } = (value ?? {}) as Record<string, unknown>;
+  const { why, lastWords = '', isOver, replay } = (value ?? {}) as Record<string, unknown>;
   const { store, command = [] } = (replay ?? {}) as Record<string, unknown>;
   const canReplay = replay === undefined || (isText(store) && isTexts(command));
-  return isText(why) && typeof isOver === 'boolean' && canReplay;
+  return isText(why) && isText(lastWords) && typeof isOver === 'boolean' && canReplay;
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';
@@ -39,13 +39,28 @@ export function replayStep(lane: string, { store, fromSnapshot, command }: Repla
 
 /** The command that shows the failure again, while the child has not got over it. */
 export function replayLine(lane: string, report: ChildReport | undefined): string | undefined {
-  const plan = report?.failure?.isOver === false ? report.failure.replay : undefined;
+  const plan = lastingFailure(report)?.replay;
   return plan && stepLine(replayStep(lane, plan)).text;
+}
+
+/** Puts the last words behind the failure, where `text` quotes it. Not if they only repeat the child's own reason. */
+export function withLastWords(text: string, failure: ChildFailure | undefined): string {
+  if (failure?.lastWords === undefined) return text;
+  const quoted = JSON.stringify(failure.lastWords);
+  return text.replace(failure.why, (why) => (why.includes(quoted) ? why : `${why}; its last words: ${quoted}`));
+}
+
+/** The failure that the child has not got over. */
+export function lastingFailure(report: ChildReport | undefined): ChildFailure | undefined {
+  return report?.failure?.isOver === false ? report.failure : undefined;
 }
 
 /** What is no finding, because the lane works: mistakes that do not end the child, and a failure that is over. */
 export function remarksOn(id: string, { failure, warnings = [] }: ChildReport = {}): string[] {
-  const last = failure?.isOver === true ? [`its child runs again; at its last failure ${failure.why}`] : [];
+  const last =
+    failure?.isOver === true
+      ? [`its child runs again; at its last failure ${withLastWords(failure.why, failure)}`]
+      : [];
   return [...warnings, ...last].map((text) => `${id}: ${text}`);
 }
 

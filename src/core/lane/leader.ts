@@ -1,7 +1,7 @@
 // What a sequencer does beside its terms while it leads (docs/PROTOCOL.md section 6): it opens the inbox, keeps the
 // lane's agreed settings, watches the nodes' memory, confirms the head, and steps down when its disk hangs.
 import type { SequencerApi } from '../base/ports.js';
-import { replayLine } from '../format/child-report.js';
+import { lastingFailure, replayLine, withLastWords } from '../format/child-report.js';
 import { fenceOf } from '../protocol/fence.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import type { Commits } from './commits.js';
@@ -105,8 +105,14 @@ export class Leader {
 
   producerFailed(why: string): void {
     const { producer, identity, emit } = this.options;
-    const replay = replayLine(identity.lane, producer.machine?.replica?.report());
-    emit({ type: 'producer', state: 'failed', why, ...(replay !== undefined && { replay }) });
+    const report = producer.machine?.replica?.report();
+    const replay = replayLine(identity.lane, report);
+    emit({
+      type: 'producer',
+      state: 'failed',
+      why: withLastWords(why, lastingFailure(report)),
+      ...(replay !== undefined && { replay }),
+    });
     this.parts.leadership.driver?.stepdown('PRODUCER_FAILED', why);
   }
 

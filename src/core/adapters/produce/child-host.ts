@@ -25,6 +25,9 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
   warn?: (text: string) => void;
 }
 
+/** `hung`: at a query. `killed`: from outside, so nothing that the child was asked is to blame. */
+export type FailureKind = 'failed' | 'hung' | 'killed';
+
 /** One lane as the host knows it. */
 export interface Session {
   cluster: string;
@@ -35,7 +38,7 @@ export interface Session {
   snapshot(): Promise<SnapshotPlace | undefined | null>;
   hear(message: LaneMessage): void;
   /** The child failed as a whole. `ended` follows when it is gone. */
-  broken(why: string): void;
+  broken(why: string, kind?: FailureKind): void;
   /** The pipe takes lines again. */
   drained(): void;
   /** The next session of this lane may begin. */
@@ -139,7 +142,7 @@ export class ChildHost {
   }
 
   /** Resolves when the session has ended; after the last one, when the child is gone. */
-  async close(session: Session, how: 'failed' | 'hung' | 'done'): Promise<void> {
+  async close(session: Session, how: FailureKind | 'done'): Promise<void> {
     const { run } = this;
     const { lane } = session;
     // Also for a lane that had failed before: no `opened` will ever say that the child is done with its messages.
@@ -194,8 +197,8 @@ export class ChildHost {
           if (message === null) this.fail(run, `it wrote a line longer than ${maxBytes} bytes`);
           else this.hear(run, message);
         },
-        ended: (how) => {
-          this.fail(run, `it ${how}`);
+        ended: (how, signal) => {
+          this.fail(run, `it ${how}`, signal === 'SIGKILL' || signal === 'SIGTERM' ? 'killed' : 'failed');
           this.run = null;
           for (const session of run.sessions.values()) session.ended();
           this.startSoon();
@@ -271,10 +274,10 @@ export class ChildHost {
     else open();
   }
 
-  private fail(run: Run, why: string): void {
+  private fail(run: Run, why: string, kind?: FailureKind): void {
     if (run.ending) return;
     run.ending = true;
     void run.child.end();
-    for (const session of run.sessions.values()) session.broken(why);
+    for (const session of run.sessions.values()) session.broken(why, kind);
   }
 }

@@ -1,36 +1,28 @@
-// The state of one lane in a child process (docs/EXEC.md). The child gets every committed block (child-feed.ts), so
-// that the state is warm on every sequencer. This file takes the child's results and answers, and decides when it has
-// failed: a crash, no answer by a deadline, or a malformed answer. A failure ends the term with the reason, never the
-// chain. The lane is opened again with back-off (child-host.ts says in which child).
-import { backoffMs } from '../../protocol/backoff.js';
-import type { Clock, ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
-import type { ItemResult, QueryOutcome, StateMachine, UnknownResult } from '../../base/state-machine.js';
+// The life of one lane in a child process (docs/EXEC.md): it starts, catches up, is up, fails, and is opened again
+// (child-host.ts says in which child). A failure is a crash, a missed deadline or a malformed answer. It ends the term
+// with the reason, never the chain. The blocks, results, queries, deadlines and pauses have a file each.
+import type { ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
+import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
 import type { ChildFailure, ReplayPlan } from '../../base/child-report.js';
 import type { Height } from '../../protocol/types.js';
+import { BlockWaiters } from './block-waiters.js';
+import { ChildDeadline, FLUSH_HINT, type DeadlineTimes } from './child-deadline.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
-import type { ChildHost, Session } from './child-host.js';
+import type { ChildHost, FailureKind, Session } from './child-host.js';
 import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
-import { appliedOf, TOO_MANY_BYTES, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
+import { appliedOf, type Ack, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
 import { ChildReplica } from './child-replica.js';
+import { ChildRestarts, type RestartTimes } from './child-restarts.js';
+import { ChildResults } from './child-results.js';
 import { describeFailure, workOf, type Work } from './child-work.js';
 import { Queries } from './queries.js';
-import { Results } from './results.js';
 
-export interface MachineOptions {
+export interface MachineOptions extends DeadlineTimes, RestartTimes {
   host: ChildHost;
   identity: ClusterIdentity;
-  clock: Clock;
   chain: FeedChain;
-  /** Time until the child has said which block of this lane its state holds. */
-  helloMs?: number;
-  /** Time to acknowledge the oldest block that the child was told. */
-  ackMs?: number;
   /** Time to answer a query. */
   answerMs?: number;
-  /** Delay before a restart after a failure. It doubles for each further failure in a row. */
-  restartMs?: number;
-  /** After MAX_FAILURES failures in a row. */
-  coolDownMs?: number;
   /** The child was started again and has caught up. */
   onRestarted?: () => void;
   /** A mistake of the child that does not end it. */
@@ -54,14 +46,6 @@ export interface BlockMaker {
   asked(): Height | undefined;
 }
 
-const HELLO_MS = 10_000;
-const MAX_FAILURES = 5;
-const COOL_DOWN_MS = 30_000;
-const LONGEST_RESTART_MS = 5000;
-/** A child gets a millisecond more to open a lane for this much of its snapshot. */
-const LOADED_BYTES_PER_MS = 1000;
-const FLUSH = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
-
 type Phase =
   /** `preparing`: its snapshot is being checked or fetched. `loading`: it has been sent `open` after that. */
   | { phase: 'starting'; step?: 'preparing' | 'loading' }
@@ -71,14 +55,6 @@ type Phase =
   | { phase: 'down'; why: string }
   | { phase: 'closed' };
 
-/** Somebody waits until the child has applied this block. */
-interface Waiter {
-  height: Height;
-  /** It waits for the next child, too. */
-  outlasts: boolean;
-  resolve(): void;
-}
-
 export class ChildMachine implements StateMachine {
   readonly session: Session;
   readonly replica: ChildReplica;
@@ -87,10 +63,10 @@ export class ChildMachine implements StateMachine {
   /** The blocks that the present child began with, and has applied. Skipped blocks count as applied. */
   private openedAt: Height = 0;
   private acked: Height = 0;
-  private readonly waiters = new Set<Waiter>();
-  private readonly kept: Results;
-  /** The results up to this block were given up while the state was distrusted. */
-  private droppedUpTo: Height = 0;
+  private readonly waiters: BlockWaiters;
+  private readonly kept: ChildResults;
+  private readonly deadline: ChildDeadline;
+  private readonly restarts: ChildRestarts;
   private readonly queries: Queries;
   private readonly lag: ChildLag;
   private failure: ChildFailure | undefined;
@@ -98,12 +74,7 @@ export class ChildMachine implements StateMachine {
   private isAbsent = false;
   private distrusted = '';
   /** A child that does not flush is starting nearly all the time, so its failure alone would seldom be seen. */
-  private flushHint = '';
-  private failures = 0;
-  private restarts = 0;
-  private startedAt = 0;
-  private cancelSilence = (): void => {};
-  private cancelRestart = (): void => {};
+  private wasUnheard = false;
   private readonly failureListeners: ((why: string) => void)[] = [];
 
   /** `maker` null: the child only applies items. Call `start` next. */
@@ -123,7 +94,16 @@ export class ChildMachine implements StateMachine {
       beginsToOwe: () => this.watchSilence(),
       fed: () => this.advance(),
     });
-    this.kept = new Results(host.resultMemory);
+    this.waiters = new BlockWaiters(clock);
+    this.kept = new ChildResults(host.resultMemory, options.warn);
+    this.restarts = new ChildRestarts(options);
+    this.deadline = new ChildDeadline(options, () => host.progress, {
+      unopened: (why) => {
+        this.wasUnheard = true;
+        this.fail(why);
+      },
+      unacknowledged: (why) => this.missed(why),
+    });
     this.queries = new Queries({
       clock,
       answerMs,
@@ -156,20 +136,19 @@ export class ChildMachine implements StateMachine {
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
+      reopen: (why) => this.reopen(why),
       distrust: (why) => this.distrust(why),
     });
     this.session = {
       ...options.identity,
       snapshot: () => this.prepare(),
       hear: (message) => this.hear(message),
-      broken: (why) => this.fail(why),
+      broken: (why, kind) => this.fail(why, kind),
       drained: () => {
         this.feed.pipeFull = false;
         this.feed.tell();
       },
-      ended: () => {
-        if (this.state.phase === 'down') this.restartLater();
-      },
+      ended: () => this.restartLater(),
     };
   }
 
@@ -200,7 +179,7 @@ export class ChildMachine implements StateMachine {
         if (this.state.step === 'preparing') return this.notYet('is getting its snapshot');
         if (this.replica.offered)
           return this.notYet(`is loading the snapshot at height ${this.replica.offered.height}`);
-        return this.notYet(`has not said hello yet${this.flushHint}`);
+        return this.notYet(`has not said hello yet${this.wasUnheard ? `, as at its last start; ${FLUSH_HINT}` : ''}`);
       case 'catching-up':
         if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
         return this.notYet(`has applied block ${this.acked} of ${this.feed.target}`);
@@ -221,7 +200,7 @@ export class ChildMachine implements StateMachine {
     this.feed.tell();
     const height = block.height - (this.maker ? 0 : APPLY_LAG_BLOCKS);
     if (this.state.phase !== 'up' || this.acked >= height) return Promise.resolve();
-    return new Promise((resolve) => this.waiters.add({ height, outlasts: false, resolve }));
+    return this.waiters.forThisChild(height);
   }
 
   async results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]> {
@@ -229,12 +208,12 @@ export class ChildMachine implements StateMachine {
     if (!this.kept.has(last)) await this.reach(last, limitMs);
     const doubt = this.doubted || this.distrusted;
     if (doubt !== '') return places.map(() => ({ unknown: doubt, code: 'RESULT_IN_DOUBT' }));
-    return places.map(({ height, index }) => this.kept.at(height, index) ?? this.whyNoResult(height));
+    return places.map(({ height, index }) => this.kept.at(height, index, (at) => this.whyWithout(at)));
   }
 
   async includes(height: Height, limitMs: number): Promise<string> {
     await this.reach(height, limitMs);
-    return this.doubted || this.whyWithout(height);
+    return this.doubted || (this.whyWithout(height) ?? '');
   }
 
   query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
@@ -252,9 +231,9 @@ export class ChildMachine implements StateMachine {
     const before = this.distrusted;
     this.distrusted = why;
     if (why === '' || before !== '') return;
-    this.dropResults();
+    this.kept.drop(this.acked);
     this.queries.refuseAll(why);
-    this.release(() => true);
+    this.waiters.releaseAll();
   }
 
   onFailure(listener: (why: string) => void): void {
@@ -263,26 +242,22 @@ export class ChildMachine implements StateMachine {
 
   async close(): Promise<void> {
     this.state = { phase: 'closed' };
-    this.cancelRestart();
+    this.restarts.cancel();
     this.endSession('the producer is closed');
-    this.queries.close();
-    this.release(() => true);
-    this.kept.clear();
+    this.queries.close('it is stopping');
+    this.waiters.releaseAll();
+    this.kept.drop(0);
     await this.options.host.close(this.session, 'done');
   }
 
   start(): void {
-    const { clock, host, helloMs = HELLO_MS } = this.options;
     this.state = { phase: 'starting' };
-    this.startedAt = clock.now();
+    this.restarts.started();
     this.feed.reset();
     this.acked = 0;
-    this.droppedUpTo = 0;
     this.isAbsent = false;
-    this.cancelSilence = clock.after(helloMs, () =>
-      this.failUnheard(`it did not say hello within ${helloMs} ms, or did not answer open`),
-    );
-    host.open(this.session);
+    this.deadline.awaitHello();
+    this.options.host.open(this.session);
   }
 
   send(message: SeqMessage): void {
@@ -291,7 +266,7 @@ export class ChildMachine implements StateMachine {
 
   /** The child has done what it is there for: its next failure is the first in a row. */
   worked(): void {
-    this.failures = 0;
+    this.restarts.forgive();
   }
 
   /**
@@ -305,25 +280,40 @@ export class ChildMachine implements StateMachine {
     this.isAbsent = true;
     this.state = { phase: 'catching-up' };
     this.lag.stop();
-    this.release(({ outlasts }) => !outlasts);
+    this.waiters.childIsAway();
     for (const listener of this.failureListeners) listener(`the producer is busy with a snapshot: ${why}`);
   }
 
   /** Ends the session. The next one begins when the host says that this one has ended. */
-  fail(why: string, how: 'failed' | 'hung' = 'failed'): void {
-    const { clock, host, coolDownMs = COOL_DOWN_MS } = this.options;
-    if (this.state.phase === 'down' || this.state.phase === 'closed') return;
-    // When a child ran well for long before it failed, the count of failures starts anew.
-    if (clock.now() - this.startedAt >= coolDownMs) this.failures = 0;
-    this.failures++;
-    const told = `the producer failed: ${this.explain(why)}`;
+  fail(why: string, kind: FailureKind = 'failed'): void {
+    if (this.isEnded) return;
+    this.failure = this.explain(why);
+    const told = `the producer failed: ${this.failure.why}`;
     this.state = { phase: 'down', why: told };
     // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
-    if (this.queries.failed(why)) this.failures = 1;
+    if (this.queries.failed(why, kind !== 'killed')) this.restarts.forgive();
+    this.restarts.failed();
     this.maker?.failed(why);
     this.endSession(told);
-    void host.close(this.session, how);
+    void this.options.host.close(this.session, kind);
     for (const listener of this.failureListeners) listener(told);
+  }
+
+  /** Ends the session of a child that has done nothing wrong. So it is no finding, and the next one begins at once. */
+  private reopen(why: string): void {
+    if (this.isEnded) return;
+    const told = `the producer is started again: ${why}`;
+    this.state = { phase: 'down', why: told };
+    this.restarts.forgive();
+    this.queries.close(told);
+    this.maker?.failed(why);
+    this.endSession(told);
+    void this.options.host.close(this.session, 'done');
+    this.replica.changed('readiness');
+  }
+
+  private get isEnded(): boolean {
+    return this.state.phase === 'down' || this.state.phase === 'closed';
   }
 
   /** A child that fails at every start is starting most of the time, so its failure is told then, too. */
@@ -332,19 +322,17 @@ export class ChildMachine implements StateMachine {
     return { ready: false, why: `the producer ${state}${before}` };
   }
 
-  /** Notes the failure that is happening now, with what the child was doing. */
-  private explain(cause: string): string {
+  /** The failure that is happening now, with what the child was doing. It may count against the offered snapshot. */
+  private explain(cause: string): ChildFailure {
     const { host, replay } = this.options;
     const { offered } = this.replica;
     const { isElsewhere, lastWords } = host.circumstances(this.session);
     const work: Work = isElsewhere ? { at: 'other lane' } : this.work();
-    const why = describeFailure(cause, work, lastWords);
     const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
     const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
-    this.failure = { why, isOver: false, replay: plan };
     const gotNowhere = work.at === 'open' || (this.isOpen && !isElsewhere && offered === undefined && this.acked === 0);
     if (work.at === 'load' || gotNowhere) this.replica.unusable('died');
-    return why;
+    return { why: describeFailure(cause, work), lastWords, isOver: false, replay: plan };
   }
 
   private work(): Work {
@@ -359,26 +347,19 @@ export class ChildMachine implements StateMachine {
     });
   }
 
-  private failUnheard(why: string): void {
-    this.flushHint = `, as at its last start; ${FLUSH}`;
-    this.fail(`${why}; ${FLUSH}`);
-  }
-
   /** The time that `seq` takes to find the snapshot is not the child's. */
   private async prepare(): ReturnType<Session['snapshot']> {
-    const { clock, helloMs = HELLO_MS } = this.options;
-    this.cancelSilence();
+    this.deadline.cancel();
     this.state = { phase: 'starting', step: 'preparing' };
     const offer = await this.replica.offer();
     if (offer === null) return null;
     this.state = { phase: 'starting', step: 'loading' };
-    const openMs = helloMs + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS);
-    this.cancelSilence = clock.after(openMs, () => this.failUnheard(`it did not answer open within ${openMs} ms`));
+    this.deadline.awaitOpened(offer?.bytes);
     return offer && { height: offer.height, path: offer.path, version: offer.version };
   }
 
   private hear(message: LaneMessage): void {
-    if (this.state.phase === 'down' || this.state.phase === 'closed') return;
+    if (this.isEnded) return;
     if (this.isAbsent) {
       this.isAbsent = false;
       this.advance();
@@ -416,27 +397,29 @@ export class ChildMachine implements StateMachine {
         `it says that it has applied block ${height}, but the chain here ends at ${this.feed.target}: its ` +
           'state is of another chain, or this store was lost',
       );
-    this.cancelSilence();
-    this.flushHint = '';
-    this.openedAt = this.feed.told = height;
+    this.deadline.cancel();
+    this.wasUnheard = false;
+    this.openedAt = height;
+    this.feed.told = height;
+    this.kept.opened(height);
     this.state = { phase: 'catching-up' };
     // The child may have been fixed, and the results of its predecessor are the ones in doubt.
-    if (this.doubted !== '' || this.distrusted !== '') this.dropResults();
+    if (this.doubted !== '' || this.distrusted !== '') this.kept.drop(0);
     this.replica.wished(wakeAt, false);
     this.replica.opened(height);
     this.feed.tell();
   }
 
-  private ack(message: Extract<LaneMessage, { type: 'ack' }>): void {
+  private ack(message: Ack): void {
     const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
     if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { height, items } = block;
     const applied = appliedOf(message, items);
     const rewritten = this.replica.judge(height, applied);
-    if (rewritten !== undefined && this.distrusted !== '') this.droppedUpTo = height;
-    else if (rewritten !== undefined) this.kept.keep(height, { unknown: rewritten, code: 'RESULT_REWRITTEN' });
-    else if (results !== undefined) this.keepResults(height, items, results);
+    if (rewritten === undefined) this.kept.given(height, items, results);
+    else if (this.distrusted === '') this.kept.rewritten(height, rewritten);
+    else this.kept.drop(height);
     this.replica.wished(wakeAt, items > 0);
     this.watchSilence();
     this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
@@ -444,41 +427,9 @@ export class ChildMachine implements StateMachine {
     this.maker?.applied();
   }
 
-  /** Wrong results do not end the child: every replica would end at the same block, again and again. */
-  private keepResults(height: Height, items: number, results: { count: number; line: string } | string): void {
-    if (typeof results !== 'string' && results.count === items) {
-      if (items > 0) this.kept.keep(height, { line: results.line });
-      return;
-    }
-    const gave = typeof results === 'string' ? results : `${results.count} results`;
-    const unknown = `the child gave ${gave} for the ${items === 1 ? 'one item' : `${items} items`} of block ${height}`;
-    this.kept.keep(height, { unknown, code: results === TOO_MANY_BYTES ? 'RESULT_TOO_LARGE' : 'RESULT_MALFORMED' });
-    this.options.warn?.(`${unknown}; their submitters get no result`);
-  }
-
-  private dropResults(): void {
-    this.kept.clear();
-    this.droppedUpTo = this.acked;
-  }
-
-  private whyNoResult(height: Height): UnknownResult {
-    const without = this.whyWithout(height);
-    if (without !== '') return { unknown: without, code: 'RESULT_PENDING' };
-    if (height <= this.openedAt) {
-      const unknown = `the child of this sequencer began with a state that included block ${height}`;
-      return { unknown, code: 'RESULT_NOT_KEPT' };
-    }
-    if (height <= this.droppedUpTo)
-      return {
-        unknown: `the results of block ${height} were dropped while the state was in doubt`,
-        code: 'RESULT_NOT_KEPT',
-      };
-    return { unknown: `the child gave no results for block ${height}`, code: 'RESULT_NOT_GIVEN' };
-  }
-
-  /** '' when the state includes this block and may be used. */
-  private whyWithout(height: Height): string {
-    if (this.isOpen && this.distrusted === '' && height <= this.acked) return '';
+  /** Undefined when the state includes this block and may be used. */
+  private whyWithout(height: Height): string | undefined {
+    if (this.isOpen && this.distrusted === '' && height <= this.acked) return undefined;
     const eligibility = this.ready();
     return eligibility.ready ? `the child has not applied block ${height} in time` : eligibility.why;
   }
@@ -491,66 +442,39 @@ export class ChildMachine implements StateMachine {
       // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
       this.failure &&= { ...this.failure, isOver: true };
-      if (this.restarts > 0) this.options.onRestarted?.();
+      if (this.restarts.hasRestarted) this.options.onRestarted?.();
       this.replica.changed('readiness');
     }
     if (this.state.phase === 'up') this.lag.update();
     if (digest) this.replica.applied(digest.height, digest.state);
     this.replica.applied(this.acked, undefined);
     if (this.acked === before) return;
-    this.release(({ height }) => height <= this.acked);
+    this.waiters.applied(this.acked);
     this.queries.applied(before);
   }
 
   /** Resolves when the block is applied, when that cannot happen any more, or after `limitMs`. */
   private reach(height: Height, limitMs: number): Promise<void> | undefined {
     if (this.distrusted !== '' || this.state.phase === 'closed' || (this.isOpen && height <= this.acked)) return;
-    return new Promise((resolve) => {
-      const cancel = this.options.clock.after(limitMs, () => (this.waiters.delete(waiter), resolve()));
-      const waiter: Waiter = { height, outlasts: true, resolve: () => (cancel(), resolve()) };
-      this.waiters.add(waiter);
-    });
+    return this.waiters.forAnyChild(height, limitMs);
   }
 
-  private release(isDue: (waiter: Waiter) => boolean): void {
-    for (const waiter of this.waiters) if (isDue(waiter) && this.waiters.delete(waiter)) waiter.resolve();
-  }
-
-  /** The child must acknowledge the oldest sent block in time. Queries ahead of it do not count against it. */
   private watchSilence(): void {
-    const { clock, host, ackMs = 10_000 } = this.options;
-    const oldest = this.feed.owed;
-    this.cancelSilence();
-    if (oldest === undefined) return;
-    const hint = this.acked === this.openedAt ? `; ${FLUSH}` : '';
-    const check = (): void => {
-      const leftMs = host.progress.answeredAt + ackMs - clock.now();
-      if (leftMs > 0) this.cancelSilence = clock.after(leftMs, check);
-      else this.missed(`it did not acknowledge block ${oldest.height} within ${ackMs} ms${hint}`);
-    };
-    this.cancelSilence = clock.after(ackMs, check);
+    this.deadline.awaitAck(this.feed.owed?.height, this.acked === this.openedAt);
   }
 
   private endSession(why: string): void {
-    this.cancelSilence();
+    this.deadline.cancel();
     this.feed.stop();
     this.lag.stop();
-    this.release(({ outlasts }) => !outlasts);
+    this.waiters.childIsAway();
     this.replica.ended(why);
   }
 
   private restartLater(): void {
-    const { restartMs = 100, coolDownMs = COOL_DOWN_MS } = this.options;
-    const cool = this.failures >= MAX_FAILURES;
-    const delay = cool ? coolDownMs : backoffMs({ firstMs: restartMs, mostMs: LONGEST_RESTART_MS }, this.failures);
-    if (cool && this.state.phase === 'down')
-      this.state = {
-        phase: 'down',
-        why: `${this.state.why} (${this.failures} times in a row; started again after ${coolDownMs} ms)`,
-      };
-    this.cancelRestart = this.options.clock.after(delay, () => {
-      this.restarts++;
-      this.start();
-    });
+    if (this.state.phase !== 'down') return;
+    const { coolDown } = this.restarts;
+    if (coolDown !== undefined) this.state = { phase: 'down', why: `${this.state.why} (${coolDown})` };
+    this.restarts.later(() => this.start());
   }
 }

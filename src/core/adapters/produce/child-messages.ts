@@ -60,6 +60,8 @@ export interface Hello {
   version?: string;
 }
 
+export type Ack = Extract<LaneMessage, { type: 'ack' }>;
+
 export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
 
 /** What `seq` says about one lane. */
@@ -210,7 +212,7 @@ function wishOf(wakeAt: unknown): { wakeAt?: number | null } {
 }
 
 /** What an `ack` says about a block of so many items, as a history record keeps it. */
-export function appliedOf({ state, results }: Extract<LaneMessage, { type: 'ack' }>, items: number): Applied {
+export function appliedOf({ state, results }: Ack, items: number): Applied {
   const hasResults = typeof results === 'object' && results.count === items && items > 0;
   return {
     digest: state === undefined ? undefined : shortened(state),

@@ -27,7 +27,7 @@ export interface ChildEvents {
   /** `start`: the first bytes of a line that is skipped. */
   tooLong(start: string, maxBytes: number): void;
   /** The process and all that came from it are gone, and all its output has been read. */
-  ended(how: string): void;
+  ended(how: string, signal?: NodeJS.Signals | null): void;
 }
 
 /** A process that SIGKILL does not end within this time hangs in the kernel, or belongs to another user. */
@@ -79,7 +79,7 @@ export class Child {
       let over = false;
       let exitedAt = -1;
       let cancelWait = (): void => {};
-      const end = (how: string): void => {
+      const end = (how: string, signal: NodeJS.Signals | null): void => {
         if (over) return;
         over = this.isGone = true;
         this.cancelKill();
@@ -90,7 +90,7 @@ export class Child {
         void this.family.gone(clock, exitedAt < 0 ? clock.now() : exitedAt, killAfterMs, log).then(() => {
           cancelStop();
           resolve();
-          events.ended(how);
+          events.ended(how, signal);
         });
       };
       // Listen to `exit` too, not only to `close`: a grandchild may hold the pipes open. It ends now, and the pipes do.
@@ -98,10 +98,13 @@ export class Child {
         if (over) return;
         exitedAt = options.clock.now();
         this.family.signal('SIGTERM');
-        cancelWait = options.clock.after(options.killAfterMs, () => end(howEnded(code, signal)));
+        cancelWait = options.clock.after(options.killAfterMs, () => end(howEnded(code, signal), signal));
       });
       this.process.on('close', (code, signal) =>
-        end(this.spawnError !== null ? `could not be started: ${this.spawnError.message}` : howEnded(code, signal)),
+        end(
+          this.spawnError !== null ? `could not be started: ${this.spawnError.message}` : howEnded(code, signal),
+          signal,
+        ),
       );
     });
   }

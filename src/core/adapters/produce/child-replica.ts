@@ -25,6 +25,7 @@ export interface ReplicaOptions {
   rests: boolean;
   send(message: SeqMessage): void;
   fail(why: string): void;
+  reopen(why: string): void;
   distrust(why: string): void;
 }
 
@@ -75,7 +76,7 @@ export class ChildReplica implements ChildState {
   }
 
   reopen(why: string): void {
-    this.options.fail(why);
+    this.options.reopen(why);
   }
 
   distrust(why: string): void {

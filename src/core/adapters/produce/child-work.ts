@@ -28,13 +28,9 @@ export function workOf({ open, query, block, applied, produce, snapshot }: Debts
   return snapshot === undefined ? { at: 'nothing' } : { at: 'snapshot', height: snapshot };
 }
 
-export function describeFailure(why: string, work: Work, lastWords: string | undefined): string {
+export function describeFailure(why: string, work: Work): string {
   const doing = doingOf(work);
-  return [
-    why,
-    ...(doing === undefined ? [] : [`it was ${doing}`]),
-    ...(lastWords === undefined ? [] : [`its last words: ${JSON.stringify(lastWords)}`]),
-  ].join('; ');
+  return doing === undefined ? why : `${why}; it was ${doing}`;
 }
 
 function doingOf(work: Work): string | undefined {

@@ -125,9 +125,9 @@ export class Queries {
     return this.inWork() !== undefined;
   }
 
-  /** The child has failed. True when the query in its hands is blamed; not when it was killed from outside. */
-  failed(why: string): boolean {
-    const culprit = /ended by SIG(KILL|TERM)/.test(why) ? undefined : this.inWork();
+  /** The child has failed. `mayBlame`: it was not killed from outside. True when the query in its hands is blamed. */
+  failed(why: string, mayBlame: boolean): boolean {
+    const culprit = mayBlame ? this.inWork() : undefined;
     if (culprit !== undefined) {
       const name = nameOf(culprit.json);
       const asideUntil = this.suspects.delete(name) ? this.options.clock.now() + SET_ASIDE_MS : -Infinity;
@@ -135,8 +135,7 @@ export class Queries {
       if (this.suspects.size > MOST_SUSPECTS) this.suspects.delete(this.suspects.keys().next().value!);
       culprit.resolve({ outcome: 'failed', why });
     }
-    this.refuseAll(`its child failed: ${why}`);
-    this.forgetSent();
+    this.close(`its child failed: ${why}`);
     return culprit !== undefined;
   }
 
@@ -146,13 +145,10 @@ export class Queries {
     this.waiting.clear();
   }
 
-  close(): void {
-    this.refuseAll('it is stopping');
-    this.forgetSent();
-  }
-
-  private forgetSent(): void {
+  /** The child's session has ended, and it owes no answer. */
+  close(why: string): void {
     const { clock, pipe } = this.options;
+    this.refuseAll(why);
     pipe.sent -= this.sent.size;
     this.sent.clear();
     this.window = 1;

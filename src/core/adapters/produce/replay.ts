@@ -6,9 +6,10 @@ import type { Replayed, ReplayEnd } from '../../base/replayed.js';
 import { differences } from '../../format/state-history.js';
 import { LARGEST_BLOCK_BYTES } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
+import { ChildDeadline } from './child-deadline.js';
 import { ChildFeed } from './child-feed.js';
 import { ChildHost, type HostOptions, type Session } from './child-host.js';
-import { appliedOf, type LaneMessage, type SeqMessage, type SnapshotPlace } from './child-messages.js';
+import { appliedOf, type Ack, type LaneMessage, type SeqMessage, type SnapshotPlace } from './child-messages.js';
 import { ReadAhead, type RecordedBlock } from './read-ahead.js';
 
 export interface ReplayOptions {
@@ -28,11 +29,6 @@ export interface ReplayOptions {
   warn(text: string): void;
 }
 
-/** The times of a sequencer, so that a child that is too slow there fails here, too. */
-const OPEN_MS = 10_000;
-const ACK_MS = 10_000;
-const LOADED_BYTES_PER_MS = 1000;
-
 /** Resolves or rejects when the child is gone. Rejects with what reading throws, and with the signal's reason. */
 export function replay(options: ReplayOptions): Promise<Replayed> {
   return new Replay(options).run();
@@ -43,6 +39,7 @@ class Replay {
   private readonly session: Session;
   private readonly feed: ChildFeed;
   private readonly blocks: ReadAhead;
+  private readonly deadline: ChildDeadline;
   private readonly compared = { blocks: 0, digests: 0, results: 0 };
   /** The blocks that the child has not acknowledged, the oldest first. */
   private readonly sent: RecordedBlock[] = [];
@@ -51,7 +48,6 @@ class Replay {
   private applied: Height = 0;
   private version: string | undefined;
   private isOver = false;
-  private cancelDeadline = (): void => {};
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
 
   constructor(private readonly options: ReplayOptions) {
@@ -64,6 +60,8 @@ class Replay {
       maxBlockBytes: LARGEST_BLOCK_BYTES,
       clock,
     });
+    const late = (why: string): void => this.fail(why);
+    this.deadline = new ChildDeadline({ clock }, () => this.host.progress, { unopened: late, unacknowledged: late });
     this.blocks = new ReadAhead(options, (error) => this.finish(error));
     this.feed = new ChildFeed({
       chain: this.blocks,
@@ -97,7 +95,7 @@ class Replay {
     signal.addEventListener('abort', abort);
     const outcome = await new Promise<ReplayEnd | Error>((resolve) => {
       this.settle = resolve;
-      this.allow(OPEN_MS, 'say hello, or answer open,');
+      this.deadline.awaitHello();
       this.host.open(this.session);
     });
     signal.removeEventListener('abort', abort);
@@ -108,11 +106,11 @@ class Replay {
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
-    this.cancelDeadline();
+    this.deadline.cancel();
     const offer = await this.options.nextSnapshot().catch((error: Error) => void this.finish(error));
     if (this.isOver) return null;
     this.offered = offer && { height: offer.height, path: offer.path, version: offer.version };
-    this.allow(OPEN_MS + Math.floor((offer?.bytes ?? 0) / LOADED_BYTES_PER_MS), 'answer open');
+    this.deadline.awaitOpened(offer?.bytes);
     return this.offered;
   }
 
@@ -137,13 +135,13 @@ class Replay {
       return this.host.open(this.session);
     }
     if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
-    this.cancelDeadline();
+    this.deadline.cancel();
     this.openedAt = height;
     this.feed.told = height;
     this.feed.tell();
   }
 
-  private compare(ack: Extract<LaneMessage, { type: 'ack' }>): void {
+  private compare(ack: Ack): void {
     const owed = this.feed.owed;
     if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { block, record } = this.sent.shift()!;
@@ -171,14 +169,7 @@ class Replay {
   }
 
   private awaitAck(): void {
-    const { owed } = this.feed;
-    if (owed === undefined) this.cancelDeadline();
-    else this.allow(ACK_MS, `acknowledge block ${owed.height}`);
-  }
-
-  private allow(limitMs: number, what: string): void {
-    this.cancelDeadline();
-    this.cancelDeadline = this.options.clock.after(limitMs, () => this.fail(`it did not ${what} within ${limitMs} ms`));
+    this.deadline.awaitAck(this.feed.owed?.height, this.feed.applied === this.openedAt);
   }
 
   private fail(why: string): void {
@@ -190,7 +181,7 @@ class Replay {
   private finish(outcome: ReplayEnd | Error): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.cancelDeadline();
+    this.deadline.cancel();
     this.feed.stop();
     this.settle(outcome);
   }

@@ -1,12 +1,12 @@
 // Health and metrics. Health has three separate questions. Is the process alive (/livez: its event loop runs, whatever
 // Redis does)? Could it lead (/readyz)? Does it lead right now (/leader: by remaining validity)?
-import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { quorumOf } from '../../base/config.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
-import { replayLine } from '../../format/child-report.js';
+import { lastingFailure, replayLine, withLastWords } from '../../format/child-report.js';
 import { retryAfter } from './envelope.js';
-import { countLanes } from './lanes.js';
+import { countLanes, type ReadableLanes } from './lanes.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 
 export interface HealthRouteOptions {
@@ -16,22 +16,27 @@ export interface HealthRouteOptions {
   feeds(): number;
   /** /livez fails when the event loop last ran longer ago than this. */
   loopAgeLimitMs: number;
+  /** Only those who may read a lane get its child's stderr and command line, which may hold items or secrets. */
+  readable: ReadableLanes;
 }
 
 export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
-  const { lanes, metrics, feeds, loopAgeLimitMs } = options;
-  const lanesReady = lanesReadyOf(lanes);
+  const { lanes, metrics, feeds, loopAgeLimitMs, readable } = options;
+  const lanesReady = lanesReadyOf(lanes, readable);
   app.get('/livez', async (_request, reply) => {
     const { loopAgeMs } = lanes.status();
     const live = loopAgeMs <= loopAgeLimitMs;
     return health(reply, live, { live, loopAgeMs, limitMs: loopAgeLimitMs, pid: process.pid });
   });
-  app.get('/readyz', async (_request, reply) => {
+  app.get('/readyz', async (request, reply) => {
     const { only } = lanes;
-    if (only === undefined) return lanesReady(reply);
+    if (only === undefined) return lanesReady(request, reply);
     const { ready, why, blocked } = only.status();
     const could = ready && blocked === '';
-    return health(reply, could, { ready: could, why: ready ? blocked || why : why, ...replayOf([only]) });
+    return health(reply, could, {
+      ready: could,
+      ...explained(ready ? blocked || why : why, [only], readable(request)),
+    });
   });
   app.get('/leader', async (_request, reply) => {
     const { only } = lanes;
@@ -55,32 +60,38 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
  * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold or damaged is so in every
  * process: if it counted, a balancer would take the whole fleet out for it.
  */
-function lanesReadyOf(lanes: LaneDirectory): (reply: FastifyReply) => FastifyReply {
+function lanesReadyOf(
+  lanes: LaneDirectory,
+  readable: ReadableLanes,
+): (request: FastifyRequest, reply: FastifyReply) => FastifyReply {
   let caughtUp = false;
-  return (reply) => {
+  return (request, reply) => {
     const { wanted, running, ready, why } = countLanes(lanes);
     const started = running + lanes.failed() >= wanted;
     caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()));
     const draining = lanes.draining?.aborted === true;
     const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
     const counts = { wanted, running, ready };
-    return health(reply, could, {
-      ready: could,
-      why: draining ? 'it is being drained' : why,
-      lanes: counts,
-      ...replayOf(lanes.list().map(({ api }) => api)),
-    });
+    const apis = lanes.list().map(({ api }) => api);
+    const told = explained(draining ? 'it is being drained' : why, apis, readable(request));
+    return health(reply, could, { ready: could, ...told, lanes: counts });
   };
 }
 
-/** The command that shows again how the child fails, in the first lane in which it does. */
-function replayOf(apis: readonly SequencerApi[]): { replay?: string } {
-  for (const api of apis) {
+/** Adds the last words of a failing child, and the command that shows it again, of the first lane that has each. */
+function explained(
+  why: string,
+  apis: readonly SequencerApi[],
+  mayRead: ReturnType<ReadableLanes>,
+): { why: string; replay?: string | undefined } {
+  const failing = apis.flatMap((api) => {
     const report = api.machine?.replica?.report();
-    const replay = report?.failure && replayLine(api.status().lane, report);
-    if (replay !== undefined) return { replay };
-  }
-  return {};
+    const failure = lastingFailure(report);
+    if (failure === undefined) return [];
+    const { lane } = api.status();
+    return mayRead?.(lane) === false ? [] : { failure, replay: replayLine(lane, report) };
+  });
+  return { why: withLastWords(why, failing[0]?.failure), replay: failing.find(({ replay }) => replay)?.replay };
 }
 
 /** It is ready, or the lane's nodes say that nobody can be. */

@@ -214,7 +214,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
-    healthRoutes(one, { lanes: directory, metrics, feeds: () => feeds.open, loopAgeLimitMs: bounds.loopAgeLimitMs });
+    // Reading needs a client certificate then, and the admin port asks for none.
+    const readsNothing = one === admin && options.tls?.clientCa !== undefined;
+    healthRoutes(one, {
+      lanes: directory,
+      metrics,
+      feeds: () => feeds.open,
+      loopAgeLimitMs: bounds.loopAgeLimitMs,
+      readable: readsNothing ? () => () => false : readable,
+    });
   }
   try {
     const url = await listenOn(app, options.listen, options.tls !== undefined);

@@ -1,7 +1,7 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { isTlsFailure } from '../../base/tls-causes.js';
-import { replayStep } from '../../format/child-report.js';
+import { lastingFailure, replayStep, withLastWords } from '../../format/child-report.js';
 import { inWords } from './lease.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -9,10 +9,10 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
   return alive && ready && role !== 'stopping';
 }
 
-export function whyUnable({ id, role, alive, seenMs, why }: SequencerRow): string {
+export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): string {
   if (role === 'stopping') return `${id} is stopping`;
   if (!alive) return `${id} announces nothing${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
-  return `${id} is not ready (${why || 'it does not say why'})`;
+  return `${id} is not ready (${withLastWords(why || 'it does not say why', lastingFailure(child))})`;
 }
 
 export function lastSeen({ id, seenMs, lastWord }: AbsentSequencer): string {
@@ -32,8 +32,14 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 
 /** What helps sequencers that run and say that they are not ready. */
 export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
-  const [replay] = unready.flatMap(({ child }) => (child?.failure?.isOver === false && child.failure.replay) || []);
+  const [replay] = unready.flatMap(({ child }) => lastingFailure(child)?.replay ?? []);
   if (replay !== undefined) return replayStep(lane, replay);
+  const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined).map(({ id }) => id);
+  if (rewriters.length > 0)
+    return advice(
+      `restart ${rewriters.join(', ')} with the earlier build of the child, ` +
+        'or, if the change is meant, once with --trust-state',
+    );
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0

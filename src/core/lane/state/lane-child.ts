@@ -11,6 +11,10 @@ import type { SequencerOptions } from '../options.js';
 import { Snapshots, type SnapshotsParts } from './snapshots.js';
 import { StateWatch, type StateWatchParts } from './state-watch.js';
 
+const TRUSTS_STATE =
+  'it was started with --trust-state: remove that flag before its next start, or a build that contradicts history ' +
+  'will replace it';
+
 export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'role'> {
   blockBuilder: BlockBuilder;
   eligibility: Eligibility;
@@ -25,7 +29,7 @@ export class LaneChild {
   private isRunning = false;
 
   constructor(
-    options: SequencerOptions,
+    private readonly options: SequencerOptions,
     private readonly parts: LaneChildParts,
   ) {
     const { producer, snapshots: ports } = options;
@@ -67,7 +71,8 @@ export class LaneChild {
   /** For the presence record and `/readyz`. Undefined without a child. */
   report(): ChildReport | undefined {
     const own = this.replica?.report();
-    return own && { ...own, snapshots: this.snapshots?.trouble, rewrite: this.states?.history?.rewrite };
+    const warnings = this.options.trustsState === true ? [...(own?.warnings ?? []), TRUSTS_STATE] : own?.warnings;
+    return own && { ...own, warnings, snapshots: this.snapshots?.trouble, rewrite: this.states?.history?.rewrite };
   }
 
   /** Changes when the report has news. The heights of a child that is behind are none. */

@@ -1,7 +1,7 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { advice, seq } from '../../../base/steps.js';
-import { describeRewrite, replayStep } from '../../../format/child-report.js';
+import { describeRewrite, replayStep, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Finding } from '../cluster-view.js';
 import { list, warning, type Facts } from './facts.js';
@@ -25,7 +25,7 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
   return [
     ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
     ...each(
-      ({ failure }) => (failure?.isOver === false ? failure.why : undefined),
+      ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
       (ids, why, { failure }) => {
         const replay = failure?.replay === undefined ? [] : [replayStep(lane, failure.replay)];
         return warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...replay);

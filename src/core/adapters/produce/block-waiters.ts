@@ -1,0 +1,45 @@
+// Those who wait until a child has applied a block. A receipt waits for the present child only. A caller that wants a
+// result or a read waits for the next child, too, up to a limit of its own.
+import type { Clock } from '../../base/ports.js';
+import type { Height } from '../../protocol/types.js';
+
+interface Waiter {
+  height: Height;
+  /** It waits for the next child, too. */
+  outlasts: boolean;
+  resolve(): void;
+}
+
+export class BlockWaiters {
+  private readonly waiters = new Set<Waiter>();
+
+  constructor(private readonly clock: Clock) {}
+
+  forThisChild(height: Height): Promise<void> {
+    return new Promise((resolve) => this.waiters.add({ height, outlasts: false, resolve }));
+  }
+
+  forAnyChild(height: Height, limitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const cancel = this.clock.after(limitMs, () => (this.waiters.delete(waiter), resolve()));
+      const waiter: Waiter = { height, outlasts: true, resolve: () => (cancel(), resolve()) };
+      this.waiters.add(waiter);
+    });
+  }
+
+  applied(upTo: Height): void {
+    this.release(({ height }) => height <= upTo);
+  }
+
+  childIsAway(): void {
+    this.release(({ outlasts }) => !outlasts);
+  }
+
+  releaseAll(): void {
+    this.release(() => true);
+  }
+
+  private release(isDue: (waiter: Waiter) => boolean): void {
+    for (const waiter of this.waiters) if (isDue(waiter) && this.waiters.delete(waiter)) waiter.resolve();
+  }
+}
