@@ -1,10 +1,12 @@
 // New builds and failing children, with real servers, sequencers and children (docs/EXEC.md).
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { endAllAfterEach, flagsOf, until, type LiveSequencer } from '../support/live-sequencers.js';
 import { ask, Replicas } from '../support/replicas.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
+import { newHome } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -43,10 +45,13 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
     `at height ${height}, version "2" differs from the history that version "1" has made (its digest is "10", not "5"`,
   );
   expect((await fetch(`${barred.url}/readyz`)).status).toBe(503);
+  expect(JSON.stringify(await ask('status', ...flagsOf(replicas.nodes)))).toMatch(/earlier build.*--trust-state/);
   expect(await (await fetch(`${barred.url}/metrics`)).text()).toMatch(/^seq_child_info\{version="2"/m);
   await replicas.kill(barred);
   expect(await total(replicas, await replicas.start('a', ['--trust-state'], changed))).toBe(10);
   await replicas.untilFinding(null);
+  const { warnings } = await ask('status', ...flagsOf(replicas.nodes));
+  expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state: remove that flag'));
 });
 
 test('deploy: a poison item → status, /readyz and the log have a line that shows it', async () => {
@@ -60,6 +65,51 @@ test('deploy: a poison item → status, /readyz and the log have a line that sho
   const [, command, ...words] = next[0]!.split(' ');
   const replayed = JSON.parse((await runSeq([command!, '-o', 'json', ...words])).stdout);
   expect(Number(replayed.data.failedAt.height)).toBe(height);
+});
+
+test.each([
+  ['one lane', [], ''],
+  ['a fleet', ['--lanes', '*'], 'x'],
+])("deploy, %s: a child's stderr and command → only for a token that may read the lane", async (_, flags, lane) => {
+  const tokens = join(newHome(), 'tokens');
+  writeFileSync(tokens, 'for-everything\nfor-metrics metrics,read:other\nfor-submitting submit\n');
+  const replicas = await Replicas.make(['--apply', '--http-token-file', tokens, ...flags], [], CHILD);
+  replicas.token = 'for-everything';
+  if (lane !== '') await ask('lane', 'add', lane, ...flagsOf(replicas.nodes));
+  const a = await replicas.start('a');
+  const { height } = await replicas.submit(a, 'poison', lane);
+  const told = (path: string, token: string) =>
+    until(`${path} names the block`, async () => {
+      const text = await (await fetch(`${a.url}${path}`, { headers: { authorization: `Bearer ${token}` } })).text();
+      return text.includes(`it was applying block ${height}`) ? text : undefined;
+    });
+  expect(await told('/readyz', 'for-everything')).toMatch(/it tastes bitter.*seq replay .*deployed-child/);
+  expect(await told('/readyz', 'for-metrics')).not.toMatch(/bitter|deployed-child/);
+  expect(await told(`/v1/${lane && `lanes/${lane}/`}status`, 'for-submitting')).not.toMatch(/bitter|deployed-child/);
+  expect((await fetch(`${a.url}/readyz`)).status).toBe(401);
+});
+
+test('deploy: the peers trim past a replica that restarts with a new version → it begins from their snapshot', async () => {
+  const flags = ['--apply', '--retain-blocks', '4', '--keep', '4'];
+  const replicas = await Replicas.make(flags, ['--dedup-items', '4'], CHILD);
+  const a = await replicas.start('a');
+  await replicas.submit(a, '1');
+  const before = await replicas.start('b');
+  await total(replicas, before);
+  await until(
+    'a snapshot of b',
+    async () => (await fetch(`${before.url}/v1/snapshots`, { method: 'POST' })).ok || undefined,
+  );
+  await replicas.kill(before);
+  let last = 0;
+  for (let item = 2; item <= 20; item++) last = (await replicas.submit(a, `${item}`)).height;
+  await until('a trim', async () => {
+    await fetch(`${a.url}/v1/snapshots`, { method: 'POST' });
+    return Number((await replicas.status(a))['firstHeight']) > last - 10 || undefined;
+  });
+  const b = await replicas.start('b', [], ['--version', '2']);
+  expect(await total(replicas, b)).toBe(210);
+  expect(b.log.filter((line) => line.includes('"failed"'))).toEqual([]);
 });
 
 test('deploy: back to a version that declines the new snapshots → it gets its own last one', async () => {

@@ -6,7 +6,7 @@ import { SeqError } from '../../base/errors.js';
 import type { EmitEvent } from '../../base/events.js';
 import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
 import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
-import type { Block, Epoch, Height } from '../../protocol/types.js';
+import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
 import { catchUpFromPeers, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
@@ -47,6 +47,7 @@ export class BringUp {
   private isOvertaken = false;
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
+  private newest: ProbeResult | undefined;
 
   constructor(
     private readonly options: BringUpOptions,
@@ -55,21 +56,19 @@ export class BringUp {
   ) {}
 
   async from(seen: ProbeResult): Promise<void> {
-    const { store, emit, url, peers, backup, peerToken, peerTls } = this.options;
+    const { store, emit, producer, backup, peerToken, peerTls } = this.options;
+    this.newest = seen;
     if (this.catchingUp) return;
     this.catchingUp = true;
     try {
-      const views = admittedViews(seen).filter((view) => view.head > store.head().height);
-      const tls = peerTls?.();
-      const target = views.sort((a, b) => a.floor - b.floor)[0];
-      if (!target) return;
-      const shown = views.flatMap((view) =>
-        view.sequencers.filter((one) => one.height >= target.floor).map((one) => one.url),
-      );
-      const others = [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url);
       const mayBeginAnew = this.mayBeginAnew();
-      if (mayBeginAnew && this.options.producer.prepareStart)
-        await this.options.producer.prepareStart(others, this.signal);
+      const before = this.sourcesIn(seen);
+      if (before && mayBeginAnew && producer.prepareStart) await producer.prepareStart(before.others, this.signal);
+      // A snapshot takes its time to come. Meanwhile the peers may have trimmed the floor that the first probe showed.
+      const sources = before && this.sourcesIn(this.newest);
+      if (!sources) return;
+      const { target, others } = sources;
+      const tls = peerTls?.();
       await (this.options.catchUp ?? catchUpFromPeers)({
         head: () => store.head(),
         // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
@@ -110,6 +109,18 @@ export class BringUp {
     } finally {
       this.catchingUp = false;
     }
+  }
+
+  /** The node with the lowest floor, and the peers that have reached it. Undefined: no node is ahead of the store. */
+  private sourcesIn(seen: ProbeResult): { target: NodeView; others: string[] } | undefined {
+    const { store, url, peers } = this.options;
+    const views = admittedViews(seen).filter((view) => view.head > store.head().height);
+    const target = views.sort((a, b) => a.floor - b.floor)[0];
+    if (!target) return undefined;
+    const shown = views.flatMap((view) =>
+      view.sequencers.filter((one) => one.height >= target.floor).map((one) => one.url),
+    );
+    return { target, others: [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url) };
   }
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */

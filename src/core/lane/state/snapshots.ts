@@ -14,6 +14,7 @@ import type {
 } from '../../base/snapshots.js';
 import { seq } from '../../base/steps.js';
 import { TIMES } from '../../base/times.js';
+import { withLastWords } from '../../format/child-report.js';
 import {
   bytesOf,
   decodeManifest,
@@ -116,8 +117,7 @@ export class Snapshots implements SnapshotApi {
     // A state that is in doubt may have to be made anew from below the difference.
     const below = this.doubtedFrom;
     const own = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
-    const { since = -Infinity, height: former = own } = this.wayBack ?? {};
-    const base = this.options.clock.now() - since < WAY_BACK_MS ? Math.min(own, former) : own;
+    const base = Math.min(own, this.sparedAbove);
     const { toldHeight, takesSnapshots } = this.child;
     if (toldHeight === null) return base + 1;
     return takesSnapshots ? Math.min(base, toldHeight) + 1 : 1;
@@ -207,6 +207,17 @@ export class Snapshots implements SnapshotApi {
     if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
   }
 
+  /**
+   * The blocks above this one are spared for the version before. That is a wish for blocks that the store has: one that
+   * has fallen behind its peers could never catch up, if it asked them for blocks that they have trimmed.
+   */
+  private get sparedAbove(): Height {
+    const { clock, store } = this.options;
+    const { since = -Infinity, height = Infinity } = this.wayBack ?? {};
+    const isSpared = clock.now() - since < WAY_BACK_MS && this.fetch.awaited === 0 && height + 1 >= store.first();
+    return isSpared ? height : Infinity;
+  }
+
   private get doubtedFrom(): Height {
     const { dispute, history } = this.parts.states;
     const disputed = isOpen(dispute) ? dispute!.height : Infinity;
@@ -245,7 +256,8 @@ export class Snapshots implements SnapshotApi {
       return taken;
     } catch (error) {
       const failure = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
-      if (failure.code === 'SNAPSHOT_FAILED') this.failures = { count: this.failures.count + 1, why: failure.why };
+      const why = withLastWords(failure.why, this.child.report().failure);
+      if (failure.code === 'SNAPSHOT_FAILED') this.failures = { count: this.failures.count + 1, why };
       throw failure;
     }
   }
