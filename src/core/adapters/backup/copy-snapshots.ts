@@ -32,8 +32,8 @@ export async function copySnapshot(
   const enough = onlyGaps ? heightOfSnapshot(earlier ?? '0') : height;
   if (recorded && !isLost && heightOfSnapshot(recorded.id) >= enough) return undefined;
   const backed = new BackedSnapshots(draft.catalog.target, chain.folder);
-  let [newest] = await backed.describe();
-  const isNeeded = newest === undefined || newest.height < enough || !(await backed.isWhole(newest.id));
+  let newest = await backed.newestFrom(enough);
+  const isNeeded = newest === undefined || !(await backed.isWhole(newest.id));
   if (isNeeded) newest = { id, height, bytes: await backed.save(source.snapshots!, id, progress) };
   const { id: held, bytes } = newest!;
   draft.update(chain, { snapshot: { id: held, bytes, turn: (recorded?.turn ?? 0) + 1 } });

@@ -72,7 +72,6 @@ async function expiryOf(
 /** The newest from which a child can reach block `to`. It is read whole, because older ones go on its word. */
 async function soundSnapshot(backed: BackedSnapshots, chain: BackedChain, to: Height): Promise<string | undefined> {
   const held = heldOf(chain);
-  await backed.list();
   for (const { id, height } of chain.snapshots) {
     if (height > to || gapsIn(held, height + 1, to).length > 0) continue;
     if ((await damageOfSnapshot(backed, { lane: chain.lane, id })) === undefined) return id;

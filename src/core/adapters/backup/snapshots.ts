@@ -12,13 +12,24 @@ import {
   provenContent,
   snapshotDamaged,
 } from '../../format/snapshot.js';
+import type { Height } from '../../protocol/types.js';
 import { readAhead } from './ahead.js';
-import { MOST_FILE_BYTES, NOT_ITS_DIGEST, SEGMENT_BYTES, digestOf, matchesName, pack, unpack } from './files.js';
+import {
+  MOST_FILE_BYTES,
+  NOT_ITS_DIGEST,
+  SEGMENT_BYTES,
+  digestOf,
+  digits,
+  matchesName,
+  pack,
+  unpack,
+} from './files.js';
 import type { BackedSnapshot } from './holdings.js';
-import type { BackupTarget } from './target.js';
+import type { BackupTarget, ListedFile } from './target.js';
 
 const SMALL_SNAPSHOT_BYTES = 64 * 1024;
 const FILE = new RegExp(`^(${SNAPSHOT_ID})/((?:index-)?[0-9a-f]{32}\\.(?:gz|json))$`);
+const isIndex = (file: string): boolean => file.startsWith('index-');
 
 /** Small snapshots cost round trips, and large ones memory. */
 export function snapshotsAtOnce(target: BackupTarget, snapshots: readonly { bytes: number }[]): number {
@@ -28,18 +39,16 @@ export function snapshotsAtOnce(target: BackupTarget, snapshots: readonly { byte
 
 interface Opened {
   id: string;
-  parts: string[];
+  parts: ListedFile[];
   manifest?: Buffer;
 }
 
-/** Reads one chain's snapshots. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
+/** Reads one chain's snapshots, and lists the files of one at a time. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
 export class BackedSnapshots implements SnapshotSource {
   readonly name: string;
   /** The file that was read last, or the index that names a missing one. After a damage, this is the one to remove. */
   lastFile = '';
   private readonly prefix: string;
-  /** By id: the size of each file. */
-  private readonly files = new Map<string, Map<string, number>>();
   /** The snapshot that was read last. Its readers ask for its manifest several times. */
   private opened: Opened | undefined;
 
@@ -53,34 +62,29 @@ export class BackedSnapshots implements SnapshotSource {
   }
 
   async list(): Promise<string[]> {
-    this.files.clear();
     this.opened = undefined;
-    for await (const { name, bytes } of this.target.list(this.prefix)) {
-      const [, id, file] = FILE.exec(name.slice(this.prefix.length)) ?? [];
-      if (id !== undefined) this.files.set(id, (this.files.get(id) ?? new Map<string, number>()).set(file!, bytes));
-    }
-    return newestFirst([...this.files.keys()].filter((id) => this.indexOf(id) !== undefined));
+    const ids: string[] = [];
+    for await (const { id } of this.indexed(0)) ids.push(id);
+    return newestFirst(ids);
   }
 
-  async describe(): Promise<BackedSnapshot[]> {
-    return (await this.list()).map((id) => {
-      const bytes = [...this.files.get(id)!.values()].reduce((sum, size) => sum + size);
-      return { id, height: heightOfSnapshot(id), bytes };
-    });
+  /** The newest that has an index, if it is at this height or above. */
+  async newestFrom(height: Height): Promise<BackedSnapshot | undefined> {
+    let newest: BackedSnapshot | undefined;
+    for await (const snapshot of this.indexed(height)) newest = snapshot;
+    return newest;
   }
 
   async manifest(id: string): Promise<Buffer> {
     const opened = await this.open(id);
-    const name = opened.parts[0]!;
-    opened.manifest ??= await this.unpacked(id, name, await this.read(id, name));
+    const file = opened.parts[0]!;
+    opened.manifest ??= await this.unpacked(id, file, await this.read(file));
     return opened.manifest;
   }
 
   async *content(id: string): AsyncGenerator<Uint8Array> {
-    const files = (await this.open(id)).parts
-      .slice(1)
-      .map((part) => ({ part, name: `${this.prefix}${id}/${part}`, bytes: this.files.get(id)!.get(part)! }));
-    for await (const { file, bytes } of readAhead(this.target, files)) yield await this.unpacked(id, file.part, bytes);
+    const files = (await this.open(id)).parts.slice(1);
+    for await (const { file, bytes } of readAhead(this.target, files)) yield await this.unpacked(id, file, bytes);
   }
 
   /** It has an index, and every file that the index names. */
@@ -122,39 +126,62 @@ export class BackedSnapshots implements SnapshotSource {
     return [...sizes.values()].reduce((sum, each) => sum + each);
   }
 
+  /** In rising heights. The files of a snapshot are listed together. */
+  private async *indexed(from: Height): AsyncGenerator<BackedSnapshot> {
+    let current: { id: string; bytes: number; hasIndex: boolean } | undefined;
+    const finished = (): BackedSnapshot[] =>
+      current?.hasIndex ? [{ id: current.id, height: heightOfSnapshot(current.id), bytes: current.bytes }] : [];
+    for await (const { id, file, bytes } of this.listed(this.prefix, this.prefix + digits(from, 16))) {
+      if (current?.id !== id) {
+        yield* finished();
+        current = { id, bytes: 0, hasIndex: false };
+      }
+      current.bytes += bytes;
+      current.hasIndex ||= isIndex(file);
+    }
+    yield* finished();
+  }
+
+  private async *listed(prefix: string, after?: string): AsyncGenerator<{ id: string; file: string; bytes: number }> {
+    for await (const { name, bytes } of this.target.list(prefix, after)) {
+      const [, id, file] = FILE.exec(name.slice(this.prefix.length)) ?? [];
+      if (id !== undefined) yield { id, file: file!, bytes };
+    }
+  }
+
   private async open(id: string): Promise<Opened> {
     if (this.opened?.id !== id) this.opened = { id, parts: await this.partsOf(id) };
     return this.opened;
   }
 
-  private indexOf(id: string): string | undefined {
-    return [...(this.files.get(id)?.keys() ?? [])].find((name) => name.startsWith('index-'));
-  }
-
   /** The manifest first. Two writers may have cut one snapshot differently: any whole index will do. */
-  private async partsOf(id: string): Promise<string[]> {
-    const files = this.files.get(id) ?? new Map<string, number>();
+  private async partsOf(id: string): Promise<ListedFile[]> {
+    const files = new Map<string, ListedFile>();
+    const folder = `${this.prefix}${id}/`;
+    for await (const { file, bytes } of this.listed(folder)) files.set(file, { name: folder + file, bytes });
     let why = 'it has no index';
-    for (const index of [...files.keys()].filter((name) => name.startsWith('index-'))) {
-      const bytes = await this.read(id, index);
+    for (const index of [...files.keys()].filter(isIndex)) {
+      const bytes = await this.read(files.get(index)!);
       if (bytes === undefined) continue;
       if (!(await matchesName(`-${index}`, bytes))) throw snapshotDamaged(id, NOT_ITS_DIGEST);
       const { parts } = parseObject(bytes) ?? {};
       // Only names of the listing are ever read.
-      if (Array.isArray(parts) && parts.length > 0 && parts.every((part: string) => files.has(part))) return parts;
+      if (Array.isArray(parts) && parts.length > 0 && parts.every((part: string) => files.has(part)))
+        return parts.map((part: string) => files.get(part)!);
       why = 'a file that its index names is missing';
     }
     throw snapshotDamaged(id, why);
   }
 
-  private async read(id: string, name: string): Promise<Buffer | undefined> {
-    this.lastFile = `${this.prefix}${id}/${name}`;
-    return this.files.get(id)!.get(name)! > MOST_FILE_BYTES ? Buffer.alloc(0) : this.target.read(this.lastFile);
+  private async read({ name, bytes }: ListedFile): Promise<Buffer | undefined> {
+    this.lastFile = name;
+    return bytes > MOST_FILE_BYTES ? Buffer.alloc(0) : this.target.read(name);
   }
 
-  private async unpacked(id: string, name: string, bytes: Buffer | undefined): Promise<Buffer> {
-    this.lastFile = `${this.prefix}${id}/${name}`;
-    const plain = bytes === undefined ? 'a file that its index names is missing' : await unpack(`-${name}`, bytes);
+  private async unpacked(id: string, { name }: ListedFile, bytes: Buffer | undefined): Promise<Buffer> {
+    this.lastFile = name;
+    const part = name.slice(name.lastIndexOf('/') + 1);
+    const plain = bytes === undefined ? 'a file that its index names is missing' : await unpack(`-${part}`, bytes);
     if (typeof plain === 'string') throw snapshotDamaged(id, plain);
     return plain;
   }

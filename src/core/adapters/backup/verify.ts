@@ -154,7 +154,6 @@ async function checkSnapshots(catalog: Catalog, checks: readonly ChainCheck[], r
   const all = withSnapshots.flatMap(({ chain }) => chain.snapshots);
   await eachAhead(withSnapshots, snapshotsAtOnce(catalog.target, all), async ({ chain, atSnapshots }) => {
     const backed = new BackedSnapshots(catalog.target, chain.folder);
-    await backed.list();
     for (const { id, height } of chain.snapshots) {
       read();
       const damage = await damageOfSnapshot(backed, { lane: chain.lane, id, blockHash: atSnapshots.get(height) });
