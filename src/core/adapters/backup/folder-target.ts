@@ -1,6 +1,6 @@
 // A backup in a directory. A file is written under a draft name, synced, and then renamed.
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
+import { lchown, mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { ROOT_PREFIX, formatOf } from './files.js';
 import { targetFailed, type BackupTarget, type Doing, type ListedFile } from './target.js';
@@ -12,6 +12,11 @@ interface Wanted {
   after: string;
 }
 
+interface Owner {
+  uid: number;
+  gid: number;
+}
+
 export function folderTarget(root: string): BackupTarget {
   const failed = (doing: Doing) => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
   /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
@@ -19,8 +24,10 @@ export function folderTarget(root: string): BackupTarget {
   const see = (name: string): void => void (seen ??= join(root, name.split('/')[0]!));
   const write = async (name: string, bytes: Buffer): Promise<void> => {
     const attempt = async (): Promise<void> => {
-      if (seen !== undefined) await stat(seen);
-      await writeWhole(resolve(root, name), bytes);
+      const top = seen === undefined ? undefined : await stat(seen);
+      // A writer must still be able to read its backup after root has pruned it, or has added to it.
+      const owner = process.getuid?.() === 0 && top?.uid !== 0 ? top : undefined;
+      await writeWhole(resolve(root, name), bytes, owner);
     };
     try {
       await attempt();
@@ -97,14 +104,25 @@ async function* namesIn(root: string, folder: string, isWanted: (name: string) =
   }
 }
 
-async function writeWhole(path: string, bytes: Buffer): Promise<void> {
+/** Some file systems, such as NFS with root squashing, choose the owner by themselves. */
+async function handOver(path: string, owner: Owner | undefined): Promise<void> {
+  if (owner === undefined) return;
+  await lchown(path, owner.uid, owner.gid).catch((error: NodeJS.ErrnoException) => {
+    if (!['EPERM', 'EINVAL', 'ENOTSUP'].includes(error.code ?? '')) throw error;
+  });
+}
+
+async function writeWhole(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {
   const folder = dirname(path);
   // A backup holds every item, so only its owner may read it.
   const made = await mkdir(folder, { recursive: true, mode: 0o700 });
+  const top = made === undefined ? folder : dirname(made);
+  for (let at = folder; at !== top; at = dirname(at)) await handOver(at, owner);
   const draft = join(folder, `.draft-${randomBytes(8).toString('hex')}`);
   try {
     const file = await open(draft, 'wx', 0o600);
     try {
+      await handOver(draft, owner);
       await file.writeFile(bytes);
       await file.sync();
     } finally {
@@ -115,7 +133,6 @@ async function writeWhole(path: string, bytes: Buffer): Promise<void> {
     await rm(draft, { force: true });
   }
   // A new name is durable once the directory that holds it is synced.
-  const top = made === undefined ? folder : dirname(made);
   for (let at = folder; ; at = dirname(at)) {
     const handle = await open(at, 'r');
     await handle.sync().finally(() => handle.close());

@@ -40,7 +40,7 @@ export function targetFailed(target: string, doing: Doing, cause: unknown): SeqE
   const why =
     cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause);
   const toCheck = target.startsWith('s3:')
-    ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment'
+    ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment or in the AWS profile'
     : 'check that the directory may be read and written, and that its disk has room';
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
