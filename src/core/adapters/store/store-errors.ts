@@ -113,14 +113,14 @@ const CAUSES: readonly Cause[] = [
     says: /ENOSPC|EDQUOT|No space left|MDB_MAP_FULL|buffer sizes/i,
     means: 'no space is left on its disk',
     next: (dir) => [
-      advice(`make room on the disk of ${dir}, then start this sequencer again: its store stays where it is`),
+      advice(`make room on the disk of ${dir}, then run the same command again: its store stays where it is`),
     ],
   },
   {
     says: /ENOMEM|Cannot allocate memory/i,
     means: 'this process may not map a file of that size',
     next: () => [
-      advice('raise the limit of address space of this process (ulimit -v), then start this sequencer again'),
+      advice('raise the limit of address space of this process (ulimit -v), then run the same command again'),
     ],
   },
   {
@@ -140,7 +140,7 @@ const CAUSES: readonly Cause[] = [
     // LMDB says the same of a write of which only a part found room.
     means: 'its disk reports errors, or is full',
     next: (dir) => [
-      advice(`check the disk of ${dir}, then start this sequencer again`),
+      advice(`check the disk of ${dir}, then run the same command again`),
       advice('point --store to an empty directory on a good disk: the chain is fetched from the nodes and a peer'),
     ],
   },
@@ -294,7 +294,7 @@ export function writeFailed(dir: string, cause: unknown): SeqError {
     why: `${lmdbSays(cause)}; what was acknowledged before is safe, nothing after it is`,
     changed: 'unknown',
     cause,
-    next: [advice(`make room on the disk of ${dir} and check its health, then start this sequencer again`)],
+    next: [advice(`make room on the disk of ${dir} and check its health, then run the same command again`)],
   });
 }
 
