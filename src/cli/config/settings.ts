@@ -85,8 +85,11 @@ function fromFile<T>(parse: (text: string, what: string) => T, value: unknown, w
 
 export const asText = (text: string): string => text;
 export const asDuration = parseDuration;
-/** A duration, or `all`. */
-export const asAge = (text: string, what: string): number => (text === 'all' ? Infinity : parseDuration(text, what));
+/** A duration, or `all`. What is older gets removed, so seconds are not suggested for a bare number. */
+export const asAge = (text: string, what: string): number => {
+  if (/^[1-9]\d*[wy]?$/.test(text)) throw badValue(what, text, 'an age like 12h or 90d, or all');
+  return text === 'all' ? Infinity : parseDuration(text, what);
+};
 export const asSize = parseSize;
 export const asBound = (text: string, what: string): string => parseBound(text, what).text;
 export const asCount = (text: string, what: string): number => parseCount(text, what);
