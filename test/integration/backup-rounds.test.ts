@@ -98,6 +98,49 @@ describe.each([
     expect(await restored(target)).toEqual({ 't-1': '1-20', 't-2': '1-20', 't-3': '1-30' });
   });
 
+  test('loss: the files of two quiet lanes, while a later lane is busy → the running writer puts them back', async () => {
+    const lanes = new Lanes(named(3), level).grow(10, ['t-1', 't-2']);
+    const target = memoryTarget();
+    const writer = newWriter();
+    await writer.save(target, lanes.source({}, ['t-1', 't-2']), watcher);
+    await prune(target);
+    await writer.save(target, lanes.grow(5, ['t-3']).source(), watcher);
+    const lost = target.names(/\/t-[12]\./);
+    expect(lost.filter((name) => name.endsWith('.gz'))).toHaveLength(2);
+    for (const name of lost) target.files.delete(name);
+    expect((await damagesIn(target)).map(({ lane }) => lane)).toEqual(['t-1', 't-2']);
+    await expect(restored(target)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+    await writer.save(target, lanes.grow(1, ['t-3']).source(), watcher);
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['1-10', '1-10', '1-6']]);
+  });
+
+  test('first backup: interrupted → no restore of nothing, and a warning until it is finished', async () => {
+    const lanes = new Lanes(named(2), level).grow(10);
+    const target = memoryTarget();
+    const saveUpTo = (failing: RegExp) => {
+      const full = memoryTarget(target.files, (request, name) => {
+        if (request === 'write' && failing.test(name)) throw targetFailed('memory', 'written', 'the disk is full');
+      });
+      return expect(newWriter({}).save(full, lanes.source(), watcher)).rejects.toThrow('could not be written');
+    };
+    const warnings = async () => presentVerified('memory', await requireCatalog(target), []).warnings;
+    await saveUpTo(/t-1.*gz$/);
+    await expect(restored(target)).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+    await saveUpTo(/t-2.*gz$/);
+    expect(await warnings()).toEqual(['the first backup is not finished for lane t-2 (up to block 0 of 10)']);
+    const warned: string[] = [];
+    await restored(target, { warn: (text: string) => warned.push(text) });
+    expect(warned).toEqual(await warnings());
+    await newWriter({}).save(target, lanes.source(), watcher);
+    expect(await warnings()).toEqual([]);
+  });
+
+  test('restore: to a time before its beginning → refused, with the time of the first block', async () => {
+    const target = memoryTarget();
+    await newWriter().save(target, new Lanes(['t-1'], level).grow(30).source({ first: 21 }), watcher);
+    await expect(restored(target, { toTimeMs: 5000 })).rejects.toThrow('21, which is of 1970-01-01T00:00:21.000Z');
+  });
+
   test('loss: the store no longer has the blocks either → every round names them', async () => {
     const lanes = new Lanes(['t-1'], level);
     const { target, writer } = await saved(lanes);

@@ -48,9 +48,16 @@ export function memoryTarget(
   return { ...target, files, requests, names };
 }
 
+export const configurationAt = (level: number, more: Partial<typeof DEFAULT_AGREED> = {}) => ({
+  version: { epoch: level, turn: 0 },
+  members: [{ id: 'r1', url: 'redis://127.0.0.1:1', incarnation: 'n' }],
+  settings: { ...DEFAULT_AGREED, ...more, level },
+});
+
 /** The chains of a cluster. Block H has the key `kH` and the timestamp H seconds. A lane remembers five keys. */
 export class Lanes {
   readonly blocks = new Map<string, CommittedBlock[]>();
+  settings: Partial<typeof DEFAULT_AGREED> = {};
   private readonly makers = new Map<string, ChainMaker>();
 
   constructor(
@@ -77,11 +84,7 @@ export class Lanes {
 
   /** A store as it is now. `more` changes each of its chains. */
   source(more: Partial<SourceChain> = {}, names = this.names): BackupSource {
-    const config = configurationText({
-      version: { epoch: this.level, turn: 0 },
-      members: [{ id: 'r1', url: 'redis://127.0.0.1:1', incarnation: 'n' }],
-      settings: { ...DEFAULT_AGREED, dedupItems: 5, level: this.level },
-    });
+    const config = configurationText(configurationAt(this.level, { dedupItems: 5, ...this.settings }));
     const chains = names.map((lane): SourceChain => {
       const blocks = this.blocks.get(lane)!;
       const { first = 1, head = blocks.length } = more;

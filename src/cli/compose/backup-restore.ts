@@ -2,7 +2,13 @@
 import { eachAhead } from '../../core/adapters/backup/ahead.js';
 import { readCatalog, requireCatalog, type Catalog } from '../../core/adapters/backup/catalog.js';
 import { floorOf } from '../../core/adapters/backup/chain-state.js';
-import { backupNotFound, keysMissing, laneName, type Damage } from '../../core/adapters/backup/errors.js';
+import {
+  backupNotFound,
+  keysMissing,
+  laneName,
+  snapshotNotRestored,
+  type Damage,
+} from '../../core/adapters/backup/errors.js';
 import { headOf } from '../../core/adapters/backup/holdings.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
@@ -13,6 +19,7 @@ import { BackedSnapshots, snapshotsAtOnce } from '../../core/adapters/backup/sna
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import type { Restoring } from '../../core/adapters/store/restore.js';
+import { SeqError } from '../../core/base/errors.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { Hash } from '../../core/protocol/types.js';
 import { usageError } from '../support/failure.js';
@@ -139,10 +146,12 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
         signal.throwIfAborted();
         const backed = new BackedSnapshots(target, chain.folder);
         try {
-          await backed.list();
           await manifestIn(backed, id, hashes.get(chain.lane));
           await snapshotFolder(store, { cluster: chain.note.cluster, lane: chain.lane }).install(backed, id);
         } catch (error) {
+          signal.throwIfAborted();
+          // The backup fails only with a SeqError, so any other is of the new store's disk.
+          if (!(error instanceof SeqError)) throw snapshotNotRestored(request.dir, chain.lane, error as Error);
           damages.push(asDamage(error, backed, { lane: chain.lane, id }));
         }
       });

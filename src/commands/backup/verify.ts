@@ -2,6 +2,7 @@ import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentVerified } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/adapters/backup/catalog.js';
+import { mustHaveBegun } from '../../core/adapters/backup/restore-plan.js';
 import { verifyBackup } from '../../core/adapters/backup/verify.js';
 
 export default class BackupVerify extends BackupCommand {
@@ -16,6 +17,7 @@ export default class BackupVerify extends BackupCommand {
     const { args, flags } = await this.parse(BackupVerify);
     const target = await this.openTarget(args.target);
     const catalog = await requireCatalog(target, { lane: flags.lane, readsAllNotes: true });
+    mustHaveBegun(catalog);
     this.step('reading the backup');
     return presentVerified(args.target, catalog, await verifyBackup(catalog, this.watcher('read', 'files')));
   }

@@ -43,6 +43,8 @@ export interface ChainState {
   note: ChainNote | undefined;
   /** When it was first saved. */
   begunAtMs: number;
+  /** The head of the source then. While the blocks end below it, the first backup of the chain is not finished. */
+  firstHead?: Height | undefined;
   /** The time of the newest note file that this state includes. */
   notedAtMs: number;
   /** `ends` begins the hash of the last block, and `lastMs` is its timestamp. */
@@ -94,6 +96,7 @@ export function mergeStates(older: ChainState, newer: ChainState): ChainState {
   return {
     note: newer.note && isNewerNote(newer.note, older.note) ? newer.note : older.note,
     begunAtMs: Math.min(older.begunAtMs, newer.begunAtMs),
+    firstHead: older.firstHead ?? newer.firstHead,
     notedAtMs: Math.max(older.notedAtMs, newer.notedAtMs),
     blocks: { ...tip, filedTo },
     history: {

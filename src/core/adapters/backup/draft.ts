@@ -6,11 +6,12 @@ import { clusterIdOf } from '../../format/generation.js';
 import { eachAhead, fewAtOnce } from './ahead.js';
 import { newChain, type Catalog } from './catalog.js';
 import { NO_CHAIN, isNewerNote, mergeStates, type Beginning, type ChainState, type Floor } from './chain-state.js';
-import { REGISTRY_FOLDER, SEGMENT_BYTES, chainFolder, type ChainNote, type NewFile } from './files.js';
+import { REGISTRY_FOLDER, SEGMENT_BYTES, chainFolder, type NewFile } from './files.js';
 import { headOf, type BackedChain } from './holdings.js';
 import { beginningNote, encodeNote, floorNote, mergeRegistries } from './notes.js';
 import { addRange, gapsIn, union } from './ranges.js';
 import { NO_RECORD, type RoundPart, type RoundRecord } from './rounds.js';
+import type { SourceChain } from './source.js';
 
 export interface DraftOptions {
   clock: Pick<Clock, 'wall'>;
@@ -55,11 +56,12 @@ export class Draft {
     this.isChanged = true;
   }
 
-  note(note: ChainNote): void {
+  note({ note, head }: Pick<SourceChain, 'note' | 'head'>): void {
     const chain = this.chain(chainFolder(note));
     if (!isNewerNote(note, chain.note)) return;
-    this.update(chain, { note, begunAtMs: this.nowMs() });
-    this.notes.push({ folder: chain.folder, note });
+    const firstHead = chain.note === undefined ? head : undefined;
+    this.update(chain, { note, firstHead, begunAtMs: this.nowMs() });
+    this.notes.push({ folder: chain.folder, note: { ...note, firstHead } });
   }
 
   begin(chain: BackedChain, beginning: Beginning): void {

@@ -160,6 +160,27 @@ export function backupNotFound(target: string, lacks?: string): SeqError {
   });
 }
 
+export function snapshotNotRestored(store: string, lane: string, cause: Error): SeqError {
+  return new SeqError({
+    code: 'STORE_WRITE_FAILED',
+    message: `the snapshot of ${laneName(lane)} could not be written into ${store}`,
+    why: cause.message,
+    changed: 'unknown',
+    cause,
+    next: [advice(`make room on the disk of ${store} and check its health, then run the same command again`)],
+  });
+}
+
+export function notBegun(target: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    message: `the backup in ${target} holds no block of ${laneName(lane)}`,
+    why: 'its source had blocks, and no writer has saved one yet: the first backup was interrupted, or has just begun',
+    changed: 'nothing',
+    next: [seq('backup create', target, { store: blank('DIR') })],
+  });
+}
+
 export function nothingToSave(source: string, lane: string | undefined): SeqError {
   return new SeqError({
     code: 'STORE_NOT_FOUND',

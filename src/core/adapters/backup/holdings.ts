@@ -37,6 +37,9 @@ export type NotedChain = BackedChain & { note: ChainNote };
 
 export const headOf = ({ blocks }: Pick<ChainState, 'blocks'>): Height => blocks.last;
 
+/** Its first backup was interrupted, or is under way. */
+export const isUnfinished = (chain: ChainState): boolean => headOf(chain) < (chain.firstHead ?? 0);
+
 export function heldOf(chain: BackedChain, track: Track = 'blocks'): Range[] {
   const { filedTo, last } = chain[track];
   const inRounds = gapsIn(union(chain.lost[track], track === 'blocks' ? chain.skipped : []), filedTo + 1, last);

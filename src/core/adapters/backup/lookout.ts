@@ -56,7 +56,7 @@ export class Lookout {
     if (catalog.clusters.length === 0) {
       // Two clusters may have found the target empty. Each leaves its name, and looks again before it adds a block.
       const claim = new Draft(catalog, options);
-      for (const { note } of source.chains) claim.note(note);
+      for (const chain of source.chains) claim.note(chain);
       await claim.publish();
       catalog = await this.survey(target, source);
       mustOwn(catalog, clusters, { yields: true });

@@ -42,7 +42,8 @@ export function decodeChainNote({ name, folder }: NoteFile, bytes: Buffer): Chai
   if (typeof cluster !== 'string' || typeof lane !== 'string' || typeof generation !== 'number') return undefined;
   const note = { cluster, lane, generation, config: textOr(config) };
   if (chainFolder(note) !== folder) return undefined;
-  const state = { ...NO_CHAIN, note, begunAtMs: timeOfNote(name), notedAtMs: timeOfNote(name) };
+  const firstHead = numberOr(more['firstHead']);
+  const state = { ...NO_CHAIN, note, firstHead, begunAtMs: timeOfNote(name), notedAtMs: timeOfNote(name) };
   if (typeof begins !== 'number') return state;
   const keysWholeAt = numberOr(more['keysWholeAt']);
   if (pruned === true && keysWholeAt !== undefined)

@@ -8,9 +8,16 @@ import type { Height } from '../../protocol/types.js';
 import { unsavedLanes, type Catalog } from './catalog.js';
 import { floorOf } from './chain-state.js';
 import { currentChains } from './current.js';
-import { backupNotFound, describeDamage, laneName, type Damage } from './errors.js';
-import { firstOf, headOf, heldOf, keysWholeAt, missingOf, missingSnapshots, neverSaved } from './holdings.js';
+import { backupNotFound, describeDamage, laneName, notBegun, type Damage } from './errors.js';
 import {
+  firstOf,
+  headOf,
+  heldOf,
+  isUnfinished,
+  keysWholeAt,
+  missingOf,
+  missingSnapshots,
+  neverSaved,
   noteMissing,
   notHeld,
   snapshotMissing,
@@ -19,6 +26,7 @@ import {
   type NotedChain,
 } from './holdings.js';
 import { rangeAt, within } from './ranges.js';
+import { headersAt } from './read.js';
 import { heightsAt, keyWindows, type AtTime, type KeyWindow } from './search.js';
 
 export interface RestoreWish {
@@ -48,6 +56,7 @@ export interface RestorePlan {
 /** Throws BACKUP_NOT_FOUND (66) or BACKUP_FOREIGN (76). */
 export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<RestorePlan> {
   const catalog = { ...whole, chains: whole.chains.filter(({ lane }) => wish.isWanted(lane)) };
+  mustHaveBegun(catalog);
   const { toHeight, toTimeMs, fromHeight = 1 } = wish;
   const atTime = toTimeMs === undefined ? undefined : await heightsAt(catalog, catalog.chains, toTimeMs);
   const timesMs = atTime && new Map([...atTime].map(([chain, { timestamp }]) => [chain, timestamp]));
@@ -60,7 +69,7 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
   if (atTime) plan.warnings.push(...endsEarlier(atTime, toTimeMs!));
   const ends: { chain: NotedChain; to: Height }[] = [];
   for (const chain of await currentChains(catalog, timesMs)) {
-    const to = atTime ? heightOfTime(catalog, chain, atTime.get(chain)!) : (toHeight ?? headOf(chain));
+    const to = atTime ? await heightOfTime(catalog, chain, atTime.get(chain)!) : (toHeight ?? headOf(chain));
     if (typeof to === 'number' && to > headOf(chain))
       throw backupNotFound(catalog.target.name, `block ${to}: it ends at ${headOf(chain)}`);
     if (typeof to === 'number' && to > 0 && (to < floorOf(chain) || rangeAt(neverSaved(chain), to)))
@@ -79,6 +88,12 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
   const windows = new Map((await keyWindows(catalog, searched)).map((window, at) => [searched[at]!.chain, window]));
   for (const { chain, to } of ends) planLane(plan, chain, { fromHeight, to, window: windows.get(chain) });
   return plan;
+}
+
+/** Throws BACKUP_NOT_FOUND (66). Chains without a block must not pass for a backup of chains that had some. */
+export function mustHaveBegun({ target, chains }: Catalog): void {
+  const unfinished = chains.find(isUnfinished);
+  if (unfinished && chains.every((chain) => headOf(chain) === 0)) throw notBegun(target.name, unfinished.lane);
 }
 
 /** The lanes may have rested until that time, or the backup may have been behind. */
@@ -101,14 +116,15 @@ export function registryAt(registry: RegistryCopy | undefined, timeMs = Infinity
   return { ...registry, entries: registry.entries.filter(({ name }) => !isRemovedLater(name)) };
 }
 
-function heightOfTime({ target }: Catalog, chain: BackedChain, { height, damage }: AtTime): Height | Damage {
+async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, damage }: AtTime) {
   const isUnsaved = damage ? rangeAt(neverSaved(chain), damage.range!.from) : height === 0 && floorOf(chain) > 1;
-  if (isUnsaved)
-    throw backupNotFound(
-      target.name,
-      `the blocks of ${laneName(chain.lane)} at that time: it begins at ${firstOf(chain)}`,
-    );
-  return damage ?? height;
+  if (!isUnsaved) return damage ?? height;
+  const [first] = await headersAt(catalog, [{ chain, height: firstOf(chain) }]);
+  const time = first ? `, which is of ${new Date(first.timestamp).toISOString()}` : '';
+  throw backupNotFound(
+    catalog.target.name,
+    `the blocks of ${laneName(chain.lane)} at that time: it begins at ${firstOf(chain)}${time}`,
+  );
 }
 
 function planLane(
@@ -152,8 +168,12 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     const why = catalog.log ? 'no writer has had them' : 'no writer has had them, or their files were removed';
     doubts.push(`the backup lacks lanes that its list of lanes names: ${someOf(unsaved)}; ${why}`);
   }
+  const unfinished = catalog.chains
+    .filter((chain) => isUnfinished(chain) && isWanted(chain.lane))
+    .map((chain) => `${laneName(chain.lane)} (up to block ${headOf(chain)} of ${chain.firstHead})`);
+  if (unfinished.length > 0) doubts.push(`the first backup is not finished for ${someOf(unfinished)}`);
   const empty = catalog.chains
-    .filter((chain) => headOf(chain) === 0 && isWanted(chain.lane))
+    .filter((chain) => headOf(chain) === 0 && !isUnfinished(chain) && isWanted(chain.lane))
     .map(({ lane }) => laneName(lane));
   if (empty.length > 0 && catalog.log === undefined && catalog.savedLanes.size === 0)
     doubts.push(`the backup has no block of ${someOf(empty)}: none was saved, or their files were removed`);

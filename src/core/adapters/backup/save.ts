@@ -166,7 +166,7 @@ class Round {
     let done = 0;
     for (const [at, pair] of this.sound().entries()) {
       this.warnOfLoss(pair, left.get(pair.chain.folder)?.last ?? 0);
-      draft.note(pair.source.note);
+      draft.note(pair.source);
       noteChild(draft, pair, { addsBlocks: lacking[at]! > 0 });
     }
     for (const pair of this.sound()) {
