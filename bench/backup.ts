@@ -54,15 +54,16 @@ async function restoreOverLink(on: Measuring, name: string, { target }: SteadyBa
   const proxy = await startTcpProxy(s3Port);
   proxy.set('up', { delayMs: 30 });
   const store = `${target.name}-restored`;
-  const restore = (from: string) => async () => {
-    const env = bucketVariables(proxy.port);
+  const restore = (from: string, port: number) => async () => {
+    const env = bucketVariables(port);
     const { ms } = await runSeq(['backup', 'restore', from, '--store', store], { env, limitMs: LIMIT_MS });
     rmSync(store, { recursive: true });
     return ms;
   };
   const sides = [
-    { name: 'bucket', work: restore(remote) },
-    { name: 'directory', work: restore(target.name) },
+    { name: 'bucket', work: restore(remote, proxy.port) },
+    { name: 'directory', work: restore(target.name, s3Port) },
+    { name: 'near bucket', work: restore(remote, s3Port) },
   ];
   const measured = await interleave(sides, { rounds: on.pick(3, 1), perRound: 1, warm: 0 });
   await proxy.close();
@@ -70,6 +71,8 @@ async function restoreOverLink(on: Measuring, name: string, { target }: SteadyBa
   const { value } = measured.ratio('bucket', 'directory');
   on.figure({ what: `${what}, from a directory`, value: measured.rows[1]!.p50 / 1000, unit: 's' });
   on.figure({ what: `${what}, speed with 30 ms a request ÷ that`, value, unit: '×', goal: atLeast(0.5) });
+  const near = measured.ratio('near bucket', 'directory').value;
+  on.figure({ what: `${what}, speed from the same bucket without a delay ÷ that`, value: near, unit: '×' });
 }
 
 async function restores(on: Measuring, fresh: () => string, s3Port: number): Promise<void> {

@@ -14,17 +14,11 @@ import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
 import type { CommittedBlock, Item } from '../../src/core/base/ports.js';
 import type { SnapshotSource } from '../../src/core/base/snapshots.js';
 import { encodeManifest } from '../../src/core/format/snapshot.js';
-import { DEFAULT_AGREED, configurationText } from '../../src/core/protocol/configuration.js';
-import { watcher } from '../../test/support/backups.js';
+import { configurationText } from '../../src/core/protocol/configuration.js';
+import { configurationAt, watcher } from '../../test/support/backups.js';
 import { ChainMaker, keyed } from '../../test/support/blocks.js';
 
 export const laneNames = (count: number): string[] => Array.from({ length: count }, (_, at) => `tile-${at + 1}`);
-
-export const configurationAt = (level: number) => ({
-  version: { epoch: 1, turn: 0 },
-  members: [{ id: 'r1', url: 'redis://127.0.0.1:1', incarnation: 'n' }],
-  settings: { ...DEFAULT_AGREED, level },
-});
 
 /** A directory whose files are not synced: that would take most of the time. */
 export function quickTarget(root: string): BackupTarget {

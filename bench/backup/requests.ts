@@ -7,11 +7,12 @@ import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { waitUntil } from '../../src/lab/processes.js';
+import { configurationAt } from '../../test/support/backups.js';
 import { ChainMaker, keyed } from '../../test/support/blocks.js';
 import { BUCKET, bucketVariables } from '../../test/support/s3-server.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { SEQ, runSeq } from '../support/program.js';
-import { configurationAt, laneNames } from './made.js';
+import { laneNames } from './made.js';
 
 const WRITERS = 3;
 const ROUND_MS = 4000;
