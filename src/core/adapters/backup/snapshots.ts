@@ -43,7 +43,7 @@ interface Opened {
   manifest?: Buffer;
 }
 
-/** Reads one chain's snapshots, and lists the files of one at a time. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
+/** Reads one chain's snapshots, one at a time. A file that is wrong or missing is SNAPSHOT_DAMAGED (65). */
 export class BackedSnapshots implements SnapshotSource {
   readonly name: string;
   /** The file that was read last, or the index that names a missing one. After a damage, this is the one to remove. */
