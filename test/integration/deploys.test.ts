@@ -112,8 +112,9 @@ test('deploy: the peers trim past a replica that restarts with a new version →
   expect(b.log.filter((line) => line.includes('"failed"'))).toEqual([]);
 });
 
-test('deploy: back to a version that declines the new snapshots → it gets its own last one', async () => {
-  const replicas = await Replicas.make(['--apply'], [], CHILD);
+test('deploy: back to a version that declines the new snapshots → --keep spares its own last one meanwhile', async () => {
+  const flags = ['--apply', '--retain-blocks', '2', '--keep', '2'];
+  const replicas = await Replicas.make(flags, ['--dedup-items', '1'], CHILD);
   const first = await replicas.start('a');
   await replicas.submit(first, '1');
   const old = await snapshot(replicas);
@@ -124,7 +125,7 @@ test('deploy: back to a version that declines the new snapshots → it gets its 
     expect(await snapshot(replicas)).toMatchObject({ version: '2' });
   }
   await replicas.kill(second);
-  const back = await replicas.start('a');
+  const back = await replicas.start('a', [], ['--fault', 'slow']);
   expect(await total(replicas, back)).toBe(15);
   expect(back.log.filter((line) => line.includes('"offered"')).at(-1)).toContain(`at height ${old.height} offered`);
   expect(back.log.filter((line) => line.includes('"failed"'))).toEqual([]);

@@ -12,7 +12,8 @@ const say = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 const lanes = new Map();
 
 function open({ lane, snapshot }) {
-  if (snapshot?.version > version) return say({ type: 'opened', lane, height: 0, declined: true });
+  const decline = () => say({ type: 'opened', lane, height: 0, declined: true });
+  if (snapshot?.version > version) return setTimeout(decline, fault === 'slow' ? 1000 : 0);
   const state = snapshot ? JSON.parse(readFileSync(join(snapshot.path, 'state'), 'utf8')) : { total: 0, due: null };
   lanes.set(lane, state);
   say({ type: 'opened', lane, height: snapshot?.height ?? 0, wakeAt: state.due });

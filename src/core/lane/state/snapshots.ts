@@ -119,7 +119,8 @@ export class Snapshots implements SnapshotApi {
     const own = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
     const base = Math.min(own, this.sparedAbove);
     const { toldHeight, takesSnapshots } = this.child;
-    if (toldHeight === null) return base + 1;
+    // The child may yet decline the newest snapshots, as an older build does in a rollback.
+    if (toldHeight === null) return Math.min(base, ...this.heights.filter((height) => this.canSpare(height))) + 1;
     return takesSnapshots ? Math.min(base, toldHeight) + 1 : 1;
   }
 
@@ -207,15 +208,18 @@ export class Snapshots implements SnapshotApi {
     if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
   }
 
-  /**
-   * The blocks above this one are spared for the version before. That is a wish for blocks that the store has: one that
-   * has fallen behind its peers could never catch up, if it asked them for blocks that they have trimmed.
-   */
+  /** The blocks above this one are spared for the version before. */
   private get sparedAbove(): Height {
-    const { clock, store } = this.options;
     const { since = -Infinity, height = Infinity } = this.wayBack ?? {};
-    const isSpared = clock.now() - since < WAY_BACK_MS && this.fetch.awaited === 0 && height + 1 >= store.first();
-    return isSpared ? height : Infinity;
+    return this.options.clock.now() - since < WAY_BACK_MS && this.canSpare(height) ? height : Infinity;
+  }
+
+  /**
+   * Only blocks that the store has are spared. One that has fallen behind its peers could never catch up, if it asked
+   * them for blocks that they have trimmed.
+   */
+  private canSpare(above: Height): boolean {
+    return this.fetch.awaited === 0 && above + 1 >= this.options.store.first();
   }
 
   private get doubtedFrom(): Height {
