@@ -235,6 +235,43 @@ test.each([
 });
 
 test.each([
+  ['in a resting lane', true],
+  ['in a lane with empty blocks', false],
+])(
+  'a build that changes only results starts on an empty store, %s → it is named, and does not lead',
+  async (_, rests) => {
+    const negated: Build = { version: '2', says: (total) => -total };
+    const lane = await Deployment.of('ab', V1, rests);
+    for (let item = 1; item <= 40; item++) await lane.add(item);
+    await lane.pass(30_000);
+    await lane.restart('b', negated, { empty: true });
+    expect(await lane.findings()).toEqual([
+      expect.stringMatching(/version "2" .* version "1" .*results differ.*on b, /),
+    ]);
+    await lane.restart('a', negated, { empty: true });
+    expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
+    await lane.restart('ab', V1);
+    expect([await lane.findings(), await lane.results(lane.leader!.id)]).toEqual([
+      [],
+      lane.given.map(({ json }) => json),
+    ]);
+  },
+);
+
+test('a build that changes only results is rolled with --trust-state under load → no finding is left', async () => {
+  const lane = await Deployment.of('abc', V1);
+  for (const id of 'cba') {
+    await lane.stop(id);
+    await lane.until(() => lane.leader !== undefined);
+    await lane.add(1);
+    await lane.pass(3000);
+    lane.start(id, { version: '2', says: (total) => -total }, { trustsState: true });
+    await lane.pass(4000);
+    expect([lane.isReady(id), await lane.findings()]).toEqual([true, []]);
+  }
+});
+
+test.each([
   ['is outvoted', 'abc', 5000],
   ['finds no majority', 'ac', 5000],
   ['is stopped before any verdict', 'abc', 0],

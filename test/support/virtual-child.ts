@@ -8,6 +8,8 @@ export interface Build {
   digests?: boolean;
   /** What an item adds. */
   adds?: (item: number) => number;
+  /** The result of an item, from the total. */
+  says?: (total: number) => number;
   blockMs?: number;
 }
 
@@ -31,7 +33,7 @@ export class Child {
 
   send(line: string): boolean {
     const { type, lane, id, items, timestamp } = JSON.parse(line);
-    const { digests = true, adds = (item) => item, blockMs = 0 } = this.build;
+    const { digests = true, adds = (item) => item, says = (total) => total, blockMs = 0 } = this.build;
     if (type === 'open') this.say(0, { type: 'opened', lane, height: 0 });
     if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
     if (type !== 'committed') return true;
@@ -39,7 +41,7 @@ export class Child {
     const results = items.map(({ data }: { data: string }) => {
       const text = atob(data);
       if (text.startsWith('timer ')) return (this.due = timestamp + Number(text.slice(6)));
-      return (this.total += adds(Number(text)));
+      return says((this.total += adds(Number(text))));
     });
     const state = digests ? String(this.total) : undefined;
     this.say(items.length > 0 ? blockMs : 0, { type: 'ack', lane, state, wakeAt: this.due, results });

@@ -7,6 +7,7 @@ import { differences } from '../../format/state-history.js';
 import { isOpen, type Dispute } from '../../protocol/divergence.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
+import { ResultSamples } from './result-samples.js';
 
 export type HistoryOptions = Pick<SequencerOptions, 'store' | 'emit' | 'trustsState'>;
 
@@ -22,8 +23,13 @@ export class HistoryWatch {
   /** What it has agreed on alone since its start does not count against the records of a replica that starts later. */
   private provenUpTo: Height;
   private caughtUpTo: Height = 0;
+  /** The first block that this process has recorded. Older records do not yield to what a leader shows. */
+  private recordedFrom: Height = Infinity;
   private othersRewrites: readonly Rewrite[] = [];
   private givesDigests = false;
+  private samples = new ResultSamples();
+  /** What a leader has shown of blocks that were committed without this replica. */
+  private readonly leadersRecords = new Map<Height, Applied>();
 
   /** `changed`: the rewrite has come or gone. */
   constructor(
@@ -65,9 +71,18 @@ export class HistoryWatch {
     return this.othersRewrites.length > 0;
   }
 
+  /** The hashes of the results of a few agreed blocks, for replicas that have no records of them. */
+  get shownResults(): [Height, string][] {
+    return this.samples.upTo(this.mark.agreed).flatMap((height): [Height, string][] => {
+      const results = this.history.get(height)?.results;
+      return results === undefined ? [] : [[height, results]];
+    });
+  }
+
   /** `fromSnapshot`: the state is that of the offered snapshot, and not one that the child had kept itself. */
   opened(height: Height, fromSnapshot: boolean): void {
     this.givesDigests = false;
+    this.samples = new ResultSamples();
     this.forgetDisputed();
     if (this.rewrite !== undefined && (fromSnapshot || height < this.rewrite.height)) this.lift();
   }
@@ -85,10 +100,12 @@ export class HistoryWatch {
       this.found(rewrite);
       return describeRewrite(rewrite);
     }
+    if (applied.results !== undefined) this.samples.add(height, this.mark.agreed);
     if (rewrite !== undefined) this.trust(rewrite);
     else if (recorded !== undefined) return this.agreeAlone(height);
     else if (this.rewrite !== undefined && height <= this.answeredUpTo) return describeRewrite(this.rewrite);
     if (height <= this.joinedAt) this.caughtUpTo = height;
+    this.recordedFrom = Math.min(this.recordedFrom, height);
     const hash = this.options.store.header(height)?.hash;
     if (hash !== undefined) this.history.keep({ ...applied, height, hash });
     return this.agreeAlone(height);
@@ -116,11 +133,15 @@ export class HistoryWatch {
     void this.history.flush();
   }
 
-  /** The head of the chain, and the rewrites that the other sequencers show. */
-  seen(head: Height, rewrites: readonly Rewrite[]): void {
+  /** The head of the chain, the rewrites that the other sequencers show, and the results that a leader shows. */
+  seen(head: Height, rewrites: readonly Rewrite[], shown: readonly (Applied & { height: Height })[]): void {
     this.joinedAt = Math.min(this.joinedAt, head);
     this.othersRewrites = rewrites;
-    for (const { height } of rewrites) {
+    const missed = shown.filter(({ height }) => height > this.provenUpTo && height <= this.joinedAt);
+    // The operator has said that this build's results are meant to differ.
+    if (this.options.trustsState !== true)
+      for (const { height, ...record } of missed) this.leadersRecords.set(height, record);
+    for (const { height } of [...rewrites, ...missed]) {
       const own = this.history.get(height);
       const shared =
         own && this.sharedRewrite(height, { digest: own.digest, results: own.results, version: own.version });
@@ -179,7 +200,12 @@ export class HistoryWatch {
         differences(other.recorded, replayed).length > 0 &&
         differences(other.replayed, replayed).length === 0,
     );
-    return theirs && { ...theirs, replayed };
+    if (theirs !== undefined) return { ...theirs, replayed };
+    const isOwnWord = height < this.recordedFrom && this.history.get(height) !== undefined;
+    const recorded = isOwnWord ? undefined : this.leadersRecords.get(height);
+    if (recorded === undefined || replayed.version === undefined || replayed.version === recorded.version)
+      return undefined;
+    return differences(recorded, replayed).length > 0 ? { height, recorded, replayed, wasAgreed: true } : undefined;
   }
 
   private found(rewrite: Rewrite): void {

@@ -119,7 +119,8 @@ export class StateWatch {
     if (!this.isActive || this.history?.obstacle !== undefined) return undefined;
     const proven = this.history?.isUnproven === false && this.history.rewrite === undefined;
     const record = this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs);
-    return { ...record, agreed: this.history?.agreed, proven };
+    const results = this.parts.role.current === 'leader' ? this.history?.shownResults : undefined;
+    return { ...record, agreed: this.history?.agreed, proven, results };
   }
 
   /** Resolves when the others have been compared up to this block, or after a few polls. */
@@ -145,7 +146,10 @@ export class StateWatch {
     const { comparison, history } = this;
     const others = othersOf(seen, id);
     const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
-    history?.seen(Math.max(...views.map(({ head }) => head)), rewrites);
+    const shown = [...others.records].flatMap(([id, { results: hashes = [] }]) =>
+      hashes.map(([height, results]) => ({ height, results, version: others.children.get(id)?.version })),
+    );
+    history?.seen(Math.max(...views.map(({ head }) => head)), rewrites, shown);
     if (!this.isActive) return;
     comparison.take(others.records);
     this.judge(others);
