@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { replayLane } from '../cli/compose/replay.js';
+import { replayLane, replayLanes, type ReplayRequest } from '../cli/compose/replay.js';
 import { asLane } from '../cli/config/settings.js';
 import { presentReplay } from '../cli/present/replay.js';
 import type { Result } from '../cli/present/result.js';
@@ -14,7 +14,7 @@ const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND
 export default class Replay extends SeqCommand {
   static override summary = 'Try a build of an application against the chain and its history';
   static override description = [
-    'Starts the command after -- as a child, of --apply or of --producer exec, and gives it the blocks of one lane. ' +
+    'Starts the command after -- as a child, of --apply or of --producer exec, and gives it the blocks of a lane. ' +
       'It needs no cluster and changes neither store nor backup. The sequencer of the store may be running.',
     'Exits with 0 when the child gets through, and its digests and results agree with the recorded ones. ' +
       "Otherwise it exits with 1, and names the first block that differs or fails, with its items' keys.",
@@ -22,11 +22,17 @@ export default class Replay extends SeqCommand {
   ].join('\n');
   static override examples = [
     '<%= config.bin %> replay --store /var/lib/seq/a -- node app.js',
+    "<%= config.bin %> replay --store /var/lib/seq/a --lanes 'tile-*' -- node world.js",
     '<%= config.bin %> replay --backup s3://backups/seq --lane book --from-snapshot --to 5120 -- python3 orderbook.py',
   ];
   static override flags = {
     store: Flags.string({ helpValue: 'DIR', exclusive: ['backup'], description: 'the --store of a sequencer' }),
     backup: Flags.string({ helpValue: 'TARGET', description: 'a backup: a directory, or s3://BUCKET[/PREFIX]' }),
+    lanes: Flags.string({
+      helpValue: 'PATTERN[,PATTERN]',
+      exclusive: ['lane', 'to'],
+      description: 'every lane that matches, one after the other, up to the first that differs or fails',
+    }),
     'from-snapshot': Flags.boolean({ description: 'begin with the newest snapshot below --to that the child accepts' }),
     to: heightFlag({ description: 'the last block to give; the newest without it' }),
   };
@@ -49,16 +55,16 @@ export default class Replay extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { argv, flags } = await this.parse(Replay);
-    const { store, backup, to, 'from-snapshot': fromSnapshot = false } = flags;
+    const { store, backup, lanes, to, 'from-snapshot': fromSnapshot = false } = flags;
     const [command, ...args] = this.words;
     if (argv.length > 0 || !command) throw usageError("the child's command must follow --", [FORM]);
     if (!store && !backup) throw usageError('name the blocks with --store or --backup', [FORM]);
     this.step('replaying the chain');
-    const progress = this.longReading('replayed', 'blocks');
-    const replayed = await replayLane({
+    const progress = this.longReading('replayed', lanes === undefined ? 'blocks' : 'lanes');
+    const request: ReplayRequest = {
       store,
       backup,
-      lane: (await this.setting('lane', asLane, '')).value,
+      lane: lanes === undefined ? (await this.setting('lane', asLane, '')).value : '',
       fromSnapshot,
       to,
       child: { command, args, log: (line) => this.note(`child: ${printable(line)}`) },
@@ -66,7 +72,8 @@ export default class Replay extends SeqCommand {
       progress: progress.at,
       warn: (text) => this.warning(text),
       onClose: (close) => this.onClose(close),
-    }).finally(() => progress.end());
-    return presentReplay(replayed, fromSnapshot);
+    };
+    const replaying = lanes === undefined ? replayLane(request) : replayLanes(request, lanes);
+    return presentReplay(await replaying.finally(() => progress.end()), fromSnapshot);
   }
 }

@@ -26,10 +26,12 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
 });`;
 
 /** Every tenth block is empty, unless a child makes them. The others have two items. Snapshots are at 51 and 151. */
-async function makeStore(options: { exec?: boolean; first?: number } = {}): Promise<string> {
-  const dir = newHome();
-  const store = await openStore({ dir, ...CHAIN, keepItems: 2 });
-  const chain = new ChainMaker(CHAIN.cluster, CHAIN.lane);
+async function makeStore(
+  options: { exec?: boolean; first?: number; dir?: string; lane?: string } = {},
+): Promise<string> {
+  const { dir = newHome(), lane = CHAIN.lane } = options;
+  const store = await openStore({ dir, ...CHAIN, lane, keepItems: 2 });
+  const chain = new ChainMaker(CHAIN.cluster, lane);
   const writes: Promise<unknown>[] = [];
   let total = 0;
   for (let height = 1; height <= HEAD; height++) {
@@ -40,9 +42,10 @@ async function makeStore(options: { exec?: boolean; first?: number } = {}): Prom
     const { hash } = block;
     writes.push(store.append(block));
     const results = hashResults(JSON.stringify(items.map(() => ++total)));
-    if (items.length > 0) store.history.keep({ height, hash, digest: String(total), results, version: 'old' });
+    if (items.length > 0 && lane !== '')
+      store.history.keep({ height, hash, digest: String(total), results, version: 'old' });
     if (height % 100 !== 51) continue;
-    const draft = await snapshotFolder(dir, CHAIN).draft();
+    const draft = await snapshotFolder(dir, { ...CHAIN, lane }).draft();
     writeFileSync(join(draft.path, 'total'), String(total));
     const about = { height, hash, by: 'seq-a', version: 'old' };
     await draft.publish(about);
@@ -136,6 +139,30 @@ describe('replay', () => {
     expect(ran.data).toMatchObject({ snapshotHeight: '151', failedAt: { height: '177', keys: ['a177', 'b177'] } });
   });
 
+  test.each(['--store', '--backup'])(
+    'replay %s of a fleet → every lane that matches, up to a bad one',
+    async (flag) => {
+      const dir = newHome();
+      for (const lane of ['', 't-1', 't-2', 't-3', 'u']) await makeStore({ dir, lane });
+      const source = [flag, flag === '--store' ? dir : join(newHome(), 'backup')];
+      if (flag === '--backup') await runSeq(newHome(), ['backup', 'create', source[1]!, '--store', dir]);
+      const change = 'if (lane === "t-2" && height === 77) process.exit(1)';
+      expect(await replay(source, change)).toMatchObject({
+        code: 0,
+        warnings: [expect.stringContaining('other lanes')],
+      });
+      expect(await replay([...source, '--lanes', '*'], change)).toMatchObject({
+        code: 1,
+        data: { lane: 't-2', lanesPassed: 1, failedAt: { height: '77' } },
+      });
+      // The backup of a store without a cluster's settings has the first layout, which keeps no history.
+      expect(await replay([...source, '--lanes', 't-*', snapshot], change)).toMatchObject({
+        code: 0,
+        data: { lane: null, lanesPassed: 3, compared: { blocks: flag === '--store' ? 3 * 44 : 0 } },
+      });
+    },
+  );
+
   test('replay: a trimmed store → an error whose command gets through', async () => {
     const { error } = await replay(['--store', await makeStore({ first: 100 })]);
     expect(error.code).toBe('BLOCK_TRIMMED');
@@ -155,6 +182,7 @@ describe('replay', () => {
   test.each([
     [['--to', '201'], 66, 'HEIGHT_NOT_FOUND'],
     [['--lane', 'other'], 66, 'STORE_NOT_FOUND'],
+    [['--lanes', 'other-*'], 66, 'LANE_NOT_FOUND'],
     [['--backup', 'too'], 64, 'USAGE'],
   ])('replay: %j → exit %i, %s', async (flags, code, error) => {
     expect(await replay(['--store', store, ...flags])).toMatchObject({ code, error: { code: error } });

@@ -7,9 +7,10 @@ import type { RecordedBlock } from '../../core/adapters/produce/read-ahead.js';
 import { replay, type ReplayOptions } from '../../core/adapters/produce/replay.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { SeqError } from '../../core/base/errors.js';
-import type { Replayed } from '../../core/base/replayed.js';
+import type { ReplayOutcome } from '../../core/base/replayed.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
 import { advice, seq, type SeqStep, type StepFlags } from '../../core/base/steps.js';
+import { lanePattern } from '../../core/fleet/pattern.js';
 import { decodeBlockData } from '../../core/format/items.js';
 import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../../core/format/snapshot.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -34,8 +35,58 @@ interface Source {
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
 }
 
-export async function replayLane(request: ReplayRequest): Promise<Replayed & { lane: string; to: Height }> {
-  const source = await (request.store === undefined ? backupSource(request) : storeSource(request.store, request));
+/** Without a lane and without anything to compare, the application may well run in the other lanes. */
+export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {
+  const outcome = await replayOne(request);
+  if (outcome.lane !== '' || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
+  const others = await namedLanes(request);
+  return others.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep(request, { lanes: '*' }) };
+}
+
+/** One lane after the other, each with a new child, up to the first that differs or fails. Progress counts lanes. */
+export async function replayLanes(request: ReplayRequest, pattern: string): Promise<ReplayOutcome> {
+  const wanted = lanePattern(pattern);
+  const held = await namedLanes(request);
+  const lanes = held.filter(wanted).sort();
+  const compared = { blocks: 0, digests: 0, results: 0 };
+  const passed = { count: 0, of: lanes.length, uncompared: 0 };
+  let outcome: ReplayOutcome | undefined;
+  for (const lane of lanes) {
+    const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
+    outcome = await replayOne({ ...request, lane, warn, progress() {} });
+    if (outcome.end !== 'through') return { ...outcome, passed };
+    for (const part of ['blocks', 'digests', 'results'] as const) compared[part] += outcome.compared[part];
+    if (outcome.compared.blocks === 0) passed.uncompared++;
+    request.progress(++passed.count, lanes.length);
+  }
+  if (outcome === undefined) throw noLaneFits(request, pattern, held);
+  return { ...outcome, compared, passed };
+}
+
+/** All but the default lane, to which a fleet gives no child. */
+async function namedLanes({ store, backup = '', signal, onClose }: ReplayRequest): Promise<string[]> {
+  if (store !== undefined) {
+    const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(store);
+    await folder.close();
+    return folder.lanes.filter((lane) => lane !== '');
+  }
+  const { requireCatalog } = await import('../../core/adapters/backup/catalog.js');
+  const { chains } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
+  return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== '');
+}
+
+/** The source is closed with its lane, so that a thousand lanes do not hold a thousand readers. */
+async function replayOne(request: ReplayRequest): Promise<ReplayOutcome> {
+  const closers: (() => Promise<void> | void)[] = [];
+  const own: ReplayRequest = { ...request, onClose: (close) => closers.push(close) };
+  try {
+    return await replaySource(await (own.store === undefined ? backupSource(own) : storeSource(own.store, own)), own);
+  } finally {
+    for (const close of closers) await close();
+  }
+}
+
+async function replaySource(source: Source, request: ReplayRequest): Promise<ReplayOutcome> {
   const { cluster, lane, generation } = source.chain;
   const { to = source.head } = request;
   if (to > source.head) throw beyondHead(source, request);
@@ -54,7 +105,7 @@ export async function replayLane(request: ReplayRequest): Promise<Replayed & { l
       nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
       clock: systemClock,
     });
-    return { ...replayed, lane, to };
+    return { ...replayed, lane };
   } finally {
     await snapshots.return();
   }
@@ -130,6 +181,16 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
       await rm(scratch, { recursive: true, force: true });
     }
   }
+}
+
+function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
+  return new SeqError({
+    code: 'LANE_NOT_FOUND',
+    message: `no lane in ${request.store ?? request.backup} fits ${pattern}`,
+    why: `it holds ${held.length} lanes besides the default one`,
+    changed: 'nothing',
+    next: [replayStep(request, held.length > 0 ? { lanes: '*' } : {})],
+  });
 }
 
 function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {

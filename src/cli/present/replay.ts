@@ -1,9 +1,10 @@
 // What `seq replay` found: how much it compared, and the first block that differs or that the child fails at.
-import type { Replayed } from '../../core/base/replayed.js';
+import type { ReplayOutcome } from '../../core/base/replayed.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import { advice, seq } from '../../core/base/steps.js';
 import { ok } from '../../core/base/verdicts.js';
+import { NOT_DETERMINISTIC } from '../../core/format/child-report.js';
 import { decodeBlockData } from '../../core/format/items.js';
 import { differences } from '../../core/format/state-history.js';
 import type { Applied } from '../../core/base/state-history.js';
@@ -13,8 +14,9 @@ const KEYS_IN_JSON = 1000;
 const KEYS_SHOWN = 20;
 const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 
-export function presentReplay(replayed: Replayed & { lane: string }, fromSnapshot: boolean): Result {
-  const { lane, version, openedAt, applied, compared, snapshot } = replayed;
+export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): Result {
+  const { lane, version, openedAt, applied, compared, snapshot, passed } = replayed;
+  if (passed !== undefined && replayed.end === 'through') return presentPassed(replayed, passed);
   const hasBlocks = openedAt !== undefined && applied > openedAt;
   const data = {
     lane,
@@ -23,20 +25,23 @@ export function presentReplay(replayed: Replayed & { lane: string }, fromSnapsho
     heightFrom: hasBlocks ? openedAt + 1 : null,
     heightTo: hasBlocks ? applied : null,
     compared,
+    ...(passed && { lanesPassed: passed.count }),
   };
   const facts: Result['facts'] = [
     ['lane', lane === '' ? 'default' : lane],
     ['version', version ?? 'not named'],
     ['snapshot', snapshot === undefined ? 'none' : `at block ${snapshot}`],
     ['got through', hasBlocks ? `blocks ${openedAt + 1} to ${applied}` : 'no block'],
-    ['compared', `${count(compared.digests, 'digest')}, and the results of ${count(compared.results, 'block')}`],
+    ['compared', comparedText(compared)],
   ];
+  if (passed) facts.push(['lanes', `${passed.count} of ${passed.of} got through before this one`]);
   const warnings = fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT] : [];
   if (replayed.end === 'through') {
-    const agrees =
-      compared.blocks === 0 ? 'nothing was compared' : `${count(compared.blocks, 'block')} compared, all equal`;
-    if (compared.blocks === 0) warnings.push(hasBlocks ? NO_HISTORY : NO_BLOCK);
-    return { data, facts, warnings, verdict: ok(`the child got through: ${agrees}`) };
+    const { forOtherLanes } = replayed;
+    if (forOtherLanes) warnings.push(OTHER_LANES);
+    else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, snapshot));
+    const verdict = ok(`the child got through: ${agreementText(compared)}`);
+    return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
   const items = itemsOf(replayed.block);
   const shared = { warnings, exit: EXIT.no };
@@ -45,6 +50,7 @@ export function presentReplay(replayed: Replayed & { lane: string }, fromSnapsho
     const parts = differences(replayed.recorded, replayed.replayed);
     const recorded = fieldsOf(replayed.recorded);
     const now = fieldsOf({ ...replayed.replayed, version });
+    const hints = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
     const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
     return {
       ...shared,
@@ -55,7 +61,7 @@ export function presentReplay(replayed: Replayed & { lane: string }, fromSnapsho
         reason: `block ${height} gives ${what} than history has`,
       },
       facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ['keys', keysText(items)]],
-      next: [advice('do not deploy this build: let new logic begin at an item'), seq('explain', 'REPLAY_DIFFERS')],
+      next: [...hints.map((hint) => advice(hint)), seq('explain', 'REPLAY_DIFFERS')],
     };
   }
   const { height, why, block } = replayed;
@@ -75,9 +81,37 @@ export function presentReplay(replayed: Replayed & { lane: string }, fromSnapsho
   };
 }
 
+function presentPassed({ version, compared }: ReplayOutcome, passed: NonNullable<ReplayOutcome['passed']>): Result {
+  const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
+  return {
+    data: { ...ofOneLane, version: version ?? null, compared, lanesPassed: passed.count },
+    facts: [
+      ['version', version ?? 'not named'],
+      ['compared', comparedText(compared)],
+    ],
+    warnings: passed.uncompared > 0 ? [`there was nothing to compare in ${count(passed.uncompared, 'lane')}`] : [],
+    verdict: ok(`the child got through ${count(passed.count, 'lane')}: ${agreementText(compared)}`),
+  };
+}
+
+function comparedText({ digests, results }: ReplayOutcome['compared']): string {
+  return `${count(digests, 'digest')}, and the results of ${count(results, 'block')}`;
+}
+
+function agreementText({ blocks }: ReplayOutcome['compared']): string {
+  return blocks === 0 ? 'nothing was compared' : `${count(blocks, 'block')} compared, all equal`;
+}
+
+function whyNothing(hasBlocks: boolean, snapshot: number | undefined): string {
+  if (hasBlocks) return 'no block has both a record in history and a digest or results from this child';
+  return snapshot === undefined
+    ? 'the child got no block: the state with which it began includes them all'
+    : `no block follows the snapshot, so what the child loaded is unchecked: --to ${snapshot} takes an older one`;
+}
+
+const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
+const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
-const NO_HISTORY = 'no block has both a record in history and a digest or results from this child';
-const NO_BLOCK = 'the child got no block: the state with which it began includes them all';
 
 /** `keys` has null for an item without one. */
 function itemsOf(block: CommittedBlock | undefined): { items: number; keys: (string | null)[] } {

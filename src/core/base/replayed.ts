@@ -2,6 +2,7 @@
 import type { Applied } from './state-history.js';
 import type { Height } from '../protocol/types.js';
 import type { CommittedBlock } from './ports.js';
+import type { SeqStep } from './steps.js';
 
 export type ReplayEnd =
   | { end: 'through' }
@@ -19,4 +20,13 @@ export type Replayed = ReplayEnd & {
   applied: Height;
   /** Blocks whose digest, whose results, and of which either was compared with a record. */
   compared: { blocks: number; digests: number; results: number };
+};
+
+/** Of several lanes it is that of the last one. If that got through too, `compared` counts all of them. */
+export type ReplayOutcome = Replayed & {
+  lane: string;
+  /** With `--lanes`: how many lanes got through, and in how many of them there was nothing to compare. */
+  passed?: { count: number; of: number; uncompared: number };
+  /** The command for the lanes that were left out. */
+  forOtherLanes?: SeqStep;
 };

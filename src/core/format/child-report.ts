@@ -64,6 +64,10 @@ export function remarksOn(id: string, { failure, warnings = [] }: ChildReport = 
   return [...warnings, ...last].map((text) => `${id}: ${text}`);
 }
 
+/** Advice for a rewrite in which both builds name the same version, or none. */
+export const NOT_DETERMINISTIC =
+  'if the code has not changed, the child is not deterministic: look for a clock, randomness or outside input';
+
 export function describeRewrite({ height, recorded, replayed }: Rewrite): string {
   const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));

@@ -1,7 +1,7 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { advice, seq } from '../../../base/steps.js';
-import { describeRewrite, replayStep, withLastWords } from '../../../format/child-report.js';
+import { describeRewrite, NOT_DETERMINISTIC, replayStep, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Finding } from '../cluster-view.js';
 import { list, warning, type Facts } from './facts.js';
@@ -51,6 +51,7 @@ function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding
     'STATE_DIVERGED',
     `${what}: ${outcome}`,
     [],
+    ...(rewrite?.replayed.version === rewrite?.recorded.version ? [advice(NOT_DETERMINISTIC)] : []),
     advice(`restart ${ids} with the earlier build of the child`),
     advice(`or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`),
     seq('explain', 'STATE_DIVERGED'),
