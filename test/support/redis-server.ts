@@ -96,6 +96,14 @@ async function exited(child: ChildProcess): Promise<void> {
 }
 
 /**
+ * A server forks to save or rewrite its data, and the fork outlives a SIGKILL and writes into the folder. It has the
+ * server's output too, so the output closes only when both are gone.
+ */
+async function forksEnded(child: ChildProcess): Promise<void> {
+  if (running.has(child)) await new Promise((resolve) => child.once('close', resolve));
+}
+
+/**
  * Starts the program and waits until its own output says that it is ready. A test connection would not do: another
  * process may answer on its port.
  */
@@ -198,6 +206,7 @@ export async function startRedis(options: RedisOptions = {}): Promise<RedisServe
     kill,
     async stop() {
       await kill('SIGKILL');
+      await forksEnded(child);
       if (own) {
         rmSync(dir, { recursive: true, force: true });
         directories.delete(dir);
@@ -205,6 +214,7 @@ export async function startRedis(options: RedisOptions = {}): Promise<RedisServe
     },
     async restart(next = {}) {
       await kill(next.signal ?? 'SIGKILL');
+      await forksEnded(child);
       if (next.wipe === true) {
         for (const entry of ['appendonlydir', 'appendonly.aof', 'dump.rdb'])
           rmSync(join(dir, entry), { recursive: true, force: true });
