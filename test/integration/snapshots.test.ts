@@ -109,11 +109,11 @@ test('snapshots: a producing child that writes for longer than the lease → it 
   expect(await replicas.state(a)).toMatchObject({ items: items + 1, openedAt: 0 });
   // Whether the term misses the child's answer or its own lease first depends on where the snapshot strikes.
   expect(a.log.join('\n')).toMatch(/leader → follower.*"taken"/s);
-  // A snapshot is logged once its file is synced. The child has answered before, so the next term may come first.
+  // Until the child has missed a deadline of its own, a lone sequencer may lead again before the snapshot is done.
   expect(a.log.join('\n')).toMatch(/leader → follower.*promoting → leader/s);
 });
 
-test('snapshots: a block is due while the child writes one → the log names the snapshot as why the term ended', async () => {
+test('snapshots: a block is due while the child writes one → the term ends for that reason, and the next one waits', async () => {
   const replicas = await Replicas.make(['--producer', 'exec'], ['--producer', 'exec']);
   const gate = replicas.store('gate');
   const a = await replicas.start('a', [], ['--snapshot-gate', gate]);
@@ -122,10 +122,18 @@ test('snapshots: a block is due while the child writes one → the log names the
   await until('the child to begin', async () => existsSync(gate) || undefined);
   const meanwhile = replicas.submit(a, 'meanwhile');
   await expect.poll(() => a.log.join('\n')).toContain('the producer is busy with a snapshot');
+  await until('the term to end', async () => ((await a.leads()) ? undefined : true));
+  const held = await fetch(`${a.url}/readyz`);
+  expect([held.status, await held.text()]).toEqual([503, expect.stringContaining('busy with a snapshot')]);
   rmSync(gate);
   expect((await taken).data.verdict).toBe('OK');
   await meanwhile;
-  expect(await replicas.state(a)).toMatchObject({ items: 2, openedAt: 0 });
+  const state = await replicas.state(a);
+  expect(state).toMatchObject({ items: 2, openedAt: 0 });
+  // The line `taken` waits for the sync of the file, so the next term is compared with the child's own answer.
+  const since = (): string[] => a.log.slice(a.log.findIndex((line) => line.includes('busy with a snapshot')));
+  const next = await until('the next term', async () => since().find((line) => line.includes('promoting → leader')));
+  expect(Date.parse((JSON.parse(next) as { time: string }).time)).toBeGreaterThanOrEqual(state.snapshottedAt!);
 });
 
 test('divergence: an outvoted replica is named, refuses, stays out after a restart, and is back once it is fixed', async () => {

@@ -59,7 +59,10 @@ export class Replicas {
   }
 
   /** With everything that was acknowledged before. */
-  async state(of: LiveSequencer, lane = ''): Promise<{ digest: string; items: number; openedAt: number }> {
+  async state(
+    of: LiveSequencer,
+    lane = '',
+  ): Promise<{ digest: string; items: number; openedAt: number; snapshottedAt?: number }> {
     return (await this.call<{ answer: never }>(of, lane, 'query', { method: 'POST', body: '{}' })).answer;
   }
 

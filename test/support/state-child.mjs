@@ -56,6 +56,7 @@ function snapshot({ lane, path }) {
   const gate = flags['snapshot-gate'];
   if (gate) writeFileSync(gate, '');
   while (gate && existsSync(gate)) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+  if (gate) lanes.get(lane).snapshottedAt = Date.now();
   say({ type: 'snapshotted', lane });
 }
 
