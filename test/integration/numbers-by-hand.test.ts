@@ -2,6 +2,7 @@
 // protocol carries. Either the leader takes the node back by itself, or status and doctor name the node and a command
 // that ends it. The rows for the epoch are in memory-identity.test.ts. On real servers and processes.
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import type { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { blockHash } from '../../src/core/format/block.js';
@@ -28,12 +29,16 @@ const CEILING = '281474976710656'; // 2^48, the greatest number that a script ta
 
 type Three = Record<'r1' | 'r2' | 'r3', RedisServer>;
 
-async function led(): Promise<{ a: LiveSequencer; nodes: Three }> {
+/** Returns when nothing is under way any more that would write over an edit, or make it that of an older state. */
+async function led(more: string[] = []): Promise<{ a: LiveSequencer; nodes: Three }> {
   const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
   await initialise(nodes);
-  const a = await start('a', nodes);
-  await until('a to lead', a.leads);
+  const a = await start('a', nodes, more);
+  // The first leader closes the open settings with a new configuration, and renews its term for that.
+  await until('the settings to be closed', async () => !(await view(nodes.r1)).config.includes(' open=') || undefined);
   await until('a key to be sequenced', () => a.submit('first'));
+  await until('r2 to be in step', () => inStep({ ...nodes, r3: nodes.r2 }));
+  await until('r3 to be in step', () => inStep(nodes));
   return { a, nodes };
 }
 
@@ -224,8 +229,10 @@ test('a generation of 7 on two nodes → as after a recovery: the sequencers end
 test.each([END, CEILING])(
   'the timestamp of a pending block: %s → the next leader goes on',
   async (timestamp) => {
-    const { a, nodes } = await led();
+    // It makes no empty blocks. Otherwise r3 may lack the last one, and the entry below would contradict that.
+    const { a, nodes } = await led(['--rest']);
     a.child.kill('SIGKILL');
+    await once(a.child, 'exit');
     const r3 = client(nodes.r3);
     const { head, headHash, epoch, cluster } = await view(nodes.r3);
     const block = { height: head + 1, parent: headHash, timestamp: Number(timestamp), data: Buffer.from('') };
