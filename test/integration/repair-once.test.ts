@@ -2,7 +2,7 @@
 // data was damaged in several ways at once, while nobody leads.
 import fc from 'fast-check';
 import type { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { systemClock, systemRandom } from '../../src/core/nodes/system-clock.js';
 import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
@@ -80,12 +80,9 @@ async function arrange(scene: Scene, nodes: RedisNode[]): Promise<void> {
   for (const [at, [, damage]] of scene.nodes.entries()) await DAMAGE[damage](clients[at]!);
 }
 
-/** The steps that are left after one apply. null: there was no plan that anybody may apply. */
-async function leftAfterApply(scene: Scene): Promise<string[] | null> {
-  const identity = { cluster: CLUSTER, lane: '' };
-  const nodes = scene.nodes.map((_, at) => new RedisNode({ id: `r${at + 1}`, url: servers[at]!.url, identity }));
+function optionsFor(nodes: RedisNode[]): RepairOptions {
   const nothing = (): void => undefined;
-  const options: RepairOptions = {
+  return {
     nodes,
     lane: '',
     limitMs: LIMIT_MS,
@@ -105,6 +102,17 @@ async function leftAfterApply(scene: Scene): Promise<string[] | null> {
     confirm: () => Promise.resolve(),
     operator: { by: 'ops@here', host: 'here', command: 'seq repair apply' },
   };
+}
+
+function nodesOf(scene: Scene): RedisNode[] {
+  const identity = { cluster: CLUSTER, lane: '' };
+  return scene.nodes.map((_, at) => new RedisNode({ id: `r${at + 1}`, url: servers[at]!.url, identity }));
+}
+
+/** The steps that are left after one apply. null: there was no plan that anybody may apply. */
+async function leftAfterApply(scene: Scene): Promise<string[] | null> {
+  const nodes = nodesOf(scene);
+  const options = optionsFor(nodes);
   try {
     await arrange(scene, nodes);
     const { plan } = await plannedRepair(options);
@@ -161,4 +169,22 @@ test('repair: the quorum needs a node with a higher epoch that lacks the head â†
     [0, 'restarted'],
   ];
   expect(await leftAfterApply({ nodes })).toEqual([]);
+}, 60_000);
+
+test('repair: a killed repair left a head pending, and its locks stand â†’ the next one does not say that all is done', async () => {
+  const scene: Scene = { nodes: [[1, 'nothing by hand'], SOUND, [1, 'nothing by hand']] };
+  const nodes = nodesOf(scene);
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  await arrange(scene, nodes);
+  const killed = new ChainWriter(nodes, CLUSTER, '', 'repair.there');
+  killed.config = (await clients[0]!.hget(RECORD, 'config'))!;
+  killed.epoch = 1;
+  await killed.lead();
+  await killed.leave();
+  await expect.poll(() => Promise.all(clients.map((one) => one.exists('seq:sequencer:repair.there')))).not.toContain(1);
+
+  const { plan, evidence } = await plannedRepair(optionsFor(nodes));
+  expect(evidence.view.leader?.id).toBe('repair.there');
+  expect(plan.steps.map(({ node, kind }) => `${node} ${kind}`)).toEqual(['r1 backfill', 'r2 settle', 'r3 backfill']);
+  await expect(applyRepair(optionsFor(nodes))).rejects.toMatchObject({ code: 'LOCKS_HELD' });
 }, 60_000);

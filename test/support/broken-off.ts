@@ -196,7 +196,8 @@ const undo: Scene = (row, signal) =>
     await writer.leave();
     const choose = ['--choose-block', y.hash.slice(0, 16)];
     const repaired = await b.confirmed(['repair', 'apply', ...choose], ['repair', 'plan', ...choose]);
-    expect([repaired.code, repaired.error, await identicalHead(b)]).toEqual([0, null, `${y.height} ${y.hash}`]);
+    expect([repaired.code, repaired.error]).toEqual([0, null]);
+    expect(await identicalHead(b)).toBe(`${y.height} ${y.hash}`);
     const plan = await b.seq(['repair', 'undo', '--dry-run']);
     await b.breakOff(['repair', 'undo', '--replace-committed', '--confirm', plan.data['digest'] as unknown as string]);
     const done = await b.confirmed(['repair', 'undo', '--replace-committed'], ['repair', 'undo', '--dry-run']);

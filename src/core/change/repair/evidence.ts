@@ -80,6 +80,14 @@ export async function gatherEvidence(options: EvidenceOptions): Promise<RepairEv
   }
 }
 
+/**
+ * A repair's term holds the locks too, but it has no presence record and makes no block. A head that is pending under
+ * it is not on its way, and stays pending if that repair was killed.
+ */
+export function sequencerLeads({ leader, sequencers }: ClusterView): boolean {
+  return leader !== null && (!leader.id.startsWith('repair.') || sequencers.some(({ id }) => id === leader.id));
+}
+
 /** Null when the nodes changed although nobody leads. */
 async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | null> {
   const { nodes, clock, limitMs } = options;
@@ -91,7 +99,7 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
   const held = heldRange(probes);
   const genesis = genesisHash(familyOf(view.cluster), options.lane);
   const from = held?.from ?? 1;
-  const to = view.leader === null ? (held?.to ?? 0) : Math.min(held?.to ?? 0, view.committed?.height ?? 0);
+  const to = sequencerLeads(view) ? Math.min(held?.to ?? 0, view.committed?.height ?? 0) : (held?.to ?? 0);
   const floors = [...views.values()].filter((one) => one.admission === 'admitted').map((one) => one.floor);
   const chain = new PackedChain(Math.max(0, Math.min(from - 1, ...floors)), Math.max(to, ...floors, 0));
   chain.set(0, genesis);

@@ -11,7 +11,7 @@ import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
-import { mark, type EvidenceNode, type RepairEvidence } from './evidence.js';
+import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
 
@@ -83,6 +83,7 @@ export interface RepairWish extends SilentStores {
 
 export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPlan {
   const { view, nodes, top, floor } = evidence;
+  const leads = sequencerLeads(view);
   const chosen = chooseBlocks(evidence, wish);
   const undecidable: Undecidable[] = [];
   const replaced = new Map<string, { height: Height; why: string }>();
@@ -99,7 +100,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       continue;
     }
     const hash = mine?.hash ?? winner(contest).hash;
-    if (atHead && view.leader === null) {
+    if (atHead && !leads) {
       goal = { height: contest.height, hash };
       continue;
     }
@@ -137,7 +138,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
         quorum: view.quorum,
         goal,
         floor,
-        leads: view.leader !== null,
+        leads,
         replaced: replaced.get(node.id),
         contests: evidence.contests,
         counts: counts(node),
@@ -162,7 +163,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   }
   const kept = trusted.length < view.quorum ? steps.filter((step) => step.kind !== 'replace') : steps;
   // An undecidable height at the head comes before everything else, because a term would have to decide it.
-  const written = blocked && view.leader === null ? [] : kept;
+  const written = blocked && !leads ? [] : kept;
   const hand = handOf(evidence, trusted);
   const plan = { cluster: view.cluster, hand, goal, chosen, steps: written, undecidable, standstill: saidByAll(view) };
   return { digest: digestOf(evidence, plan), ...plan };
@@ -394,7 +395,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
   const { leader } = view;
   // A repair's term has no presence record and answers no request. So this repair waits for its end, or, if it was
   // killed, for the end of its locks.
-  if (leader !== null && leader.id.startsWith('repair.') && !view.sequencers.some((one) => one.id === leader.id)) {
+  if (leader !== null && !sequencerLeads(view)) {
     return {
       by: 'nobody',
       code: 'LOCKS_HELD',
