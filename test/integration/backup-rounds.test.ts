@@ -1,5 +1,5 @@
 // Backups of layout 2, and what both layouts notice of their own losses. backup-prune.test.ts has the prunes.
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -10,6 +10,7 @@ import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { BackupWriter, type WriterOptions } from '../../src/core/adapters/backup/save.js';
 import type { SourceChain } from '../../src/core/adapters/backup/source.js';
 import { targetFailed, type BackupTarget } from '../../src/core/adapters/backup/target.js';
+import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
 import { openStore } from '../support/open-store.js';
@@ -365,30 +366,64 @@ test('history: agreed later than its blocks, replaced, and pruned → the newest
   await store.close();
 });
 
-test('files: each one removed, cut or changed in turn → named, but for those to which nothing refers', async () => {
-  const lanes = new Lanes(['t-1']);
-  const target = memoryTarget();
-  const writer = newWriter();
-  for (const agreed of [10, 20, 30, 40]) {
-    await writer.save(target, lanes.grow(10).source(historyOf(lanes, { agreed, revision: 0 }, 'd')), watcher);
-    if (agreed === 20) await prune(target);
-  }
-  const spoils = {
-    removed: () => undefined,
-    cut: (bytes: Buffer) => bytes.subarray(0, -1),
-    changed: (bytes: Buffer) => Buffer.from(bytes).fill(bytes[5]! ^ 1, 5, 6),
-  };
-  const silent: string[] = [];
-  for (const [name, bytes] of target.files)
-    for (const [how, spoil] of Object.entries(spoils)) {
-      const copy = memoryTarget(new Map(target.files));
-      const spoilt = spoil(bytes);
-      if (spoilt) copy.files.set(name, spoilt);
-      else copy.files.delete(name);
-      const { exit, warnings } = presentVerified('memory', await requireCatalog(copy), await damagesIn(copy));
-      if (exit === undefined && warnings!.length === 0) silent.push(`${how} ${name}`);
+const MARKER = ['removed', 'cut', 'changed'].map((how) => `${how} _registry/continued-in-seq-backup-2`);
+test.each([
+  [
+    'layout 1',
+    2,
+    [
+      'removed _registry/note',
+      'removed t-1/note',
+      'removed t-1/the newest blocks',
+      'removed t-1/snapshot 15',
+      'removed t-1/snapshot 25',
+    ],
+  ],
+  ['layout 2', 3, [...MARKER, 'removed t-1/snapshot 15', 'removed the newest round']],
+])(
+  'files: each one of %s is removed, cut or changed in turn → named, but for those to which nothing refers',
+  async (_name, level, unnoticed) => {
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    const writer = newWriter();
+    const snapshots = snapshotFolder(dir, { cluster: 'c1', lane: 't-1' });
+    for (const agreed of [10, 20, 30, 40]) {
+      lanes.grow(10);
+      if (agreed === 20 || agreed === 30) {
+        const draft = await snapshots.draft();
+        writeFileSync(join(draft.path, 'state'), String(agreed));
+        await draft.publish({ height: agreed - 5, hash: lanes.blocks.get('t-1')![agreed - 6]!.hash, by: 'a' });
+      }
+      await writer.save(
+        target,
+        lanes.source({ ...historyOf(lanes, { agreed, revision: 0 }, 'd'), snapshots }),
+        watcher,
+      );
+      if (agreed === 20) await prune(target);
     }
-  const [marker] = target.names(/continued/);
-  const newest = target.names(ROUND).at(-1);
-  expect(silent).toEqual([`removed ${marker}`, `cut ${marker}`, `changed ${marker}`, `removed ${newest}`]);
-});
+    const spoils = {
+      removed: () => undefined,
+      cut: (bytes: Buffer) => bytes.subarray(0, -1),
+      changed: (bytes: Buffer) => Buffer.from(bytes).fill(bytes[5]! ^ 1, 5, 6),
+    };
+    const kindOf = (name: string): string =>
+      name === target.names(ROUND).at(-1)
+        ? 'the newest round'
+        : name
+            .replace(/^seq-backup-1\/([^./]+)[^/]*/, '$1')
+            .replace(/note-.*/, 'note')
+            .replace(/0+\/0+31-.*/, 'the newest blocks')
+            .replace(/snapshots\/0+(\d+)-\w+\/index.*/, 'snapshot $1');
+    const silent = new Set<string>();
+    for (const [name, bytes] of target.files)
+      for (const [how, spoil] of Object.entries(spoils)) {
+        const copy = memoryTarget(new Map(target.files));
+        const spoilt = spoil(bytes);
+        if (spoilt) copy.files.set(name, spoilt);
+        else copy.files.delete(name);
+        const { exit, warnings } = presentVerified('memory', await requireCatalog(copy), await damagesIn(copy));
+        if (exit === undefined && warnings!.length === 0) silent.add(`${how} ${kindOf(name)}`);
+      }
+    expect(silent).toEqual(new Set(unnoticed));
+  },
+);
