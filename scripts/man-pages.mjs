@@ -104,7 +104,7 @@ function commandPage(command, version, all) {
 
 function firstPage(all, topics, { version, description }) {
   return [
-    ...top('seq', 'a highly available sequencer over a quorum of plain Redis servers', version),
+    ...top('seq', 'one durable order, a replicated state machine and fenced locks, on plain Redis', version),
     heading('SYNOPSIS'),
     `${bold('seq')} ${italic('COMMAND')} [${italic('FLAGS')}]`,
     heading('DESCRIPTION'),

@@ -108,7 +108,7 @@ describe('launcher', () => {
       const titles = stdout.split('\n').filter((line) => /^[A-Z]+$/.test(line));
       expect(titles).toEqual(['USAGE', 'FIRST', 'COMMANDS']);
       expect(stdout).toContain('FIRST\n  seq lab up ');
-      expect(stdout.match(/^ {2}[a-z]+(?= {2})/gm)?.join('')).toBe('  start  use  look  judge  repair  prove');
+      expect(stdout.match(/^ {2}[a-z]+(?= {2})/gm)?.join('')).toBe('  start  use  look  judge  keep  repair  prove');
     },
   );
 

@@ -29,7 +29,8 @@ const GROUPS: [title: string, names: string[]][] = [
   ['USE', ['submit', 'query', 'lock']],
   ['LOOK', ['status', 'watch', 'events', 'history', 'stream', 'trace', 'explain']],
   ['JUDGE', ['check', 'wait', 'doctor', 'alerts', 'dashboard']],
-  ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume', 'backup', 'snapshot', 'store']],
+  ['KEEP', ['backup', 'snapshot', 'store']],
+  ['REPAIR', ['repair', 'node', 'epoch', 'stepdown', 'hold', 'resume']],
   ['PROVE', ['replay', 'chaos', 'bench']],
 ];
 
