@@ -9,10 +9,11 @@ export type Machine = Record<string, string>;
 export function machineOf(version: string): Machine {
   const said = (program: string, ...args: string[]): string =>
     spawnSync(program, args, { encoding: 'utf8' }).stdout?.split('\n')[0]?.trim() ?? '';
-  const versionOf = (name: string): string => {
+  // Other runs on the same page may have had a program that this one lacks, so its absence is not stated.
+  const peers = ['etcd', 'nats-server'].flatMap((name): [string, string][] => {
     const path = programPath(name);
-    return path === undefined ? 'not there' : said(path, '--version').replace(/^.*: v?/, '');
-  };
+    return path === undefined ? [] : [[name, said(path, '--version').replace(/^.*: v?/, '')]];
+  });
   return {
     processors: `${cpus().length} × ${cpus()[0]?.model ?? 'unknown'}`,
     memory: `${Math.round(totalmem() / 2 ** 30)} GiB`,
@@ -23,8 +24,7 @@ export function machineOf(version: string): Machine {
     seq: version,
     node: process.version,
     redis: /v=(\S+)/.exec(said('redis-server', '--version'))?.[1] ?? said('valkey-server', '--version'),
-    etcd: versionOf('etcd'),
-    'nats-server': versionOf('nats-server'),
+    ...Object.fromEntries(peers),
     disk: said('findmnt', '-no', 'SOURCE,FSTYPE', '-T', '/tmp').replace(/\s+/g, ' '),
   };
 }

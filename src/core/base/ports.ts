@@ -235,7 +235,7 @@ export interface ChainStore {
   scrub?(): Promise<boolean>;
   /** The listener is called when it could not prove a key that it was asked for. The next scrub settles it. */
   onKeyInDoubt?(listener: () => void): void;
-  /** True while what it remembers of keys is made anew: then it knows of no key that it is unknown. */
+  /** True while the key index is rebuilt: a missing key may then still be a duplicate. */
   readonly keysInDoubt?: boolean;
   /** The listener is called once damaged keys are repaired, with what was wrong and the first block affected. */
   onKeysRepaired?(listener: (height: Height, what: string) => void): void;
