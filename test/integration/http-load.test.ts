@@ -229,3 +229,16 @@ test('slow: the leader is further away than the limit of a read → a later read
   expect(await sync()).toBe(503);
   await until(async () => (await sync()) === 200, 'the answer');
 });
+
+test("slow: a firewall has forgotten a follower's connection to the leader → the next read is answered", async () => {
+  const api = new FakeSequencer();
+  const follower = new FakeSequencer('seq-b');
+  const line = new SlowLine();
+  onTestFinished(() => line.close());
+  const there = await line.to((await serveLanes(api)).url);
+  follower.state = { role: 'follower', leader: { id: api.id, epoch: 7, url: there } };
+  const { url } = await serveLanes(follower, { bounds: { holdMs: 20_000 } });
+  expect((await fetch(`${url}/v1/sync`)).status).toBe(200);
+  line.forget();
+  expect((await fetch(`${url}/v1/sync`)).status).toBe(200);
+});

@@ -27,6 +27,8 @@ export interface Head {
 
 /** After a failed confirmation, unless another leader is seen sooner. */
 const PAUSE_MS = 100;
+/** The least time for an answer on a kept connection. After it, a firewall may have forgotten that connection. */
+const KEPT_CONNECTION_MS = 1000;
 const MAX_REPLY_BYTES = 64 * 1024;
 
 /** Gives each lane one index, for all its readers. */
@@ -42,6 +44,8 @@ export class ReadIndex {
   /** The round that has not begun. A read may join only that one: an earlier one may miss a later receipt. */
   private next: Promise<Head | string> | undefined;
   private running: Promise<unknown> = Promise.resolve();
+  /** How long the last call to the leader took, answered or not. So the limit on a kept connection grows with a miss. */
+  private lastCallMs = 0;
 
   constructor(
     private readonly api: SequencerApi,
@@ -121,10 +125,16 @@ export class ReadIndex {
     const stepLimit = stepLimitOf(leader.url);
     const connectMs = stepLimit.ms;
     const beganAt = performance.now();
-    const succeeded = new AbortController();
+    const useless = new AbortController();
     const stop = this.api.onLeadership((status) => {
-      if (status.leader?.id !== leader.id) succeeded.abort('it no longer leads');
+      if (status.leader?.id !== leader.id) useless.abort('it no longer leads');
     });
+    const keptMs = Math.max(KEPT_CONNECTION_MS, 2 * this.lastCallMs);
+    let keptTimer: NodeJS.Timeout | undefined;
+    const leaveKept = (): void => {
+      agents.dropIdle();
+      useless.abort(`its connection was silent for ${Math.round(keptMs)} ms`);
+    };
     const answer = await httpCall({
       url: leader.url,
       // The reader waits for its own store anyway.
@@ -133,14 +143,19 @@ export class ReadIndex {
       token: outgoingToken?.(),
       tls: outgoingTls?.(),
       agents,
-      signal: succeeded.signal,
+      signal: useless.signal,
+      onStep: (step) => {
+        if (step === 'reused') keptTimer = setTimeout(leaveKept, keptMs);
+      },
       limitMs: Math.max(readMs, connectMs),
       connectMs,
       sliding: true,
       maxReplyBytes: MAX_REPLY_BYTES,
     });
     stop();
-    if (answer.outcome === 'answered') stepLimit.answeredAfter(performance.now() - beganAt);
+    clearTimeout(keptTimer);
+    this.lastCallMs = performance.now() - beganAt;
+    if (answer.outcome === 'answered') stepLimit.answeredAfter(this.lastCallMs);
     else if (answer.timedOut) stepLimit.missed(connectMs);
     if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;
     const said = parseObject(answer.body);
