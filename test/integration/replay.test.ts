@@ -41,7 +41,7 @@ async function makeStore(
     const block = chain.block(options.exec ? encodeExec(taken, text('own')) : items);
     const { hash } = block;
     writes.push(store.append(block));
-    const results = hashResults(JSON.stringify(items.map(() => ++total)));
+    const results = hashResults(items.map(() => String(++total)));
     if (items.length > 0 && lane !== '')
       store.history.keep({ height, hash, digest: String(total), results, version: 'old' });
     if (height % 100 !== 51) continue;

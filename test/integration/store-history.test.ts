@@ -8,6 +8,7 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
 import { recordKeys } from '../../src/core/adapters/store/stored-history.js';
+import { partsOf } from '../../src/core/format/json-text.js';
 import { decodeHistoryRecord, encodeHistoryRecord, hashResults } from '../../src/core/format/state-history.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 
@@ -97,7 +98,8 @@ test('history: two lists of results → the same hash exactly when they mean the
     ['[1]', '["1"]', false],
     ['[12,3]', '[1,23]', false],
   ];
-  for (const [one, other, same] of rows) expect(hashResults(one) === hashResults(other), one).toBe(same);
+  const hashOf = (list: string) => hashResults(partsOf(list));
+  for (const [one, other, same] of rows) expect(hashOf(one) === hashOf(other), one).toBe(same);
   // Stores and backups hold this hash.
-  expect(hashResults('[5,{"b":"x","a":null}]')).toMatchInlineSnapshot(`"c5D6I6AZA_Ub_mLQTuix3r"`);
+  expect(hashOf('[5,{"b":"x","a":null}]')).toMatchInlineSnapshot(`"c5D6I6AZA_Ub_mLQTuix3r"`);
 });

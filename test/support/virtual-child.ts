@@ -1,6 +1,7 @@
 // A child that lives in virtual time, in place of child-process.ts. The rest of adapters/produce is the real thing.
 // A test mocks that file with this one, and names a build as the child's command.
 import type { ChildEvents, ChildOptions } from '../../src/core/adapters/produce/child-process.js';
+import { atOnce } from '../../src/core/base/interruptible.js';
 
 /** A sum. An item `timer MS` sets a timer. */
 export interface Build {
@@ -62,6 +63,6 @@ export class Child {
   private say(afterMs: number, message: object): void {
     const { clock } = this.options;
     this.freeAt = Math.max(this.freeAt, clock.now()) + afterMs;
-    clock.after(this.freeAt - clock.now(), () => this.isGone || this.events.line(JSON.stringify(message)));
+    clock.after(this.freeAt - clock.now(), () => this.isGone || atOnce(this.events.line(JSON.stringify(message))));
   }
 }

@@ -1,10 +1,13 @@
-// Lines of a child that JSON.parse would need seconds for, and the codes of receipts without a result.
+// Output of a child that would take seconds to read, and the codes of receipts without a result.
+import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { afterEach, expect, test, vi } from 'vitest';
-import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { parseChildLine, readChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
 import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import type { SequencerApi } from '../../src/core/base/ports.js';
+import { hashResults } from '../../src/core/format/state-history.js';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -30,6 +33,43 @@ test('child line: very many values → the results are counted, and one that is 
   expect(parseChildLine(`{"type":"ack","lane":"","results":[${many}]}`)).toMatchObject({ results: { count: 16_000 } });
   const wrong = parseChildLine(`{"type":"ack","lane":"","results":[${many},NaN]}`);
   expect(wrong).toMatchObject({ results: expect.stringContaining('not JSON') as string });
+});
+
+test('results: millions of values → a bounded part is parsed, and the spelling still does not count', () => {
+  const results = (one: string, last: string) => [...Array(250).fill(`[${Array(5000).fill(one).join()}]`), last];
+  const parse = vi.spyOn(JSON, 'parse');
+  const hash = hashResults(results('{"a":1}', '1'));
+  expect(parse).toHaveBeenCalledTimes(20);
+  expect(hashResults(results('{"a": 1.0}', '1.0'))).toBe(hash);
+  expect(hashResults(results('{"a":2}', '1'))).not.toBe(hash);
+  expect(hashResults(results('{"a":1}', '2'))).not.toBe(hash);
+});
+
+test('child line: very many results → they are checked in as many steps', () => {
+  const line = `{"type":"ack","lane":"","results":[${Array(250)
+    .fill(`[${Array(500).fill('{}').join()}]`)
+    .join()}]}`;
+  expect([...readChildLine(line)].length).toBeGreaterThan(250);
+});
+
+test.each([
+  [0, [0, 0, 0, 0]],
+  [5, [0, 0, 1, 1]],
+  [50, [0, 1, 2, 3]],
+])('child output: two chunks of two steps, each of %i ms → in the turns %j of the event loop', async (ms, right) => {
+  const turns: number[] = [];
+  let now = 0;
+  let turn = 0;
+  await readInTurns(Readable.from(['ab', 'cd']), { now: () => now }, function* (chunk) {
+    for (let step = 0; step < chunk.length; step++) {
+      const present = turn;
+      turns.push(present);
+      setImmediate(() => (turn = present + 1));
+      now += ms;
+      yield;
+    }
+  });
+  expect(turns).toEqual(right);
 });
 
 test.each([['--token=x'], ['--api-key'], ['DB_PASSWORD=x'], ['postgres://u:sesame@h/db']])(

@@ -1,5 +1,6 @@
 // Cuts values out of JSON text without parsing them, because JSON.parse rounds whole numbers above 2^53.
 // The text must be valid JSON, except for `excessOf`, which is asked before the text is parsed.
+import { atOnce, type Interruptible } from '../base/interruptible.js';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -11,13 +12,24 @@ const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
 const OPEN_OBJECT = 0x7b;
 const CLOSE_OBJECT = 0x7d;
+const CHARACTERS_AT_ONCE = 256 * 1024;
 
 /** The elements of an array. Of an object: its names and values in turns. It stops after `most` of them. */
 export function partsOf(text: string, most = Infinity): string[] {
+  return atOnce(cutIntoParts(text, most));
+}
+
+/** `partsOf` for a text that may be very long. */
+export function* cutIntoParts(text: string, most: number): Interruptible<string[]> {
   const parts: string[] = [];
   let depth = 0;
   let from = 0;
+  let pauseAt = CHARACTERS_AT_ONCE;
   for (let at = 0; at < text.length && parts.length < most; at++) {
+    if (at >= pauseAt) {
+      pauseAt = at + CHARACTERS_AT_ONCE;
+      yield;
+    }
     const code = text.charCodeAt(at);
     if (code === QUOTE) {
       at = endOfString(text, at);

@@ -2,7 +2,7 @@
 // for the block with its hash. A damaged record, or one of another block, reads as absent: it must accuse no child.
 import { createHash } from 'node:crypto';
 import type { Hash, Height } from '../protocol/types.js';
-import { excessOf, mostDigitsOf, partsOf } from './json-text.js';
+import { excessOf, mostDigitsOf } from './json-text.js';
 import type { Applied, HistoryMark, HistoryRecord, Rewrite } from '../base/state-history.js';
 
 /** A longer result is not passed on. */
@@ -13,6 +13,8 @@ const CHECK_BYTES = 8;
 const RESULTS_HASH_LENGTH = 22;
 /** A result that is nested more deeply is hashed as it was written. */
 const MOST_SORTED_DEPTH = 64;
+/** Sorting costs a microsecond or more a value, 16 MiB of results hold millions, and no lease is renewed meanwhile. */
+const MOST_SORTED_VALUES = 200_000;
 /** It has one spelling only: a whole number, a word, or a text without escapes. */
 const PLAIN_VALUE = /^(?:0|-?[1-9]\d*|true|false|null|"[^\\]*")$/;
 /** A number with this many digits may be rounded by JSON.parse. */
@@ -26,28 +28,39 @@ export function differences(recorded: Applied, replayed: Applied): ('digest' | '
 }
 
 /**
- * `list`: a valid JSON array. Spaces, escapes and the order of an object's fields do not count: they change with a
+ * Each text is valid JSON. Spaces, escapes and the order of an object's fields do not count: they change with a
  * child's JSON library, and some libraries choose the order anew in every process. Stores keep this hash, so it must
- * never change.
+ * never change. Once `MOST_SORTED_VALUES` values have been sorted, further lists and objects are left out.
  */
-export function hashResults(list: string): string {
-  const text = partsOf(list).map(oneSpelling).join('\n');
-  return createHash('sha256').update(text).digest('base64url').slice(0, RESULTS_HASH_LENGTH);
+export function hashResults(texts: readonly string[]): string {
+  const budget: Budget = { values: MOST_SORTED_VALUES };
+  const spellings = texts.map((json) => oneSpelling(json, budget));
+  return createHash('sha256').update(spellings.join('\n')).digest('base64url').slice(0, RESULTS_HASH_LENGTH);
 }
 
-function oneSpelling(json: string): string {
+/** It counts the values inside lists and objects. Their number is the same in every spelling. */
+interface Budget {
+  values: number;
+}
+
+function oneSpelling(json: string, budget: Budget): string {
+  if (budget.values <= 0 && /^[[{]/.test(json)) return '';
   if (json.length > MAX_RESULT_BYTES || PLAIN_VALUE.test(json)) return json;
   if (excessOf(json, { depth: MOST_SORTED_DEPTH })) return json;
-  const sorted = sortedJson(JSON.parse(json));
+  const sorted = sortedJson(JSON.parse(json), budget);
   return mostDigitsOf(json) < 16 ? sorted : [sorted, ...(json.match(LONG_NUMBER) ?? []).sort()].join(' ');
 }
 
-function sortedJson(value: unknown): string {
+function sortedJson(value: unknown, budget: Budget): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map(sortedJson).join()}]`;
+  const inner = (one: unknown): string => {
+    budget.values -= 1;
+    return sortedJson(one, budget);
+  };
+  if (Array.isArray(value)) return `[${value.map(inner).join()}]`;
   const fields = value as Record<string, unknown>;
   const names = Object.keys(fields).sort();
-  return `{${names.map((name) => `${JSON.stringify(name)}:${sortedJson(fields[name])}`).join()}}`;
+  return `{${names.map((name) => `${JSON.stringify(name)}:${inner(fields[name])}`).join()}}`;
 }
 
 /** A check that covers the block's hash, and then a JSON list. Height and hash themselves are not in it. */

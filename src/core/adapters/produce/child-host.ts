@@ -2,7 +2,8 @@
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
 // in the same child, and the only lane of a process gets a new child. A failure that cannot be attributed to one lane
 // fails all lanes.
-import { lineOf, NEWEST_PROTOCOL, parseChildLine, parseLongLine, RESULTS_BYTES } from './child-messages.js';
+import type { Interruptible } from '../../base/interruptible.js';
+import { lineOf, NEWEST_PROTOCOL, parseLongLine, readChildLine, RESULTS_BYTES } from './child-messages.js';
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';
 import { ChildWarnings } from './child-warnings.js';
@@ -191,7 +192,7 @@ export class ChildHost {
     const child = new Child(
       { ...this.options, env: { ...env, SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes, killAfterMs },
       {
-        line: (text) => this.hear(run, parseChildLine(text)),
+        line: (text) => this.read(run, text),
         tooLong: (start, maxBytes) => {
           const message = parseLongLine(start);
           if (message === null) this.fail(run, `it wrote a line longer than ${maxBytes} bytes`);
@@ -218,6 +219,11 @@ export class ChildHost {
       sessions: new Map(sessions.map((session) => [session.lane, session])),
     };
     return run;
+  }
+
+  private *read(run: Run, line: string): Interruptible {
+    // A failed child may go on writing, and each line that is not JSON costs an exception.
+    if (!run.ending) this.hear(run, yield* readChildLine(line));
   }
 
   private hear(run: Run, message: ChildMessage): void {

@@ -2,12 +2,13 @@
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
 // The rest of this folder uses version 2. A child of version 1 gets only the parts that version 1 defines.
 import { createHash } from 'node:crypto';
+import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { fieldOf } from '../../format/json-text.js';
+import { fieldOf, partsOf } from '../../format/json-text.js';
 import { hashResults } from '../../format/state-history.js';
 import type { Applied } from '../../base/state-history.js';
-import { parseLine } from './child-line.js';
+import { CutAnswer, CutResults, parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;
 const MAX_REASON_LENGTH = 300;
@@ -34,12 +35,20 @@ export interface SnapshotPlace {
   version?: string | undefined;
 }
 
+export interface GivenResults {
+  count: number;
+  /** Each result as it was written. */
+  texts: readonly string[];
+  /** The whole `ack`, which takes less memory than `texts`. */
+  line: string;
+}
+
 /** What a child says about one lane. */
 export type LaneMessage =
   /** `declined`: it cannot use the offered snapshot. `wakeAt`: see `wishOf`. */
   | { type: 'opened'; height: number; declined?: true; wakeAt?: number | null }
-  /** `results`: their number and the whole line, or what the child gave in their place. `state`: its digest. */
-  | { type: 'ack'; results?: { count: number; line: string } | string; state?: string; wakeAt?: number | null }
+  /** `results`: a list, or what the child gave in their place. `state`: its digest. */
+  | { type: 'ack'; results?: GivenResults | string; state?: string; wakeAt?: number | null }
   /** `refused`: the reasons, by the index among the offered items. */
   | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
   /** `json` is null when the line was too long to be read. */
@@ -120,9 +129,13 @@ function itemFields({ key, data }: Item): object {
 }
 
 export function parseChildLine(text: string): ChildMessage {
+  return atOnce(readChildLine(text));
+}
+
+export function* readChildLine(text: string): Interruptible<ChildMessage> {
   let value: unknown;
   try {
-    value = parseLine(text);
+    value = yield* parseLine(text);
   } catch {
     // Python writes NaN and Infinity, and an item can lead to them. As garbage, they would stop every replica for good.
     const head = headOf(text.slice(0, HEAD_LENGTH));
@@ -165,6 +178,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return parseAck(message, line);
     case 'answer':
       if (!isCount(message.id)) return garbage('answer without the id of its query');
+      if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
       return { type: 'snapshotted' };
@@ -216,7 +230,7 @@ export function appliedOf({ state, results }: Ack, items: number): Applied {
   const hasResults = typeof results === 'object' && results.count === items && items > 0;
   return {
     digest: state === undefined ? undefined : shortened(state),
-    results: hasResults ? hashResults(fieldOf(results.line, 'results') ?? '[]') : undefined,
+    results: hasResults ? hashResults(results.texts) : undefined,
   };
 }
 
@@ -228,10 +242,16 @@ function shortened(state: string): string {
 function parseAck({ results = null, state = null, wakeAt }: Record<string, unknown>, line: string): ChildMessage {
   return {
     type: 'ack',
-    ...(results !== null && { results: Array.isArray(results) ? { count: results.length, line } : 'no list' }),
+    ...(results !== null && { results: givenResults(results, line) }),
     ...(state !== null && { state: words(state) }),
     ...wishOf(wakeAt),
   };
+}
+
+function givenResults(results: unknown, line: string): GivenResults | string {
+  if (results instanceof CutResults) return { count: results.texts.length, texts: results.texts, line };
+  if (!Array.isArray(results)) return 'no list';
+  return { count: results.length, texts: partsOf(fieldOf(line, 'results') ?? '[]'), line };
 }
 
 /** The reasons by index, or what is wrong with them. */

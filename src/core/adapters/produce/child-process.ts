@@ -3,9 +3,11 @@
 // child leads its own process group, so that a Ctrl-C meant for `seq` does not end it first. When `seq` itself is
 // killed, the child's stdin ends. This file knows nothing about blocks.
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import type { Interruptible } from '../../base/interruptible.js';
 import type { Clock } from '../../base/ports.js';
 import { LastWords } from './last-words.js';
 import { LineReader } from './lines.js';
+import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';
 
 export interface ChildOptions {
@@ -23,7 +25,7 @@ export interface ChildOptions {
 }
 
 export interface ChildEvents {
-  line(text: string): void;
+  line(text: string): Interruptible;
   /** `start`: the first bytes of a line that is skipped. */
   tooLong(start: string, maxBytes: number): void;
   /** The process and all that came from it are gone, and all its output has been read. */
@@ -63,16 +65,27 @@ export class Child {
     this.process.on('error', (error) => (this.spawnError = error));
     this.pid = this.process.pid;
     this.family.began(this.pid, options.log);
-    this.lines = new LineReader(
+    const unread: (string | { tooLong: string })[] = [];
+    const lines = new LineReader(
       options.maxLineBytes,
-      (text) => events.line(text),
-      (start) => events.tooLong(start, this.lines.maxBytes),
+      (text) => unread.push(text),
+      (start) => unread.push({ tooLong: start }),
     );
-    this.process.stdout.on('data', (chunk: Buffer) => this.lines.push(chunk));
+    this.lines = lines;
+    const outputRead = readInTurns(this.process.stdout, options.clock, function* (chunk) {
+      lines.push(chunk);
+      for (const line of unread.splice(0)) {
+        if (typeof line === 'string') yield* events.line(line);
+        else events.tooLong(line.tooLong, lines.maxBytes);
+        yield;
+      }
+    });
     const log = this.logger();
     const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${start.slice(0, 200)}…`));
-    this.process.stderr.on('end', () => errors.end());
-    this.process.stderr.on('data', (chunk: Buffer) => errors.push(chunk));
+    const errorsRead = readInTurns(this.process.stderr, options.clock, function* (chunk) {
+      errors.push(chunk);
+      yield;
+    }).then(() => errors.end());
     // Writing to a child that has ended fails. The `close` event reports that end.
     for (const stream of [this.process.stdin, this.process.stdout, this.process.stderr]) stream.on('error', () => {});
     this.gone = new Promise((resolve) => {
@@ -100,12 +113,11 @@ export class Child {
         this.family.signal('SIGTERM');
         cancelWait = options.clock.after(options.killAfterMs, () => end(howEnded(code, signal), signal));
       });
-      this.process.on('close', (code, signal) =>
-        end(
-          this.spawnError !== null ? `could not be started: ${this.spawnError.message}` : howEnded(code, signal),
-          signal,
-        ),
-      );
+      this.process.on('close', (code, signal) => {
+        const { spawnError } = this;
+        const how = spawnError !== null ? `could not be started: ${spawnError.message}` : howEnded(code, signal);
+        void Promise.all([outputRead, errorsRead]).then(() => end(how, signal));
+      });
     });
   }
 

@@ -37,7 +37,7 @@ export class ChildResults {
   given(height: Height, items: number, results: Ack['results']): void {
     if (results === undefined) return;
     if (typeof results !== 'string' && results.count === items) {
-      if (items > 0) this.kept.keep(height, { line: results.line });
+      if (items > 0) this.kept.keep(height, { line: results.line }, results.texts);
       return;
     }
     const gave = typeof results === 'string' ? results : `${results.count} results`;

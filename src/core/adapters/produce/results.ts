@@ -10,7 +10,7 @@ const MEMORY_BYTES = 128 * 1024 * 1024;
 /** What the entry of a block costs beside its text. */
 const ENTRY_BYTES = 128;
 
-/** The line of the child's `ack`, which is cut up only when somebody asks; or why the block has no results. */
+/** The line of the child's `ack`, which is cut up again when somebody asks later; or why the block has no results. */
 export type BlockResults = { line: string } | UnknownResult;
 
 /** The bound that the lanes of a process share. The lane that holds most forgets first. */
@@ -33,7 +33,7 @@ export class Results {
   private readonly blocks = new Map<Height, BlockResults>();
   private forgottenUpTo: Height = 0;
   /** The submitters of one block ask one after the other. */
-  private cut: { of: BlockResults; values: string[] } | null = null;
+  private cut: { of: BlockResults; values: readonly string[] } | null = null;
 
   constructor(private readonly memory: ResultMemory) {}
 
@@ -41,12 +41,14 @@ export class Results {
     return this.blocks.has(height);
   }
 
-  keep(height: Height, results: BlockResults): void {
+  /** `texts`: the results of that line, where it has been cut up already. */
+  keep(height: Height, results: BlockResults, texts?: readonly string[]): void {
     const before = this.blocks.get(height);
     // A child that was fixed may give the results that its predecessor did not.
     if (height <= this.forgottenUpTo || (before !== undefined && 'line' in before)) return;
     if (before !== undefined) this.count(-sizeOf(before));
     this.blocks.set(height, results);
+    if (texts !== undefined) this.cut = { of: results, values: texts };
     this.count(sizeOf(results));
     this.memory.lanes.add(this);
     this.memory.makeRoom();
@@ -77,6 +79,7 @@ export class Results {
     for (const [height, results] of this.blocks) {
       if (this.bytes <= goal) return;
       this.blocks.delete(height);
+      if (this.cut?.of === results) this.cut = null;
       this.count(-sizeOf(results));
       this.forgottenUpTo = Math.max(this.forgottenUpTo, height);
     }
@@ -86,7 +89,6 @@ export class Results {
   clear(): void {
     this.forgetOldest(Infinity);
     this.forgottenUpTo = 0;
-    this.cut = null;
     this.memory.lanes.delete(this);
   }
 
