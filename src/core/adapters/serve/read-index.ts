@@ -44,7 +44,7 @@ export class ReadIndex {
   /** The round that has not begun. A read may join only that one: an earlier one may miss a later receipt. */
   private next: Promise<Head | string> | undefined;
   private running: Promise<unknown> = Promise.resolve();
-  /** How long the last call to the leader took, answered or not. So the limit on a kept connection grows with a miss. */
+  /** How long the last call to the leader took, answered or not. So a limit that was missed grows. */
   private lastCallMs = 0;
 
   constructor(
