@@ -186,7 +186,7 @@ for i = 1, #ids, 2 do
   if left then
     sequencers[#sequencers + 1] = { id, left, presence }
   elseif not presence.err and whole(seen_at) then
-    absent[#absent + 1] = { id, seen_at }
+    absent[#absent + 1] = { id, seen_at, id ~= ids[i] and 'many' or '' }
   end
 end
 

@@ -8,6 +8,8 @@ import { withLocks } from '../cli/present/cluster/locks.js';
 import type { Result } from '../cli/present/result.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import { powerCutOfAll } from '../core/inspect/view/power-cut.js';
+import { isWorse } from '../core/base/verdicts.js';
 import { readLocks } from '../core/nodes/keep-locks.js';
 
 export default class Status extends SeqCommand {
@@ -51,7 +53,10 @@ export default class Status extends SeqCommand {
     const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
     const { view } = await readLane(scope.options(reading));
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
-    const result = withLocks(statusResult(view, shown), await locks);
+    // The other lanes are read only beside a default lane that commits.
+    const isAlone = cluster.identity.lane === '' && isWorse(view, { verdict: 'WARN' });
+    const powerCut = isAlone ? powerCutOfAll(view.powerCut, undefined) : view.powerCut;
+    const result = withLocks(statusResult({ ...view, powerCut }, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     const others = await scope.judgeOthers(view.verdict);

@@ -122,7 +122,9 @@ export class Operator {
     if (named(started).length > 0) return this.starting(named(started), repairs);
     if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) return this.starting(services, repairs);
     if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
-      const stored = services.filter((service) => this.hasStore(service));
+      const [, lane] = /cluster recover --lane (\S+) --store DIR/.exec(text) ?? [];
+      const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
+      const stored = services.filter(has);
       const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
       if (dirs.length === 0) return this.starting(stored, repairs);
       const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1];
@@ -131,10 +133,28 @@ export class Operator {
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
     }
     const [, anew] = /^only if no store has its chain: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
-    const lane = anew?.split(' ')[3];
-    if (anew !== undefined && !services.some((service) => site.headOf(service, lane!))) return this.command(anew);
-    const refused = services.find(({ running, last }) => !running && last?.steps.some((step) => step.text === text));
-    if (refused !== undefined && /start with an empty one/.test(text))
+    if (anew !== undefined) {
+      const lanes = anew.split(' ').slice(3, -1);
+      const holders = services.filter((service) => lanes.some((lane) => site.headOf(service, lane)));
+      // It is not willing to give up a chain that a host has, so it has that host repaired.
+      return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
+    }
+    const [, add, unknown] = /^only if the lane is new: (seq lane add (\S+))/.exec(text) ?? [];
+    if (add !== undefined && !services.some((service) => site.headOf(service, unknown!) !== undefined))
+      return this.command(add);
+    const [, abandoned] = /^keep the store directory of (\S+); start/.exec(text) ?? [];
+    const [, model] = /^start another process with the flags of (\S+),/.exec(text) ?? [];
+    const like = named(model)[0];
+    if (like !== undefined) return async () => this.start([await site.add(like.duty)]);
+    const refused =
+      named(abandoned).find(({ running }) => !running) ??
+      services.find(({ running, last }) => !running && last?.steps.some((step) => step.text === text));
+    if (refused !== undefined && text.startsWith('leave the setting out'))
+      return async () => {
+        site.window = undefined;
+        return this.start([refused]);
+      };
+    if (refused !== undefined && /with an empty one/.test(text))
       return async () => {
         refused.dir = site.newDir(refused.id);
         return this.start([refused]);

@@ -1,4 +1,5 @@
 // Plays a story: sets its deployment up, lets its events happen, and calls the operator. Conditions 3 and 5.
+import { LATE_MS } from '../../src/core/inspect/view/power-cut.js';
 import { answerOf, wordsOf, type Answer } from './answer.js';
 import { Changes } from './changes.js';
 import { changeOf } from './commands.js';
@@ -9,6 +10,7 @@ import { pick, type Event, type Manner, type PowerCut } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
 const FAILOVER_MS = 15_000;
+const LEASE_MS = 3000;
 /** An automatic recovery waits 30 s for a silent node. */
 const RECOVERY_MS = 45_000;
 /** Events come this far apart. */
@@ -246,8 +248,10 @@ export class Play {
   private async powerCut(cut: PowerCut): Promise<void> {
     const { site, ledger } = this;
     const { stage } = site;
+    // Nobody can know of a killed process before its next post is missed.
+    const isKnowable = stage.now() - site.killedAt > LATE_MS;
     const { data } = await site.ask(['status', '-o', 'json']);
-    const isPromised = (data?.['powerCut'] as { recovers: unknown } | undefined)?.recovers === true;
+    const isPromised = isKnowable && (data?.['powerCut'] as { recovers: unknown } | undefined)?.recovers === true;
     const ran = site.services.filter(({ running }) => running !== undefined);
     const lanes = site.servedLanes().filter((lane) => ran.some((service) => site.runs(service, lane)));
     const underWay = lanes.map((lane) => ledger.submit(lane, 0));
@@ -265,7 +269,9 @@ export class Play {
       await this.switchOff(cut);
       await this.switchOn(cut, casualty);
     }
-    const isAllBack = site.services.every(({ state }) => state === 'enabled') && !this.needsPerson;
+    // A store that a recovery did without is not back: it may hold an abandoned chain.
+    const isBack = ({ state, dir }: Service) => state === 'enabled' && !ledger.givenUp.has(dir);
+    const isAllBack = site.services.every(isBack) && !this.needsPerson;
     const isDue = this.changes.autoRecover === true && isAllBack;
     if (isDue || (isPromised && !casualty)) {
       // Automatic recovery is a setting of a cluster, and a lane of `cluster init --lane` is not part of that.
@@ -322,8 +328,13 @@ export class Play {
     const { site, ledger } = this;
     if (await this.isWhollyLost()) throw new EndsEarly();
     let verdict = await this.work(manner, '');
-    // A lane of `cluster init --lane` is a cluster of its own. Where the nodes have no trace of it, only its owner knows.
-    for (const lane of site.deployment.ownLanes)
+    // Nobody can know of a killed leader before its lease is late.
+    if (site.stage.now() - site.killedAt < LEASE_MS) {
+      await site.stage.sleep(LEASE_MS);
+      verdict = await this.work(manner, '');
+    }
+    // Where the nodes have no trace of a lane, only its owner knows of it.
+    for (const lane of site.lanes)
       if ((await site.views(lane)).every(({ cluster, sequencers }) => cluster === '' && sequencers.length === 0))
         if ((await this.work(manner, lane)) !== 'OK') verdict = 'WARN';
     const stalled = await this.stalledLane(verdict === 'OK' ? FAILOVER_MS : 1000);
@@ -333,6 +344,7 @@ export class Play {
       throw new Failure(3, `after an OK a lane does not commit, at ${code}`, `${nameOf(stalled)}: ${says}`);
     }
     for (const lane of site.servedLanes()) await ledger.repeat(lane, FAILOVER_MS);
+    for (const { dir, running } of site.services) if (running !== undefined) ledger.givenUp.delete(dir);
     this.changes.isUnsettled = false;
     this.needsPerson = false;
   }

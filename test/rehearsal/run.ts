@@ -10,11 +10,11 @@ import { Failure, Site } from './site.js';
 import type { Stage } from './stage.js';
 import { drawStory, type Story } from './story.js';
 
-const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--minutes M] [--real] [--whole] [--trace]
+const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [--real] [--whole] [--trace]
   --minutes  begins no story after this time
   --real     the short form of the stories, on real processes (after npm run build)
   --whole    does not shorten a story that fails
-  --trace    prints each story as it happens, with the logs of the sequencers`;
+  --trace    prints a story that fails with the logs of the sequencers; with --whole or --real, each as it happens`;
 
 interface Outcome {
   failure: Failure | undefined;
@@ -55,14 +55,21 @@ function optionsOf(args: string[]) {
   const text = { type: 'string' } as const;
   const on = { type: 'boolean', default: false } as const;
   try {
-    const options = { from: text, seeds: text, minutes: text, real: on, whole: on, trace: on };
-    const { from = '1', seeds, minutes, ...switches } = parseArgs({ args, options }).values;
-    if (![from, seeds ?? '1', minutes ?? '1'].every((value) => /^\d{1,15}$/.test(value))) return undefined;
+    const options = { from: text, seeds: text, only: text, minutes: text, real: on, whole: on, trace: on };
+    const { from = '1', seeds, only, minutes, ...switches } = parseArgs({ args, options }).values;
+    const listed = only?.split(',');
+    if (![from, seeds ?? '1', minutes ?? '1', ...(listed ?? [])].every((value) => /^\d{1,15}$/.test(value)))
+      return undefined;
     const most = minutes === undefined ? 200 : Infinity;
-    return { ...switches, from: Number(from), seeds: Number(seeds ?? most), minutes: Number(minutes ?? Infinity) };
+    const drawn = listed?.map(Number) ?? countFrom(Number(from), Number(seeds ?? most));
+    return { ...switches, seeds: drawn, minutes: Number(minutes ?? Infinity) };
   } catch {
     return undefined;
   }
+}
+
+function* countFrom(first: number, count: number): Generator<number> {
+  for (let seed = first; seed < first + count; seed++) yield seed;
 }
 
 function memoryStages(commands: Commands): StageOf {
@@ -86,12 +93,13 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     return 64;
   }
   const stageOf = options.real ? await realStages() : memoryStages(commands);
+  const isWhole = options.whole || options.real;
   const kinds = new Map<string, number[]>();
   const counts = { passed: 0, failed: 0, early: 0 };
-  for (let seed = options.from; seed < options.from + options.seeds; seed++) {
+  for (const seed of options.seeds) {
     if (process.uptime() > 60 * options.minutes) break;
     const story = drawStory(seed, options.real);
-    const outcome = await perform(story, stageOf, options.trace);
+    const outcome = await perform(story, stageOf, options.trace && isWhole);
     const { failure } = outcome;
     counts[failure ? 'failed' : 'passed'] += 1;
     counts.early += Number(outcome.endsEarly);
@@ -99,9 +107,10 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     const kind = `${failure.condition}: ${failure.kind}`;
     kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);
     say(`seed ${seed} fails condition ${failure.message}`);
-    if (kinds.get(kind)!.length > 1 || options.trace) continue;
+    if ((kinds.get(kind)!.length > 1 && !options.trace) || (options.trace && isWhole)) continue;
     const failsAlike = async (shorter: Story) => (await perform(shorter, stageOf)).failure?.kind === failure.kind;
-    const shown = options.whole || options.real ? outcome : await perform(await shorten(story, failsAlike), stageOf);
+    const shown = isWhole ? outcome : await perform(await shorten(story, failsAlike), stageOf, options.trace);
+    if (options.trace) continue;
     say(`${shown.transcript.map((line) => `  ${line}\n`).join('')}  # ${shown.failure?.message}\n`);
   }
   for (const [kind, seeds] of [...kinds].sort()) say(`${seeds.length} × ${kind} (${seeds.slice(0, 6).join(', ')})`);

@@ -54,6 +54,8 @@ export class Site {
   clockBackMs = 0;
   /** A sequencer ended with this bug. */
   bug: Answer | undefined;
+  /** When a sequencer was last killed. */
+  killedAt = -Infinity;
   private stores = 0;
 
   constructor(
@@ -168,6 +170,7 @@ export class Site {
   async end(service: Service, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     const { running } = service;
     service.restart = undefined;
+    if (running !== undefined && signal === 'SIGKILL') this.killedAt = this.stage.now();
     running?.signal(signal);
     await running?.ended;
   }

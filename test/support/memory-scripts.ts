@@ -1041,7 +1041,14 @@ function presenceIn(s: MemoryNodeState, now: number): Pick<NodeView, 'sequencers
     }
     absent.delete(presence.id);
   }
-  return { sequencers, absent: [...absent].map(([id, seenAtMs]) => ({ id: id.replace(/\+$/, ''), seenAtMs })) };
+  return {
+    sequencers,
+    absent: [...absent].map(([id, seenAtMs]) => ({
+      id: id.replace(/\+$/, ''),
+      seenAtMs,
+      ...(id.endsWith('+') && { lanes: 'many' as const }),
+    })),
+  };
 }
 
 function entryId(entry: { height: Height; epoch: Epoch }): string {

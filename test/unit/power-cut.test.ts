@@ -16,6 +16,11 @@ function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
   };
 }
 
+function withHold(untilMs: number) {
+  const seen = seenWith({ a: {} });
+  return { ...seen, roster: { ...seen.roster, holds: new Map([['x', { turn: 1, by: 'ops', reason: '', untilMs }]]) } };
+}
+
 test.each([
   ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 stores/],
   ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /wait for store b/],
@@ -25,10 +30,12 @@ test.each([
   ['only newcomers', seenWith({ a: { joined: false } }), false, /is a member/],
   ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],
   ['all stores lack it', seenWith({ a: { lacks: ['x'] }, b: { lacks: ['x'] } }), false, /blocks of x/],
+  ['a hold stands', withHold(6000), false, /hold would keep every sequencer from leading x/],
+  ['a hold has ended', withHold(4000), true, /one store/],
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
-  const answer = powerCutOf({ isAgreed: true, isAnswered: true, seen });
+  const answer = powerCutOf({ isAgreed: true, isAnswered: true, seen, nowMs: 5000 });
   expect(answer).toEqual({ recovers, why: expect.stringMatching(why) });
 });
 

@@ -175,7 +175,11 @@ export const VERDICTS = {
   },
   NO_STANDBY: {
     meaning: 'A sequencer leads, but no other sequencer could take over.',
-    causes: ['the other sequencers died or were stopped', 'they are not ready: their stores are behind'],
+    causes: [
+      'the other sequencers died or were stopped',
+      'they are not ready: their stores are behind',
+      'only a fleet holds the default lane, where it takes no items',
+    ],
     todo: ['start another sequencer: seq run', 'seq status -o wide says why one is not ready'],
   },
   DIVERGED: {

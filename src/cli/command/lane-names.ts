@@ -1,6 +1,6 @@
 // The lanes that the arguments of a lane command name.
 import { readFileSync } from 'node:fs';
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
 import { asLane } from '../config/settings.js';
 import { usageError } from '../support/failure.js';
 
@@ -8,7 +8,7 @@ import { usageError } from '../support/failure.js';
 export function laneNames(
   given: readonly string[],
   file: string | undefined,
-  next: readonly NextStep[] = [seq('lane add', 'tile-1', 'tile-2'), advice('--from-file FILE')],
+  next: readonly NextStep[] = [seq('lane add', blank('NAME')), advice('--from-file FILE')],
 ): string[] {
   const names = [...given, ...(file === undefined ? [] : namesIn(file))];
   if (names.length === 0) throw usageError('no lane is named', next);

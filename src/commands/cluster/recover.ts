@@ -10,7 +10,8 @@ import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { unconfirmed } from '../../core/base/given-step.js';
-import { advice, isSeq, seq } from '../../core/base/steps.js';
+import { advice, isSeq, seq, type NextStep } from '../../core/base/steps.js';
+import { amended, SeqError } from '../../core/base/errors.js';
 import { requireFinished } from '../../core/change/members/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
@@ -102,7 +103,8 @@ export default class ClusterRecover extends ChangeCommand {
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
     if (!dryRun) await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss });
-    const done = dryRun ? plan : await applyRecovery(plan, request);
+    const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_SINGLE_LANES;
+    const done = dryRun ? plan : await applyRecovery(plan, request).catch((error: unknown) => inPart(error, restart));
     const { result: home } = done.lanes.at(-1)!;
     const cluster = home?.outcome === 'not-needed' ? home.cluster : found.identity.cluster;
     const asksNodes =
@@ -110,7 +112,6 @@ export default class ClusterRecover extends ChangeCommand {
     const view = asksNodes ? await inspectCluster({ ...askOptions(found), expectedCluster: cluster }) : null;
     // Nodes that may come back come first: a recovery without them may lose what only they hold.
     const first = home?.outcome === 'plan' ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover')) : [];
-    const restart = done.lanes.length === 1 ? startAgain(found.settings) : START_SINGLE_LANES;
     const next = dryRun
       ? [...first, ...stepsToApply(done, command, acceptLoss)]
       : done.recovers.length > 0
@@ -124,6 +125,12 @@ export default class ClusterRecover extends ChangeCommand {
       next: next.length > 0 ? next : [seq('status')],
     });
   }
+}
+
+/** The sequencers of the lanes that were recovered have ended, whatever becomes of the other lanes. */
+function inPart(error: unknown, restart: NextStep): never {
+  if (!(error instanceof SeqError) || error.code !== 'PARTIAL') throw error;
+  throw amended(error, { next: [restart, ...error.steps] });
 }
 
 const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no fence';

@@ -85,6 +85,12 @@ export class SeqError extends Error {
   }
 }
 
+/** The same failure, told by a caller that knows more about what has changed or what to do. */
+export function amended(error: SeqError, more: Partial<Parts>): SeqError {
+  const { code, exit, message, why, changed, changedNodes, steps, retryable, cause } = error;
+  return new SeqError({ code, exit, message, why, changed, changedNodes, next: steps, retryable, cause, ...more });
+}
+
 /**
  * A bug: an invariant of docs/PROTOCOL.md section 3 does not hold. The message starts with its number, e.g. `I3: …`.
  */

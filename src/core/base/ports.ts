@@ -221,6 +221,8 @@ export interface ChainStore {
   checkDisk?(): Promise<void>;
   /** Keeps the lane's agreed settings, so that a recovery has them when every node has lost them. */
   keepSettings?(configuration: Configuration): void;
+  /** What `keepSettings` has kept, as text; '' when there is nothing. */
+  keptSettings?(): string;
   /** Notes who leads under this epoch, for `seq history`. Nobody waits for the write. */
   noteLeader?(epoch: Epoch, leader: { id: string; height: Height }): void;
   leaderOf?(epoch: Epoch): { id: string; height: Height } | undefined;

@@ -1,6 +1,6 @@
 // Turns automatic recovery on and off, and lets the stores of the roster (roster.ts) sync what an operator has changed.
 import { factOf } from '../format/presence.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { amended, EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
 import { findLane, memberViews, openFound, type LaneAccess } from '../nodes/find-lane.js';
 import { inTurns } from '../nodes/in-turns.js';
@@ -91,7 +91,13 @@ export async function switchAutoRecover<Result>(
       absent.map(({ id }) => id),
       { members: [] },
     );
-  const result = await inLanes();
+  const result = await inLanes().catch((error: unknown) => {
+    if (!(error instanceof SeqError) || error.changed !== 'nothing' || (on ? isKept : !isOn(before.roster)))
+      throw error;
+    const done = on ? 'the stores have begun a new roster' : 'automatic recovery is off in the stores';
+    const next = [...error.steps, advice('then run the same command again')];
+    throw amended(error, { message: `${done}, but not yet in the lanes: ${error.message}`, changed: 'some', next });
+  });
   if (!on) return { result };
   await untilAllJoined(at, request, !isKept);
   const least = await headsOnNodes(at);

@@ -186,7 +186,9 @@ export function rosterForRecovery(
       isRunning: !absent.has(store),
     }));
   const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
-  return { ...roster, others, members: [...new Set(members)] };
+  const witnesses = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
+  const isUnwitnessed = witnesses.length === 0 && others.some(({ isRunning }) => !isRunning);
+  return { ...roster, others, members: [...new Set(members)], isUnwitnessed };
 }
 
 /**
@@ -196,7 +198,7 @@ export function rosterForRecovery(
 export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
   const home = await findLane(access, '');
   if (!home.configuration?.settings.autoRecover) return [];
-  const { others = [], members = [], ...roster } = known ?? { switched: 1 };
+  const { others = [], members = [], isUnwitnessed: _ofPlan, ...roster } = known ?? { switched: 1 };
   const absent = others.filter(({ isRunning }) => !isRunning);
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
   await forgetStores(

@@ -1,11 +1,20 @@
 // A sequencer that ends on a failure writes the reason into its final presence record (the field `lastWord`). The
 // record stays for a day, or until the sequencer runs again (docs/PROTOCOL.md section 2). Pure.
 import type { NodeView, Presence } from '../protocol/types.js';
-import { factOf } from './presence.js';
+import { factOf, runsManyLanes } from './presence.js';
 
 /** As long as a node remembers the id of a sequencer. */
 export const FINAL_RECORD_TTL_MS = 86_400_000;
 export const MAX_FAILURE_LENGTH = 250;
+
+/** `CODE: reason`. */
+export function lastWordOf(code: string, reason: string): string {
+  return `${code}: ${reason}`.slice(0, MAX_FAILURE_LENGTH);
+}
+
+export function codeOfLastWord(lastWord: string | undefined): string | undefined {
+  return /^[A-Z_]+(?=:)/.exec(lastWord ?? '')?.[0];
+}
 
 const hasEnded = (record: Presence): boolean => factOf(record, 'lastWord') !== undefined;
 
@@ -16,6 +25,7 @@ export function withEndedAsAbsent(view: NodeView): NodeView {
     id: record.id,
     seenAtMs: Math.max(0, view.timeMs - FINAL_RECORD_TTL_MS + record.pttlMs),
     lastWord: factOf(record, 'lastWord')!.slice(0, MAX_FAILURE_LENGTH),
+    ...(runsManyLanes(record) && { lanes: 'many' as const }),
   }));
   return {
     ...view,

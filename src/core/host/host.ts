@@ -1,12 +1,13 @@
 // `seq run`: one process that hosts one lane or many (docs/decisions/0015). It has one start, one store, one HTTP
 // server and one stop, and decides their order. At the stop the locks are released first. Its lane source decides which
 // lanes run (lane-source.ts).
-import type { SeqError } from '../base/errors.js';
+import { SeqError } from '../base/errors.js';
 import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { HOST_TIMES } from '../base/times.js';
+import { announceRefusal } from './announce-refusal.js';
 import type { LaneDirectory } from './directory.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
@@ -127,6 +128,8 @@ export class Host {
     const code = (asked.reason as StopCode | undefined) ?? 'STOPPED';
     const reason = asked.aborted ? `${code} received` : 'drained';
     await Promise.all([this.lanes.stop(error?.code ?? code, error?.message ?? reason), watched]);
+    // A duplicate can take longer to show than a new store waits before it joins.
+    if (error?.code === 'DUPLICATE_ID' && this.roster?.isNewcomer) await this.roster.leave();
     if (error) throw error;
     if (!asked.aborted) await this.roster?.leave();
   }
@@ -162,6 +165,9 @@ export class Host {
       await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
       lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit });
     } catch (error) {
+      // A host of one lane ends with the error. It leaves a last word only where no other start would help.
+      if (error instanceof SeqError && (this.source.only === undefined || error.code === 'CHAIN_MISMATCH'))
+        await announceRefusal(error, seat, { settings, ports });
       await Promise.all([store?.close(), ...seat.nodes.map((node) => node.close())]);
       throw error;
     }

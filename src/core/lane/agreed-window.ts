@@ -3,9 +3,11 @@
 import type { ChainStore } from '../base/ports.js';
 import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
 import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';
+import { latestConfiguration } from '../protocol/provenance.js';
 
 export class AgreedWindow {
   private known: Configuration | null = null;
+  private newest = '';
   private kept = { dedupMs: 0, dedupItems: 0 };
 
   constructor(
@@ -13,9 +15,12 @@ export class AgreedWindow {
     private readonly chosen: ChosenSettings = {},
   ) {}
 
-  /** The configuration that this sequencer counts by, as text; '' while it knows none. */
+  /**
+   * The newest configuration that this sequencer knows, as text; '' while it counts by none. Nodes that fell back to a
+   * dump show an older one than the store has, and a recovery asks for the store's.
+   */
   get text(): string {
-    return this.known === null ? '' : configurationText(this.known);
+    return this.newest;
   }
 
   /** The configuration that this sequencer counts by. */
@@ -23,6 +28,7 @@ export class AgreedWindow {
     if (configuration === null || configuration === this.known) return;
     if (this.known !== null && configurationText(configuration) === configurationText(this.known)) return;
     this.known = configuration;
+    this.newest = configurationText(latestConfiguration(configuration, this.store.keptSettings?.() ?? '')!);
     this.store.keepSettings?.(configuration);
     this.keep(workingSettings(configuration.settings, this.chosen));
   }

@@ -11,7 +11,7 @@ import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import type { HeardTime } from './lead/chain-time.js';
 import type { MemoryFact } from './lead/retention.js';
-import { MAX_FAILURE_LENGTH, FINAL_RECORD_TTL_MS } from '../format/final-record.js';
+import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/final-record.js';
 import { auditChange } from '../nodes/audit-record.js';
 
 export interface PresencesOptions {
@@ -129,7 +129,7 @@ export class Presences {
     const { id, facts } = presence();
     const operator = { by: id, host: facts.host ?? '', command: '' };
     await Promise.all([
-      this.announce(FINAL_RECORD_TTL_MS, { lastWord: `${kind}: ${reason}`.slice(0, MAX_FAILURE_LENGTH) }),
+      this.announce(FINAL_RECORD_TTL_MS, { lastWord: lastWordOf(kind, reason) }),
       auditChange({ nodes: nodes(), limitMs: timing.nodeTimeoutMs, clock, operator, reason }, change),
     ]);
   }

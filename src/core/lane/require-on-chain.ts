@@ -3,7 +3,8 @@
 import type { ChainStore, ClusterIdentity, NodePort } from '../base/ports.js';
 import { generationOf, losslessSince } from '../format/generation.js';
 import { fatalError } from './fatal-error.js';
-import type { AskOptions } from '../nodes/ask-all.js';
+import { askAll, type AskOptions } from '../nodes/ask-all.js';
+import { admittedViews } from '../nodes/probe.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
 import { provenanceOf } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
@@ -25,8 +26,17 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const isProven = own?.base !== undefined && own.generation === generation && own.base === proof?.opened.base;
   const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
   if (height === 0 || isProven || isUnbroken) return;
-  if ((await nodesThatDiffer(nodes, store, limitMs, clock)) < quorumOf(nodes.length)) return;
-  const where = await whereTheyPart(nodes, store, limitMs, clock);
   const reason = `a recovery has continued ${identity.cluster} without the newest blocks of this store`;
-  throw fatalError('CHAIN_MISMATCH', where === '' ? reason : `${reason}; ${where}`, undefined);
+  const quorum = quorumOf(nodes.length);
+  if ((await nodesThatDiffer(nodes, store, limitMs, clock)) >= quorum) {
+    const where = await whereTheyPart(nodes, store, limitMs, clock);
+    throw fatalError('CHAIN_MISMATCH', where === '' ? reason : `${reason}; ${where}`, undefined);
+  }
+  // `--keep` may have removed every height at which the two could be compared.
+  if (own === undefined || own.generation >= generation) return;
+  const replies = await askAll(nodes, (node) => node.call({ script: 'inspect' }, limitMs), { limitMs, clock });
+  const heads = admittedViews({ replies }).flatMap(({ head }) => (head + 1 < store.first() ? head : []));
+  if (heads.length < quorum) return;
+  const apart = `it begins at block ${store.first()}, and the nodes end at ${Math.max(...heads)}`;
+  throw fatalError('CHAIN_MISMATCH', `${reason}; ${apart}`, undefined);
 }

@@ -504,9 +504,9 @@ export interface NodeView extends HeadFacts {
   sequencers: Presence[];
   /**
    * Sequencers of the last day whose presence record has expired, and when it was last written, by the server's clock.
-   * Absent where nobody read it.
+   * Absent where nobody read it. `lanes`: it was a process of a fleet.
    */
-  absent?: readonly { id: string; seenAtMs: number; lastWord?: string }[];
+  absent?: readonly { id: string; seenAtMs: number; lastWord?: string; lanes?: 'many' }[];
   /** A lock of `seq lock` was granted at some time. Only a default lane without blocks says so. */
   knowsLocks?: true;
   /** The server's clock, ms. */

@@ -2,7 +2,7 @@
 // suite compares with Redis. This adds what belongs to the whole server: its process, disk, clock and `maxmemory`.
 import type { BackfillBatch, ClusterIdentity, NodeHint, NodePort } from '../../../src/core/base/ports.js';
 import { PROCESS_LANE } from '../../../src/core/format/process-lane.js';
-import type { EntriesRead, NodeCall, NodeReply, ReplyTo } from '../../../src/core/protocol/types.js';
+import type { EntriesRead, NodeCall, NodeReply, NodeView, ReplyTo } from '../../../src/core/protocol/types.js';
 import {
   applyRead,
   emptyNodeState,
@@ -67,15 +67,23 @@ export class Server {
     return node;
   }
 
-  isFull(): boolean {
-    const { maxmemory } = this.settings;
-    if (maxmemory === undefined) return false;
+  usedBytes(): number {
     let bytes = 0;
     for (const { state } of this.lanes!.values()) {
       for (const { data } of state.entries) bytes += data.length;
       for (const { data } of state.aside?.entries ?? []) bytes += data.length;
     }
-    return bytes > maxmemory;
+    return bytes;
+  }
+
+  isFull(): boolean {
+    return this.settings.maxmemory !== undefined && this.usedBytes() > this.settings.maxmemory;
+  }
+
+  /** What `inspect` reads from INFO. */
+  info(): Record<string, string> {
+    const { maxmemory } = this.settings;
+    return maxmemory === undefined ? {} : { maxmemory: String(maxmemory), used_memory: String(this.usedBytes()) };
   }
 }
 
@@ -206,7 +214,9 @@ export class ServerPort implements NodePort {
     const onlyReads = NEED_NO_ROOM.test(call.script) || (call.script === 'post_roster' && call.id === '');
     if (!onlyReads && server.isFull()) return FULL as ReplyTo<C>;
     const id = call.script === 'inspect' && this.options.guessed ? '' : this.id;
-    return server.lane(this.lane).apply(call, this.identity, id);
+    const reply = server.lane(this.lane).apply(call, this.identity, id);
+    if (call.script === 'inspect' && reply.outcome === 'accepted') (reply.value as NodeView).info = server.info();
+    return reply;
   }
 
   private entries(server: Server, read: (state: MemoryNodeState) => EntriesRead): NodeReply<EntriesRead> {

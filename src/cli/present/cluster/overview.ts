@@ -1,6 +1,6 @@
 // A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
 // (schemas/lane.ls.json).
-import { seq } from '../../../core/base/steps.js';
+import { blank, seq } from '../../../core/base/steps.js';
 import type { Judgement } from '../../../core/base/verdicts.js';
 import {
   LANE_ORDERS,
@@ -18,7 +18,7 @@ import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined): Result {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
   const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
-  if (survey.lanes.length === 0) return { ...result, next: [seq('lane add', 'tile-1', 'tile-2')] };
+  if (survey.lanes.length === 0) return { ...result, next: [seq('lane add', blank('NAME'))] };
   if (leader === undefined) return result;
   const known = survey.sequencers.some(({ id }) => id === leader);
   return { ...result, facts: [['led', `${lanes.length} by ${leader}${known ? '' : ', which no lane knows'}`]] };

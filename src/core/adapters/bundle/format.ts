@@ -187,7 +187,7 @@ const view = z.object({
     )
     .max(1024),
   absent: z
-    .array(z.object({ id: short, seenAtMs: whole, lastWord: short.optional() }))
+    .array(z.object({ id: short, seenAtMs: whole, lastWord: short.optional(), lanes: z.literal('many').optional() }))
     .max(1024)
     .default([]),
   knowsLocks: z.literal(true).exactOptional(),

@@ -177,7 +177,11 @@ function parseView(values: unknown[]): NodeView {
       .sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0)),
     absent: list(view('absent'))
       .map((one) => list(one))
-      .map(([id, seenAtMs]) => ({ id: text(id), seenAtMs: whole(seenAtMs) })),
+      .map(([id, seenAtMs, lanes]) => ({
+        id: text(id),
+        seenAtMs: whole(seenAtMs),
+        ...(lanes === 'many' && { lanes }),
+      })),
     timeMs: whole(view('time_ms')),
     info,
     // Last, because V8 adds each field behind a spread one by one.

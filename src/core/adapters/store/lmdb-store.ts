@@ -293,9 +293,13 @@ export class LmdbStore implements ChainStore {
     }
   }
 
+  keptSettings(): string {
+    return this.isClosed ? '' : (this.file.meta.get(META.config)?.toString() ?? '');
+  }
+
   keepSettings(configuration: Configuration): void {
     if (this.isClosed) return;
-    const kept = parseConfiguration(this.file.meta.get(META.config)?.toString() ?? '');
+    const kept = parseConfiguration(this.keptSettings());
     if (kept !== null && !isWorthKeeping(configuration, kept)) return;
     // A disk that fails is reported by the next append.
     this.file.meta.put(META.config, Buffer.from(configurationText(configuration))).catch(commitReason);

@@ -67,6 +67,8 @@ export interface RosterEvidence {
   home: string;
   /** A fence that a lock could have got lately. */
   fence?: string;
+  /** Every member of the roster is away. Nodes that fell back to a dump know nothing of the recoveries since. */
+  isUnwitnessed?: boolean | undefined;
   /** The plan is for another lane than the default lane. */
   isOtherLane?: boolean;
   /** Stores that were not given. One whose sequencer runs may be asked. */

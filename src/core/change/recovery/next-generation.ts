@@ -28,7 +28,8 @@ export function nextGeneration(scene: Scene): string {
   const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
   if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
   const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
-  const skipped = isRestored ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
+  const skipped =
+    isRestored || roster?.isUnwitnessed ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
   return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
 }
 

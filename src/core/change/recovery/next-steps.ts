@@ -1,20 +1,31 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
 // command that accepts it, and that is a command only when no known store holds more than the plan.
+import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
 import { withFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import type { LaneOutcome } from '../members/every-lane.js';
 import type { ProbeOptions } from './probe.js';
-import type { Recovery } from './recovery.js';
+import type { RecoveryDecision } from './plan.js';
 
 /** Of a thousand lanes, most have the same remedy. */
 const MOST_REMEDIES = 5;
+/** Lanes on one command line. The next recovery names the rest. */
+const MOST_NAMED = 100;
+
+interface Planned {
+  lanes: readonly LaneOutcome[];
+  recovers: readonly LaneOutcome<RecoveryDecision>[];
+  relists: boolean;
+  digest: string;
+}
 
 /** After a dry run. `command`: the operator's line without its confirmation. */
-export function stepsToApply(plan: Recovery, command: GivenStep, acceptsLoss: boolean): NextStep[] {
+export function stepsToApply(plan: Planned, command: GivenStep, acceptsLoss: boolean): NextStep[] {
   const { lanes, recovers, relists, digest } = plan;
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
-  if (!relists && !lanes.some(({ state }) => state === 'planned')) return later;
+  if (!relists && !lanes.some(({ state }) => state === 'planned')) return [];
   const doubts = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.doubts : []));
   const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? [])).slice(0, MOST_REMEDIES);
   const confirmed = withFlags(command, {
@@ -37,6 +48,25 @@ export function insteadOfRecovery(
   const give = withFlags(command, { store: blank('DIR') });
   if (why === 'NOT_INITIALISED') return [give, seq('cluster init')];
   if (lane === '') return [give, seq('status')];
-  const anew = { ...seq('lane add', lane, { anew: true, 'dry-run': true }), lane: '' };
-  return [give, advice('only if no store and no backup has this lane, it begins a new chain'), anew];
+  return [give, seq('lane add', lane, { anew: true, 'dry-run': true })];
+}
+
+/** Lanes that nothing shows are given up in one step. While a store of the roster is away, that step is no command. */
+export function lostTogether<Result>(
+  lanes: readonly LaneOutcome<Result>[],
+  isStoreAway: boolean,
+): LaneOutcome<Result>[] {
+  const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
+  const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
+  const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
+  const anew = { ...seq('lane add', ...names, { anew: true }), lane: '' };
+  const givingUp = isStoreAway
+    ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
+    : [
+        advice('only if no store and no backup has this lane, it begins a new chain'),
+        { ...anew, flags: { anew: true, 'dry-run': true } },
+      ];
+  const told = (error: SeqError): SeqError =>
+    amended(error, { next: error.steps.flatMap((step) => (isAnew(step) ? givingUp : step)) });
+  return lanes.map((one) => (lost.includes(one) ? { ...one, error: told(one.error!) } : one));
 }

@@ -77,36 +77,23 @@ export async function withProbe<T>(
   try {
     let members = await Promise.all(sought.members.map(whereIs));
     const open = (cluster: string): Promise<NodePort[]> => Promise.all(members.map((one) => openOne(cluster, one)));
-    const inspect = (ports: NodePort[]) => tellAll(ports, (node) => node.call({ script: 'inspect' }, limitMs));
-    let readers = await open('');
-    let replies = await inspect(readers);
     const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
-    const running = (known ?? []).flatMap(({ folder }) => folder?.chainOf(lane) ?? []);
-    const remembered = rememberedConfiguration(replies, [...atHand, ...running, ...(reported ?? [])], roster);
-    if (remembered !== undefined) {
-      members = await Promise.all(membersOf(remembered, replies, members).map(whereIs));
-      readers = await open('');
-      replies = await inspect(readers);
-    }
-    // The generation that the nodes are in, even when the context names another.
-    const shown = commonCluster(replies);
-    const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
-    const nodes = await open(now);
-    const evidence = await gather({
-      nodes,
-      readers,
-      limitMs,
-      clock,
-      peers,
-      lane,
-      http,
-      signal,
-      stores: atHand,
-      known,
-      readHere,
-      reported,
-      retention: options.vouched?.retention,
-    });
+    const read = async () => {
+      const readers = await open('');
+      const replies = await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs));
+      // The generation that the nodes are in, even when the context names another.
+      const shown = commonCluster(replies);
+      const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
+      const asking = { limitMs, clock, peers, lane, http, signal, retention: options.vouched?.retention };
+      const nodes = await open(now);
+      const evidence = await gather({ ...asking, nodes, readers, stores: atHand, known, readHere, reported });
+      return { replies, now, evidence };
+    };
+    const first = await read();
+    const remembered = rememberedConfiguration(first.replies, first.evidence.stores, roster);
+    if (remembered !== undefined)
+      members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
+    const { now, evidence } = remembered === undefined ? first : await read();
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered };
     const decision = decideRecovery({ ...evidence, ...told }, now);

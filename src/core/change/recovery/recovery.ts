@@ -31,6 +31,7 @@ import type { NodePort, Random } from '../../base/ports.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
 import { rosterAfterRecovery } from '../roster.js';
 import type { Evidence } from './evidence.js';
+import { lostTogether } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
@@ -87,7 +88,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const last = lanes.at(-1)!;
   const relists = home === '' && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
-  if (planned.length === 0 && !relists) requireFinished(lanes, options.again);
+  if (planned.length === 0 && !relists) requireRecovered(lanes, request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   return {
     lanes,
@@ -109,7 +110,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   const home = lanes.at(-1)!;
   if (request.home === '' && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
     warnings.push(...(await relistLanes(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
-  requireFinished(lanes, options.again);
+  requireRecovered(lanes, request);
   if (
     !request.vouched &&
     request.home === '' &&
@@ -118,6 +119,11 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   )
     warnings.push(...(await rosterAfterRecovery(options.access, request.roster)));
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+}
+
+function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { roster, command }: RecoveryRequest): void {
+  const isStoreAway = roster?.others?.some(({ isRunning }) => !isRunning) ?? false;
+  requireFinished(lostTogether(lanes, isStoreAway), asDryRun(command));
 }
 
 /**
@@ -194,7 +200,11 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
       };
     }
     const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
-    return { ...known, lane, existed, peers, cluster, listed, members, emptyChain: vouched && emptyChain };
+    const isHomeNode = ({ id, url }: NodeAt): boolean => access.nodes.some((one) => one.id === id && one.url === url);
+    const announcedOn = members.flatMap((one) =>
+      isHomeNode(one) && knownLanes.announcedOn.includes(one.id) ? one.id : [],
+    );
+    return { ...known, lane, existed, peers, cluster, listed, members, announcedOn, emptyChain: vouched && emptyChain };
   };
   return {
     ...request,

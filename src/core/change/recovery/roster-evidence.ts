@@ -10,10 +10,11 @@ import { doubt, giveStore, startStore, type Doubt } from './doubts.js';
 import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
 
 /** `members`: the stores whose own record or post says that they are members. */
-export type KnownRoster = Roster & Partial<Pick<RosterEvidence, 'others'>> & { members?: readonly string[] };
+export type KnownRoster = Roster &
+  Partial<Pick<RosterEvidence, 'others' | 'isUnwitnessed'>> & { members?: readonly string[] };
 
 export function evidenceOf(
-  { givenUp, least, home, fence }: Roster,
+  { givenUp, least, home, fence, isUnwitnessed }: KnownRoster,
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
@@ -23,6 +24,7 @@ export function evidenceOf(
     least: least.get(lane),
     home: home.config,
     fence,
+    isUnwitnessed,
     isOtherLane: lane !== '',
   };
 }
@@ -36,10 +38,11 @@ export function firstFreeGeneration(roster: RosterEvidence | undefined): number 
 const LEAP = { least: 1000, spread: 100_000 };
 
 /**
- * How many generations a person's recovery skips where automatic recovery is agreed and nothing knows the roster. The
- * evidence is a backup then, and the cluster may have gone through later generations since. A client that knows such a
- * name must not meet it again on another chain. The leap depends on the servers, so that the plan stays the same until
- * it is confirmed, and a second restore of the backup takes another one.
+ * How many generations a person's recovery skips where automatic recovery is agreed and no member of the roster is
+ * asked. The evidence is a backup or a dump then, and the cluster may have gone through later generations since. A
+ * client that knows such a name must not meet it again on another chain, and a store that returns must not outrank the
+ * new chain. The leap depends on the servers, so that the plan stays the same until it is confirmed, and a second
+ * restore of the backup takes another one.
  */
 export function generationsSkipped(servers: readonly string[]): number {
   const digest = createHash('sha256')

@@ -19,6 +19,8 @@ import { OwnMembership } from './own-membership.js';
 import { Rounds } from './rounds.js';
 
 export class RosterKeeper {
+  /** Its store was on no roster when the process started. */
+  readonly isNewcomer: boolean;
   private readonly own: OwnMembership;
   private readonly home: HomeLane;
   private readonly posts: RosterPosts;
@@ -53,6 +55,7 @@ export class RosterKeeper {
     const { ports, settings } = host;
     const cluster = clusterIdOf(ports.cluster.identity.cluster);
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
+    this.isNewcomer = this.own.isOutside;
     this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
     this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
     this.lacking = new LackingLanes(store, ports.clock);
@@ -225,7 +228,7 @@ export class RosterKeeper {
   }
 
   /**
-   * The lanes have stopped after a drain, so no recovery needs to wait for this store any more. Its heads stay in the
+   * The lanes have stopped after a drain or a refused start, so no recovery needs to wait for this store any more. Its heads stay in the
    * roster: no recovery passes for lossless that lacks its blocks.
    */
   async leave(): Promise<void> {

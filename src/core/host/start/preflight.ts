@@ -25,6 +25,7 @@ import { firstBootstrap } from './first-start.js';
 import { storeWithChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
+import { unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 
 const RETRY_MS = 1000;
@@ -244,6 +245,11 @@ function silenceOf(reply: NodeReply<NodeView>): string {
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 
+const BOOTSTRAP = advice('or seq run --bootstrap, when all of this is new');
+const RECOVER = advice(
+  "or, when the nodes lost what sequencers' stores still hold: seq cluster recover --store DIR --dry-run",
+);
+
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
 function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
   const refusal = { code: 'NOT_INITIALISED', changed: 'nothing' } as const;
@@ -265,11 +271,7 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
         ? 'the nodes are empty: no cluster has been made of them yet'
         : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
     why,
-    next: [
-      ...(lane === '' ? [seq('cluster init')] : [seq('lane ls'), seq('lane add', lane)]),
-      advice('or seq run --bootstrap, when all of this is new'),
-      advice("or, when the nodes lost what sequencers' stores still hold: seq cluster recover --store DIR --dry-run"),
-    ],
+    next: lane === '' ? [seq('cluster init'), BOOTSTRAP, RECOVER] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });
 }
 

@@ -120,6 +120,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       isAgreed: configuration?.settings.autoRecover,
       isAnswered: answers.length >= quorum,
       seen: options.roster,
+      nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),
   };
   const besides = {
@@ -311,7 +312,10 @@ function nodeRow(
     return {
       ...row,
       state: 'FOREIGN',
-      note: said(view.admissionWhy || `it belongs to cluster ${view.cluster}, not ${expectedCluster}`),
+      note: said(
+        view.admissionWhy ||
+          `it belongs to cluster ${view.cluster}${expectedCluster ? `, not ${expectedCluster}` : ''}`,
+      ),
     };
   if (view.admission === 'pristine') return { ...row, state: 'EMPTY', note: said('it holds no key of this chain') };
   if (!admitted) return { ...row, state: 'OUT', note: said(notAdmitted(view, leader)) };

@@ -17,15 +17,17 @@ export interface PowerCutFacts {
   isAnswered: boolean;
   /** Undefined: the posts were not read. */
   seen: Posts | undefined;
+  /** By the nodes' clocks. */
+  nowMs: number;
 }
 
 /** A store that runs posts twice in this time. */
-const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
+export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
-export function powerCutOf({ isAgreed, isAnswered, seen }: PowerCutFacts): PowerCut {
+export function powerCutOf({ isAgreed, isAnswered, seen, nowMs }: PowerCutFacts): PowerCut {
   if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
   if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
   if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
@@ -45,6 +47,8 @@ export function powerCutOf({ isAgreed, isAnswered, seen }: PowerCutFacts): Power
     const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
     return no(`a store that has left the roster may hold blocks of ${lanes} that no running store has`);
   }
+  const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
+  if (held.length > 0) return no(`a hold would keep every sequencer from leading ${namesText(held)}`);
   if (running.some(({ ageMs }) => ageMs > LATE_MS))
     return unknown('a store is late with its post: it may have stopped');
   const stores =

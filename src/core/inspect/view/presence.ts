@@ -2,7 +2,7 @@
 // records say nothing about leadership. Pure.
 import type { ChildReport } from '../../base/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
-import { factOf } from '../../format/presence.js';
+import { factOf, runsManyLanes } from '../../format/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
 import type { Dispute } from '../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
@@ -53,6 +53,8 @@ export interface SequencerRow {
   blockTimeMs: number | null;
   /** In a fleet: the time between two renewals while the lane rests. */
   restMs?: number;
+  /** Present for a process of a fleet. */
+  lanes?: 'many';
 }
 
 /** A sequencer of the last day that announces itself no more. */
@@ -62,6 +64,8 @@ export interface AbsentSequencer {
   seenMs: number;
   /** `CODE: reason`, when it ended on a failure and could still say so. */
   lastWord?: string;
+  /** Present for a process of a fleet. That may run on without this lane. */
+  lanes?: 'many';
 }
 
 export function mergePresence(views: readonly NodeView[], committed: Height | null): SequencerRow[] {
@@ -116,6 +120,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ttlMs: factOf(presence, 'ttlMs') ?? null,
         blockTimeMs: factOf(presence, 'blockTimeMs') ?? null,
         ...(restMs === undefined ? {} : { restMs }),
+        ...(runsManyLanes(presence) && { lanes: 'many' as const }),
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -2,6 +2,7 @@
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { isTlsFailure } from '../../base/tls-causes.js';
 import { lastingFailure, replayStep, withLastWords } from '../../format/child-report.js';
+import { codeOfLastWord } from '../../format/final-record.js';
 import { inWords } from './lease.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -50,8 +51,23 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
       );
 }
 
+/** Its store has a chain that the cluster does not go on with, so no start with that store helps. */
+export function holdsOtherChain({ lastWord }: AbsentSequencer): boolean {
+  return ['CHAIN_MISMATCH', 'STORE_FOREIGN'].includes(codeOfLastWord(lastWord) ?? '');
+}
+
 /** A sequencer that ended on a failure would end on it again. */
 export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
-  const codes = absent.flatMap(({ lastWord = '' }) => /^[A-Z_]+(?=:)/.exec(lastWord) ?? []);
-  return [...new Set(codes)].map((code) => seq('explain', code));
+  const codes = absent.flatMap(({ lastWord }) => codeOfLastWord(lastWord) ?? []);
+  const explanations = [...new Set(codes)].map((code) => seq('explain', code));
+  return [...absent.filter(holdsOtherChain).flatMap(withoutItsChain), ...explanations];
+}
+
+/** A fleet's store may be the only one with the chains of its other lanes, so it stays in use. */
+function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
+  if (lanes === undefined) return [advice(`keep the store directory of ${id}; start ${id} with an empty one`)];
+  return [
+    advice(`start another process with the flags of ${id}, an id of its own and an empty store`),
+    advice(`once others have all lanes of ${id}: drain ${id}, keep its store directory, and give it an empty one`),
+  ];
 }

@@ -3,6 +3,7 @@ import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
+import { unknownLaneSteps } from '../../../nodes/unknown-lane.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
@@ -127,10 +128,6 @@ const HAD_A_CHAIN: NextStep = advice(
   "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
 );
 
-const LANE_HAD_A_CHAIN: NextStep = advice(
-  "if the lane had a chain, the nodes have lost it: give a sequencer's --store to seq cluster recover, and add no lane",
-);
-
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
   const { answered, configured, quorum, lane } = facts;
   const nodes = members(facts);
@@ -159,7 +156,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
           ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
           ...(configured === 1 ? [ONE_OF_MANY] : []),
         ]
-      : [seq('lane ls'), LANE_HAD_A_CHAIN, seq('lane add', lane)],
+      : unknownLaneSteps(lane),
   );
 }
 

@@ -2,7 +2,7 @@
 import { blank, seq, type NextStep } from '../../../base/steps.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
-import { beforeStart, canLead, helpUnready, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
+import { beforeStart, canLead, helpUnready, holdsOtherChain, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { crit, idsOf, isSilent, known, letIn, list, members, restartSteps, runStep, type Facts } from './facts.js';
 
@@ -105,7 +105,7 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   const absent = facts.absent.filter(({ id }) => id !== except);
   // The record of one that was stopped, or that died, is there for a while.
   const unready = others.filter((one) => one.alive && one.role !== 'stopping');
-  const gone = [...others.filter((one) => !unready.includes(one)), ...absent];
+  const gone = [...others.filter((one) => !unready.includes(one)), ...absent.filter((one) => !holdsOtherChain(one))];
   const own = gone.flatMap(({ id }) => options.startSequencers?.(id) ?? []);
   const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
   return [
@@ -178,7 +178,10 @@ function othersAlive({ sequencers }: Facts, id: string): boolean {
 }
 
 /** Who would take over? Only asked where the cluster has, or had within a day, more than one sequencer. */
-export function standbyFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[] {
+  const unserved = unservedLane(all, options);
+  if (unserved !== undefined) return [unserved];
+  const facts = withoutHolders(all);
   const { leader, sequencers, absent } = facts;
   if (leader === null || sequencers.length === 0) return [];
   const others = sequencers.filter((one) => one.id !== leader.id);
@@ -195,4 +198,29 @@ export function standbyFindings(facts: Facts, options: SummarizeOptions): Findin
       next: makeAble(facts, leader.id, options),
     },
   ];
+}
+
+/** A fleet holds the default lane, and the sequencers that have served it within a day cannot take it back. */
+function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefined {
+  const { lane, leader, sequencers } = all;
+  if (lane !== '' || !sequencers.some((one) => one.id === leader?.id && !serves(one))) return undefined;
+  const facts = onlyServing(all);
+  const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
+  if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
+  const reason = `the default lane takes no items, because only the fleet holds it: ${reasons.join('; ')}`;
+  return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next: makeAble(facts, '', options) };
+}
+
+/** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */
+function withoutHolders(facts: Facts): Facts {
+  const { lane, leader, sequencers } = facts;
+  return lane === '' && sequencers.some((one) => one.id === leader?.id && serves(one)) ? onlyServing(facts) : facts;
+}
+
+function onlyServing(facts: Facts): Facts {
+  return { ...facts, sequencers: facts.sequencers.filter(serves), absent: facts.absent.filter(serves) };
+}
+
+function serves({ lanes }: { lanes?: 'many' }): boolean {
+  return lanes === undefined;
 }

@@ -1,5 +1,6 @@
 // Findings about single nodes, each with the command that helps. Pure.
 import { redis, seq, type NextStep } from '../../../base/steps.js';
+import { generationOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord } from '../epochs.js';
@@ -75,6 +76,12 @@ function foreignFinding(facts: Facts, n: NodeRow): Finding {
   const others = members(facts).filter((one) => one.admitted).length;
   // Another generation of this cluster. What counts stands on the others: it has nothing that is missing there.
   if (copy === undefined && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
+    const isOlder = !isMisnamed(facts, n) && generationOf(n.cluster) < generationOf(facts.cluster);
+    if (isOlder) {
+      const missed = `${id} has missed a recovery: ${note}; the others are ${facts.cluster}`;
+      // One command hands it to the leaders of all lanes, and keeps its streams aside.
+      return warning('NODE_FOREIGN', missed, [id], seq('cluster recover', { 'dry-run': true }));
+    }
     const byHand = isMisnamed(facts, n) ? ', which no recovery can have written' : '';
     const reason =
       `${id}: ${note}${byHand}; the others are ${facts.cluster}; ` +

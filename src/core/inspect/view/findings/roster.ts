@@ -20,13 +20,18 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
   const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
   const quorum = quorumOf(nodes.length);
-  const isLost = finding.code === 'NO_QUORUM' && (nodes.length - forgetful.length < quorum || isToldLost);
+  // The nodes may have a quorum in a generation that the stores have given up.
+  const isGivenUp = isToldLost && (finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK');
+  const isLost =
+    isGivenUp || (finding.code === 'NO_QUORUM' && (nodes.length - forgetful.length < quorum || isToldLost));
   const answering = nodes.filter((node) => !isSilent(node));
   const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === '' || isToldLost))) return finding;
-  const lost = `${forgetful.length} of ${facts.configured} nodes have lost their data`;
+  const lost = isGivenUp
+    ? 'the nodes are in a generation that the stores have given up'
+    : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.

@@ -16,7 +16,7 @@ export function softFindings(facts: Facts, options: SummarizeOptions): Finding[]
     ...standbyFindings(facts, options),
     ...pendingFindings(facts),
     ...holdFindings(facts),
-    ...facts.sequencers.flatMap((one) => sequencerFindings(one, facts.leader)),
+    ...facts.sequencers.flatMap((one) => (one.alive ? sequencerFindings(one, facts.leader) : [])),
     ...evictionFindings(facts),
     ...clockFindings(facts),
     ...driftFindings(facts),

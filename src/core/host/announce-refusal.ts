@@ -1,0 +1,34 @@
+// A host that cannot open a lane says why in that lane, as a sequencer does that ends on a failure (docs/PROTOCOL.md
+// section 2). Otherwise `seq status` would tell the operator to start what already runs, or what is refused again.
+import type { SeqError } from '../base/errors.js';
+import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/final-record.js';
+import { FORMAT_LEVEL } from '../format/level.js';
+import { presenceRecord } from '../format/presence.js';
+import { BY_PROCESS } from '../format/process-lane.js';
+import { askAll } from '../nodes/ask-all.js';
+import type { LaneSeat } from './hosted-lane.js';
+import type { HostPorts, HostSettings } from './ports.js';
+
+/** The next attempt to open the lane repeats it, so the answers of the nodes do not matter. */
+export async function announceRefusal(
+  { code, message }: SeqError,
+  { nodes, facts: ofSeat }: LaneSeat,
+  { settings, ports }: { settings: HostSettings; ports: HostPorts },
+): Promise<void> {
+  const { clock, cluster } = ports;
+  const facts = { ...ofSeat, host: settings.hostname, format: FORMAT_LEVEL, lastWord: lastWordOf(code, message) };
+  const id = settings.lanes === '' ? settings.id : settings.id + BY_PROCESS;
+  const { pid } = settings;
+  const presence = presenceRecord({
+    id,
+    role: 'stopping',
+    pid,
+    facts,
+    height: 0,
+    version: '',
+    url: '',
+    configDigest: '',
+  });
+  const call = { script: 'announce', presence, ttlMs: FINAL_RECORD_TTL_MS } as const;
+  await askAll(nodes, (node) => node.call(call, cluster.limitMs), { limitMs: cluster.limitMs, clock });
+}
