@@ -228,7 +228,7 @@ export class RosterKeeper {
   }
 
   /**
-   * The lanes have stopped after a drain or a refused start, so no recovery needs to wait for this store any more. Its heads stay in the
+   * The lanes have stopped after a drain or a refused start, so no recovery waits for this store. Its heads stay in the
    * roster: no recovery passes for lossless that lacks its blocks.
    */
   async leave(): Promise<void> {
