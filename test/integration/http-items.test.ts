@@ -1,6 +1,8 @@
 // GET /v1/items over real sockets: the lines, where a feed begins, how it ends, and an EventSource that is not ours.
 import { EventSource } from 'eventsource';
 import { expect, onTestFinished, test } from 'vitest';
+import { BLOCK_FEED, blockLine } from '../../src/core/adapters/serve/feed.js';
+import { AS_EVENTS, itemFeed } from '../../src/core/adapters/serve/item-feed.js';
 import { cursorText } from '../../src/core/format/cursor.js';
 import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
@@ -38,6 +40,24 @@ test('items: text, other bytes, and the items of a producing child → data, bas
     { height: 1, index: 1, key: null, timestamp: 1000, cursor: cursorText(first, 1), base64: '/w==' },
     { height: 2, index: 0, key: 'k2', timestamp: 1001, cursor: cursorText(second, 0), digest },
   ]);
+});
+
+test.each([
+  ['zeros, which JSON makes six times as long', Buffer.alloc(500_000), 'data', 'utf8'],
+  ['characters across the ends of slices', Buffer.from('\ufeffa😀"é'.repeat(50_000)), 'data', 'utf8'],
+  ['no text', Buffer.alloc(500_000, 0xff), 'base64', 'base64'],
+] as const)('items: a long one of %s → whole, and made in short parts', async (_, data, field, encoding) => {
+  const api = new FakeSequencer();
+  const block = api.push(encodeItems([{ data: Buffer.from('a') }, { data }, { data: Buffer.from('b') }]));
+  const { url } = await serveLanes(api);
+  const lines = linesOf(await (await openFeed(`${url}/v1/items?to=1`)).ended);
+  expect(lines.map((line) => line.cursor)).toEqual([0, 1, 2].map((index) => cursorText(block, index)));
+  expect(lines[1][field] === data.toString(encoding)).toBe(true);
+  expect((await (await openFeed(`${url}/v1/blocks?from=1&to=1`)).ended) === `${blockLine(block)}\n`).toBe(true);
+  for (const form of [BLOCK_FEED, itemFeed(AS_EVENTS, undefined, 1)]) {
+    const parts = [...form.piecesOf(block)].flatMap((piece) => [...piece]);
+    expect(Math.max(...parts.map((part) => part.length))).toBeLessThan(300_000);
+  }
 });
 
 const { cursors } = chain();

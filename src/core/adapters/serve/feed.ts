@@ -1,5 +1,5 @@
 // Writes committed blocks to a reader, in the form of its route (I10: only committed blocks). A feed holds one block
-// and one piece of its text beside the buffers of its socket. The next piece is made when the reader has taken the
+// and one short part of its text beside the buffers of its socket. The next part is made when the reader has taken the
 // last one.
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
@@ -16,6 +16,12 @@ import { NDJSON } from './routes.js';
 /** A reader shows that it is alive by taking this much. */
 export const PIECE_BYTES: number = 64 * 1024;
 
+/** Longer data is encoded slice by slice, because its text has up to six times its size. Base64 needs threes. */
+export const SLICE_BYTES: number = 48 * 1024;
+
+/** Whole lines, in parts. */
+export type Piece = readonly string[] | Generator<string>;
+
 export interface FeedForm {
   type: string;
   /** Sent with the headers. */
@@ -24,29 +30,36 @@ export interface FeedForm {
   heartbeat?: string;
   /** The status of a feed that is complete without any text, where it is not 200. */
   emptyStatus?: number;
-  /** Each piece is whole lines. */
-  piecesOf(block: CommittedBlock): Iterable<string>;
+  piecesOf(block: CommittedBlock): Iterable<Piece>;
   /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. */
   failed(failure: HttpFailure): string;
   moved(status: SequencerStatus, from: Height): string;
   stopped?(): string;
 }
 
+export function* slicesOf(bytes: Buffer): Iterable<Buffer> {
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
+}
+
 export function blockLine(block: CommittedBlock): string {
-  const { data } = block;
-  const base64 = asBuffer(data).toString('base64');
-  // All fields are digits, hex or base64 and need no escaping. So a template is exact, and saves a copy.
-  const { height, hash, parent, timestamp, epoch } = block;
-  return (
-    `{"height":${height},"hash":"${hash}","parent":"${parent}",` +
-    `"timestamp":${timestamp},"epoch":${epoch},"data":"${base64}"}`
-  );
+  return `${beforeData(block)}${asBuffer(block.data).toString('base64')}"}`;
+}
+
+function* longBlockLine(block: CommittedBlock): Generator<string> {
+  yield beforeData(block);
+  for (const slice of slicesOf(asBuffer(block.data))) yield slice.toString('base64');
+  yield '"}\n';
+}
+
+/** All fields are digits, hex or base64 and need no escaping. So a template is exact, and saves a copy. */
+function beforeData({ height, hash, parent, timestamp, epoch }: CommittedBlock): string {
+  return `{"height":${height},"hash":"${hash}","parent":"${parent}","timestamp":${timestamp},"epoch":${epoch},"data":"`;
 }
 
 /** It has no heartbeat, because released readers take every line for a block. */
 export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
-  piecesOf: (block) => [`${blockLine(block)}\n`],
+  piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
   failed: (failure) => `${JSON.stringify(envelope(failure))}\n`,
   moved: movedLine,
 };
@@ -134,7 +147,6 @@ export class Feed {
           this.options.authorize();
           if (signal.aborted) return;
           await this.#write(piece);
-          await pace.turn();
         }
         this.#next = block.height + 1;
         // Neither a stored block nor one without items lets the event loop turn by itself.
@@ -155,12 +167,16 @@ export class Feed {
   }
 
   /** A piece is written whole also when the feed ends meanwhile, so that the last line begins on a line of its own. */
-  async #write(piece: string): Promise<void> {
+  async #write(piece: Piece): Promise<void> {
     this.#start();
     this.#isWriting = true;
-    const bytes = Buffer.from(piece);
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
+    for (const part of piece) {
+      if (this.#response.destroyed) break;
+      const bytes = Buffer.from(part);
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+        if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
+      await this.options.pace.turn();
+    }
     this.#isWriting = false;
   }
 

@@ -1,23 +1,26 @@
 // The text of `GET /v1/items` (docs/HTTP.md): each item with its cursor, as a line of NDJSON or as a server-sent event.
 import { isUtf8 } from 'node:buffer';
+import { StringDecoder } from 'node:string_decoder';
 import type { CommittedBlock, Item, SequencerStatus } from '../../base/ports.js';
 import { cursorText, type Cursor } from '../../format/cursor.js';
 import { asBuffer, blockUnreadable, eachItemOf, type TakenItem } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
 import { envelope, stopping, type HttpFailure } from './envelope.js';
-import { PIECE_BYTES, type FeedForm } from './feed.js';
+import { PIECE_BYTES, SLICE_BYTES, slicesOf, type FeedForm, type Piece } from './feed.js';
 import { movedFailure } from './moved.js';
 import { EVENT_STREAM, NDJSON } from './routes.js';
 
 interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'heartbeat' | 'emptyStatus'> {
-  item(json: string, cursor: string): string;
+  beforeItem(cursor: string): string;
+  afterItem: string;
   error(json: string): string;
 }
 
 export const AS_LINES: Framing = {
   type: NDJSON,
   heartbeat: '\n',
-  item: (json) => `${json}\n`,
+  beforeItem: () => '',
+  afterItem: '\n',
   error: (json) => `${json}\n`,
 };
 
@@ -28,7 +31,8 @@ export const AS_EVENTS: Framing = {
   heartbeat: ':\n\n',
   // The only answer after which an EventSource does not connect again, and which is no error.
   emptyStatus: 204,
-  item: (json, cursor) => `id: ${cursor}\ndata: ${json}\n\n`,
+  beforeItem: (cursor) => `id: ${cursor}\ndata: `,
+  afterItem: '\n\n',
   error: (json) => `event: error\ndata: ${json}\n\n`,
 };
 
@@ -38,21 +42,28 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height
   let reached = after && cursorText(after, after.index);
   return {
     ...framing,
-    *piecesOf(block: CommittedBlock): Iterable<string> {
+    *piecesOf(block: CommittedBlock): Iterable<Piece> {
       const items = eachItemOf(block.data);
       if (typeof items === 'string') throw blockUnreadable(block.height, items);
       const skipped = block.height === after?.height ? after.index : -1;
-      let piece = '';
+      const end = `}${framing.afterItem}`;
+      let text = '';
       let index = -1;
       for (const item of items) {
         if (++index <= skipped) continue;
-        piece += framing.item(itemJson(block, index, item), cursorText(block, index));
-        if (piece.length < PIECE_BYTES) continue;
-        yield piece;
-        reached = cursorText(block, index);
-        piece = '';
+        const cursor = cursorText(block, index);
+        text += `${framing.beforeItem(cursor)}{${placeOf(block, index, item)},"cursor":"${cursor}",`;
+        if ('data' in item && item.data.length > SLICE_BYTES) {
+          yield longItem(text, asBuffer(item.data), end);
+        } else {
+          text += `${contentOf(item)}${end}`;
+          if (text.length < PIECE_BYTES) continue;
+          yield [text];
+        }
+        reached = cursor;
+        text = '';
       }
-      if (piece !== '') yield piece;
+      if (text !== '') yield [text];
       if (index > skipped) reached = cursorText(block, index);
     },
     failed,
@@ -65,14 +76,24 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height
   };
 }
 
-function itemJson(block: CommittedBlock, index: number, item: Item | TakenItem): string {
+function placeOf(block: CommittedBlock, index: number, item: Item | TakenItem): string {
   const key = item.key === undefined ? 'null' : JSON.stringify(item.key);
-  const place = `"height":${block.height},"index":${index},"key":${key},"timestamp":${block.timestamp}`;
-  return `{${place},"cursor":"${cursorText(block, index)}",${contentOf(item)}}`;
+  return `"height":${block.height},"index":${index},"key":${key},"timestamp":${block.timestamp}`;
 }
 
 function contentOf(item: Item | TakenItem): string {
   if (!('data' in item)) return `"digest":"${item.digest}"`;
   const bytes = asBuffer(item.data);
   return isUtf8(bytes) ? `"data":${JSON.stringify(bytes.toString())}` : `"base64":"${bytes.toString('base64')}"`;
+}
+
+/** The text of `contentOf` in parts, between `before` and `after`. */
+function* longItem(before: string, bytes: Buffer, after: string): Generator<string> {
+  const isText = isUtf8(bytes);
+  // A slice may end inside a character.
+  const decoder = new StringDecoder();
+  yield `${before}"${isText ? 'data' : 'base64'}":"`;
+  for (const slice of slicesOf(bytes))
+    yield isText ? JSON.stringify(decoder.write(slice)).slice(1, -1) : slice.toString('base64');
+  yield `"${after}`;
 }
