@@ -57,7 +57,7 @@ export async function fleetEvents(watch: FleetReading, emit: Emit): Promise<void
 }
 
 /** One lost node changes the verdict of every lane, so nodes and the verdict are told once for the whole fleet. */
-export function fleetChanges(before: Overview | undefined, after: Overview): Undated[] {
+function fleetChanges(before: Overview | undefined, after: Overview): Undated[] {
   const { whole } = after;
   const ofAll = { lane: null, verdict: whole.verdict, leader: null, epoch: null };
   const former = new Map(before?.lanes.map((row) => [row.name, row]));

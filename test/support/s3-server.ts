@@ -11,7 +11,7 @@ import { waitUntil } from '../../src/lab/processes.js';
 /** null: it cannot be had here. */
 export const weed = condaTool('seaweedfs', 'weed');
 export const BUCKET = 'chains';
-export const CREDENTIALS = { accessKeyId: 'tester', secretAccessKey: 'a-secret-of-the-test' };
+const CREDENTIALS = { accessKeyId: 'tester', secretAccessKey: 'a-secret-of-the-test' };
 
 /** The variables with which `seq` reaches a server on this port, and nothing else. */
 export const bucketVariables = (port: number) => ({

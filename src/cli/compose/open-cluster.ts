@@ -41,7 +41,7 @@ export async function openNode(
 }
 
 /** Another server, with the same credentials. Only a `sentinel://` address is resolved through sentinels. */
-export function atAddress({ sentinel, ...address }: NodeAddress, url: string): NodeAddress {
+function atAddress({ sentinel, ...address }: NodeAddress, url: string): NodeAddress {
   return { ...address, url, ...(sentinel && url.startsWith('sentinel:') ? { sentinel } : {}) };
 }
 

@@ -5,7 +5,7 @@ import { factOf, runsManyLanes } from './presence.js';
 
 /** As long as a node remembers the id of a sequencer. */
 export const FINAL_RECORD_TTL_MS = 86_400_000;
-export const MAX_FAILURE_LENGTH = 250;
+const MAX_FAILURE_LENGTH = 250;
 
 /** `CODE: reason`. */
 export function lastWordOf(code: string, reason: string): string {

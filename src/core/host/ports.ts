@@ -132,7 +132,7 @@ export interface HostServer {
 }
 
 /** The supervisor that started the process. */
-export interface Supervisor {
+interface Supervisor {
   /** The host serves. `loopAgeMs`: the time since its event loop last ran a timer. */
   ready(loopAgeMs: () => number): void;
   stopping(): void;

@@ -14,7 +14,7 @@ export interface Seat {
 }
 
 /** A hold as an operator set or lifted it. The higher turn wins. */
-export interface KeptHold {
+interface KeptHold {
   turn: number;
   by: string;
   reason: string;
@@ -23,7 +23,7 @@ export interface KeptHold {
 }
 
 /** When a configuration of the default lane was made. It grows also where the nodes have forgotten every post. */
-export interface HomeVersion {
+interface HomeVersion {
   generation: number;
   epoch: number;
   turn: number;

@@ -84,7 +84,7 @@ interface Around {
   nodes: readonly { id: string; url: string }[];
 }
 
-export function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Result {
+function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Result {
   const { change, before, after, leader, done } = plan;
   const facts: [string, string][] = [
     ['change', `${changeText(change)}${done ? ` (${ALREADY[change.kind]})` : ''}`],

@@ -37,7 +37,7 @@ function replaceEffect(plan: ReplacePlan): string[] {
 }
 
 /** `isLast`: no other lane counts the old server. */
-export function replaceResult(
+function replaceResult(
   { plan, admitted, warnings }: ReplaceDone,
   command: GivenStep,
   context: string | null,

@@ -8,7 +8,7 @@ import { union, within, type Range } from './ranges.js';
 /** Blocks and history are each saved from below: first into the lane's own files, and above those into rounds. */
 export type Track = 'blocks' | 'history';
 
-export interface Extent {
+interface Extent {
   last: Height;
   /** The lane's own files hold what there is up to here. */
   filedTo: Height;
@@ -30,7 +30,7 @@ export interface Floor {
   snapshot?: string | undefined;
 }
 
-export interface RecordedSnapshot {
+interface RecordedSnapshot {
   id: string;
   /** Of its files. When a listing shows fewer, one is missing. */
   bytes: number;

@@ -17,7 +17,7 @@ import { sizeOf, within } from './ranges.js';
 import { BLOCK_WEIGHT } from './segments.js';
 import type { Watcher } from './target.js';
 
-export interface PrunedLane {
+interface PrunedLane {
   lane: string;
   /** Its first block afterwards. */
   heightFrom: Height;

@@ -174,7 +174,7 @@ async function* fromRounds<Wanted extends Want>(
 }
 
 /** Throws BACKUP_DAMAGED (65) when files are missing, or BLOCK_TRIMMED (66), before anything is read. */
-export function mustHold(target: BackupTarget, chain: BackedChain, from: Height, to: Height): void {
+function mustHold(target: BackupTarget, chain: BackedChain, from: Height, to: Height): void {
   const [gap] = gapsIn(heldOf(chain), from, to);
   if (gap === undefined) return;
   const missing = rangeAt(missingOf(chain), gap.from);

@@ -35,7 +35,7 @@ export interface SnapshotPlace {
   version?: string | undefined;
 }
 
-export interface GivenResults {
+interface GivenResults {
   count: number;
   /** Each result as it was written. */
   texts: readonly string[];

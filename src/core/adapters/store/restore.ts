@@ -30,7 +30,7 @@ const BLOCK_BYTES = 1024;
 const RECORDS_AT_ONCE = 4096;
 const PLAN = 'plan.json';
 
-export interface RestoredChain extends Omit<About, 'format'> {
+interface RestoredChain extends Omit<About, 'format'> {
   config?: string | undefined;
   first: Height;
   height: Height;

@@ -58,7 +58,7 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
 }
 
 /** What was decided for one lane. A plan is kept without its links: those of a thousand lanes would fill the memory. */
-export type LaneDecision = LaneProbe['decision'];
+type LaneDecision = LaneProbe['decision'];
 
 export interface Recovery extends EveryLaneDone<LaneDecision> {
   /** What an operator confirms. */
