@@ -5,6 +5,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { parseChildLine, readChildLine } from '../../src/core/adapters/produce/child-messages.js';
 import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
 import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
+import { Pace } from '../../src/core/adapters/serve/pace.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import type { SequencerApi } from '../../src/core/base/ports.js';
 import { hashResults } from '../../src/core/format/state-history.js';
@@ -95,7 +96,33 @@ test.each([
       ...(said && { resultUnknown: 'x', resultCode: said }),
     });
     const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
-    const { resultCode, askAgain } = JSON.parse(await withResults(line, api, { query, headers: {} } as FastifyRequest));
+    const { resultCode, askAgain } = JSON.parse(
+      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10)),
+    );
     expect([resultCode, askAgain]).toEqual(right);
   },
 );
+
+test('results: repeated keys of two blocks in turns → each block is visited once, in short steps', async () => {
+  const places = Array.from({ length: 1000 }, (_, index) => ({ height: 1 + (index % 2), index }));
+  const asked: (typeof places)[] = [];
+  const results = async (some: typeof places) => {
+    asked.push(some);
+    return some.map(({ height, index }) => ({ json: `"${height}:${index}"` }));
+  };
+  const pace = new Pace(10);
+  const turn = vi.spyOn(pace, 'turn');
+  const receipts = places.map((place) => JSON.stringify({ ...place, epoch: 1 })).join('\n');
+  const api = { machine: { results } } as unknown as SequencerApi;
+  const answer = await withResults(receipts, api, { query: {}, headers: {} } as FastifyRequest, pace);
+  const given = answer.split('\n').map((line) => JSON.parse(line).result);
+  expect(given).toEqual(places.map(({ height, index }) => `${height}:${index}`));
+  expect(
+    asked
+      .flat()
+      .map(({ height }) => height)
+      .join(''),
+  ).toMatch(/^2+1+$/);
+  expect(Math.max(...asked.map((some) => some.length))).toBe(100);
+  expect(turn).toHaveBeenCalledTimes(asked.length - 1);
+});

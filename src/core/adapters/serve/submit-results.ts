@@ -12,12 +12,15 @@ import {
   type UnknownResult,
 } from '../../base/state-machine.js';
 import { malformed } from './envelope.js';
+import type { Pace } from './pace.js';
 
 /** On a forwarded submission, in place of `?wait=`. */
 export const WAIT_HEADER = 'seq-wait';
 /** How long a committed item waits for its result: as long as a child has for a block. */
 const RESULT_MS = 10_000;
 const MOST_RESULT_BYTES = 8 * 1024 * 1024;
+/** So many results are looked up in one turn. Each may have 64 KiB. */
+const RESULTS_AT_ONCE = 100;
 const RECEIPT = /^\{"height":(\d+),"index":(\d+),/;
 const KNOWN = ',"result":';
 const UNKNOWN = ',"resultUnknown":';
@@ -25,6 +28,13 @@ const CUT_OFF: UnknownResult = {
   unknown: 'the results of one request are cut off at 8 MiB: submit this key again',
   code: 'RESULT_CUT_OFF',
 };
+
+/** A receipt without a result. `at`: its line in the answer. */
+interface OpenReceipt {
+  at: number;
+  height: number;
+  index: number;
+}
 
 export function wantsResults(request: FastifyRequest): boolean {
   const wait = (request.query as { wait?: unknown }).wait ?? request.headers[WAIT_HEADER];
@@ -34,22 +44,26 @@ export function wantsResults(request: FastifyRequest): boolean {
   ]);
 }
 
-export async function withResults(answer: string, api: SequencerApi, request: FastifyRequest): Promise<string> {
+export async function withResults(
+  answer: string,
+  api: SequencerApi,
+  request: FastifyRequest,
+  pace: Pace,
+): Promise<string> {
   const lines = answer.split('\n');
   const open = lines.flatMap((line, at) => {
     const receipt = line.includes(KNOWN) || line.includes(CUT_OFF.unknown) ? null : RECEIPT.exec(line);
     return receipt === null ? [] : { at, height: Number(receipt[1]), index: Number(receipt[2]) };
   });
   if (open.length === 0) return answer;
-  const results =
-    (await api.machine?.results(open, RESULT_MS)) ?? new Array<ItemResult>(open.length).fill(noChild(api));
+  const results = await resultsOf(open, api, pace);
   const mayAskAgain = repeatsByItself(request) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
   let bytes = answer.length;
   for (const [nth, { at }] of open.entries()) {
     const line = lines[at]!;
-    const result = results[nth]!;
+    const result = results.get(at)!;
     const receipt = line.slice(0, line.indexOf(UNKNOWN));
-    if ('json' in result) bytes += Buffer.byteLength(result.json);
+    if ('json' in result && bytes <= MOST_RESULT_BYTES) bytes += Buffer.byteLength(result.json);
     // The first one always fits, so that a caller who asks again gets further.
     if ('json' in result && (bytes <= MOST_RESULT_BYTES || nth === 0)) {
       lines[at] = `${receipt}${KNOWN}${result.json}}`;
@@ -60,6 +74,32 @@ export async function withResults(answer: string, api: SequencerApi, request: Fa
     lines[at] = `${receipt}${UNKNOWN}${JSON.stringify(unknown)},"resultCode":"${code}"${again}}`;
   }
   return lines.join('\n');
+}
+
+/**
+ * By line. Repeated keys may come in any order, and each change of the block costs a pass over its results. So they are
+ * looked up by height. One block may wake hundreds of requests whose answers have 8 MiB each, so they take turns.
+ */
+async function resultsOf(open: OpenReceipt[], api: SequencerApi, pace: Pace): Promise<Map<number, ItemResult>> {
+  const { machine } = api;
+  if (machine === undefined) {
+    const none = noChild(api);
+    return new Map(open.map(({ at }) => [at, none]));
+  }
+  const results = new Map<number, ItemResult>();
+  const lookUp = async (receipts: OpenReceipt[], limitMs: number): Promise<void> => {
+    for (const [nth, result] of (await machine.results(receipts, limitMs)).entries())
+      results.set(receipts[nth]!.at, result);
+  };
+  const newestFirst = [...open].sort((one, other) => other.height - one.height);
+  await lookUp(newestFirst.slice(0, 1), RESULT_MS);
+  for (let from = 1; from < newestFirst.length; from += RESULTS_AT_ONCE) {
+    // An await without a turn would let all those requests find time left before the first one has used it.
+    const turn = pace.turn();
+    if (turn !== undefined) await turn;
+    await lookUp(newestFirst.slice(from, from + RESULTS_AT_ONCE), 0);
+  }
+  return results;
 }
 
 function noChild(api: SequencerApi): UnknownResult {

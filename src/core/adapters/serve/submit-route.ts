@@ -13,6 +13,7 @@ import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
+import { Pace } from './pace.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { NDJSON } from './routes.js';
 import type { Shares } from './shares.js';
@@ -37,12 +38,14 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   submissions: { shares: Shares; items: Shares; mostOfLane: number; answeredAt: number };
 }
 
+const RESULT_SLICE_MS = 10;
 const SMALL_BODY_BYTES = 64 * 1024;
 /** Twice what an inbox holds. Bytes alone are no bound, because a small item is far larger once it is parsed. */
 const MOST_HELD_ITEMS = 400_000;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
   const { apiOf, prefix, bodies, limitsOf, metrics, recent, submissions } = options;
+  const resultPace = new Pace(RESULT_SLICE_MS);
   // Made once for each lane, not for each request.
   const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string; limits: HttpLimits }>();
 
@@ -116,7 +119,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routed.by === 'self'
             ? answer(reply, items, routed.outcomes, batch, metrics)
             : handBack(reply, routed, api.status().id);
-        return results ? await withResults(answered.toString(), api, request) : answered;
+        return results ? await withResults(answered.toString(), api, request, resultPace) : answered;
       } catch (error) {
         recent.failed(record, error);
         throw error;
