@@ -120,3 +120,11 @@ test.skipIf(process.getuid?.() !== 0)(
     expect(paths.map((path) => statSync(join(dir, path)).uid)).toEqual(Array(7).fill(4711));
   },
 );
+
+test('directory: a file of somebody else is listed, and then removed → the backup is written all the same', async () => {
+  writeFileSync(join(dir, 'seq-backup-old.tar'), '');
+  const target = folderTarget(dir);
+  for await (const { name } of target.list('seq-backup-')) rmSync(join(dir, name));
+  await target.write('seq-backup-1/file', Buffer.of(1));
+  expect(readdirSync(dir)).toEqual(['seq-backup-1']);
+});

@@ -21,7 +21,10 @@ export function folderTarget(root: string): BackupTarget {
   const failed = (doing: Doing) => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
   /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
   let seen: string | undefined;
-  const see = (name: string): void => void (seen ??= join(root, name.split('/')[0]!));
+  const see = (name: string): void => {
+    // A file at the top is somebody else's.
+    if (name.includes('/')) seen ??= join(root, name.split('/')[0]!);
+  };
   const write = async (name: string, bytes: Buffer): Promise<void> => {
     const attempt = async (): Promise<void> => {
       const top = seen === undefined ? undefined : await stat(seen);
