@@ -47,6 +47,7 @@ export const LONG = {
   'test/released/upgrade.test.ts': COMMANDS,
   'test/integration/repair-once.test.ts': SEARCH,
   'test/integration/newer-formats.test.ts': COMMANDS,
+  'test/released/journal.test.ts': COMMANDS,
   'test/released/mixed.test.ts': LEASES,
   'test/released/surface.test.ts': COMMANDS,
   'test/cli/alerts.test.ts': COMMANDS,
@@ -127,7 +128,7 @@ export const LONG = {
 };
 
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */
-export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts'];
+export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts', 'test/integration/store-journal.test.ts'];
 
 /** True for a file that only `npm run test:long` runs. */
 export const isLong = (file) => file in LONG || file.startsWith('test/long/');

@@ -62,7 +62,8 @@ test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why,
 test('run --lanes: the newest block of one lane is damaged → the log has cause and remedy', async () => {
   const first = start('flip');
   await submit(first, 'flipped', 'one bit of this changes');
-  first.child.kill('SIGKILL');
+  // In order, so that the block has left the journal.
+  first.child.kill('SIGTERM');
   await first.ended;
   const path = `${home}/flip/lanes.mdb`;
   writeFileSync(path, readFileSync(path, 'latin1').replaceAll('one bit of', 'one bit og'), 'latin1');

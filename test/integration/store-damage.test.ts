@@ -58,7 +58,7 @@ test('store damaged: below the nodes’ range → refused by name and told, unti
   await lab.waitForHeight('seq-a', trimmed + RETAINED + 5);
   await lab.waitForHeight('seq-b', trimmed + RETAINED + 5);
   const whole = await block('seq-a', trimmed);
-  for (const name of ['seq-b', 'seq-a']) await lab.kill(name);
+  for (const name of ['seq-b', 'seq-a']) await lab.kill(name, 'SIGTERM');
   flipBit('seq-a', 'an item that the nodes will trim');
   await lab.startProcess('seq-a');
   await lab.waitForLeader();
@@ -90,7 +90,8 @@ test('store damaged: the leader fills an emptied node → with right blocks, rep
   await lab.startProcess('seq-a');
   const kept = await sequence('an item that an emptied node needs');
   await lab.waitForHeight('seq-a', kept + 1);
-  await lab.kill('seq-a');
+  // In order, so that the block has left the journal.
+  await lab.kill('seq-a', 'SIGTERM');
   flipBit('seq-a', 'an item that an emptied node needs');
   const cluster = await clusterOf(lab);
   const { incarnation } = await probe(lab, 'r3', cluster);

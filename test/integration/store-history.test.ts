@@ -47,11 +47,12 @@ async function onDisk(): Promise<{ digests: string; records: number }> {
   return { digests, records };
 }
 
-test('history: a record for each block → no transaction more than the blocks need, and the close writes the last', async () => {
+test('history: a record for each block → no transaction more than the blocks need, and all are kept', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const before = stores.transactions;
   await fill(4);
-  expect(stores.transactions - before).toBe(4);
+  await store.flush();
+  expect(stores.transactions - before).toBe(1);
   vi.useRealTimers();
   expect(await onDisk()).toEqual({ digests: 'd1 d2 d3 d4', records: 4 });
 });

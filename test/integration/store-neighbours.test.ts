@@ -30,7 +30,7 @@ const HOLD_A_TRANSACTION = `
 test('store: a reader stands still → it is named once; it is killed → its pages are used again', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const named: number[] = [];
-  const stores = await LaneStores.open(dir, { heldBack: (pid) => named.push(pid) });
+  const stores = await LaneStores.open(dir, { journal: false, heldBack: (pid) => named.push(pid) });
   const chain = await stores.lane({ cluster: 'c1', lane: '' });
   const maker = new ChainMaker();
   const path = join(dir, 'lanes.mdb');

@@ -239,7 +239,7 @@ describe('store: on disk', () => {
     await first.close();
     const again = await store({ keepItems: 3 });
     expect(again.head()).toMatchObject({ height: 5, hash: maker.hash, epoch: 5 });
-    expect(again.syncedHeight()).toBe(5);
+    expect(again.storedHeight()).toBe(5);
     expect(blocks.every((block) => again.get(block.height)!.hash === blockHash(again.get(block.height)!))).toBe(true);
     expect([1, 2, 3, 4, 5].map((at) => heightOf(again.receipt(`k${at}`)))).toEqual([undefined, undefined, 3, 4, 5]);
     await again.append(maker.block(keyed('k6', 'k1')));
@@ -342,11 +342,11 @@ describe('store: on disk', () => {
     const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, maxDbs: 8, overlappingSync: false });
     await root
       .openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' })
-      .put(Buffer.from('\0about'), Buffer.from('{"format":4,"cluster":"c1","lane":""}'));
+      .put(Buffer.from('\0about'), Buffer.from('{"format":5,"cluster":"c1","lane":""}'));
     await root.close();
     const error = await refused(store());
     expect(error).toMatchObject({ code: 'STORE_UNREADABLE', exit: 78 });
-    expect(error.message).toMatch(/format 4/);
+    expect(error.message).toMatch(/format 5/);
     expect(existsSync(join(dir, 'writer.lock'))).toBe(false);
   });
 
@@ -355,7 +355,8 @@ describe('store: on disk', () => {
       'and for reading alike',
     async () => {
       const maker = new ChainMaker();
-      const chain = await store();
+      // One transaction after the first, so that the pages of the trees lie at the end.
+      const chain = await store({ journal: false });
       await Promise.all(Array.from({ length: 50 }, () => chain.append(maker.block(Buffer.alloc(3000, 'payload!')))));
       await chain.close();
       const good = readFileSync(join(dir, 'lanes.mdb'));

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { lanesPath } from '../../src/core/adapters/store/environment.js';
+import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import type { NodePort, Receipt } from '../../src/core/base/ports.js';
@@ -142,7 +143,7 @@ export class RealStage implements Stage {
 
   copyStore(from: string, to: string): void {
     mkdirSync(to, { recursive: true });
-    if (existsSync(lanesPath(from))) copyFileSync(lanesPath(from), lanesPath(to));
+    for (const path of [journalPath, lanesPath]) if (existsSync(path(from))) copyFileSync(path(from), path(to));
   }
 
   removeStore(dir: string): void {

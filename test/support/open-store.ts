@@ -3,8 +3,11 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import type { LmdbStore, StoreOptions } from '../../src/core/adapters/store/lmdb-store.js';
 
 /** Opens the store and one lane of it. Closing the lane closes the store. */
-export async function openStore(options: StoreOptions): Promise<LmdbStore> {
-  const stores = await LaneStores.open(options.dir);
+export async function openStore({
+  journal = true,
+  ...options
+}: StoreOptions & { journal?: boolean }): Promise<LmdbStore> {
+  const stores = await LaneStores.open(options.dir, { journal });
   try {
     return await stores.lane(options, () => stores.close());
   } catch (error) {

@@ -47,6 +47,16 @@ export async function openRunStore(
       const text = `process ${pid} stands still in a read of ${dir}: the store grows fast until it goes on or ends`;
       log.line('warn', text, { event: 'store', reader: pid });
     },
+    lossAccepted: () =>
+      log.line('warn', `the store in ${dir} goes on without its damaged journal, and is a new store to the roster`, {
+        event: 'store',
+      }),
+    noJournal: () =>
+      log.line(
+        'warn',
+        `the disk of ${dir} has no room for a journal: until a restart, each receipt waits for two syncs`,
+        { event: 'store' },
+      ),
   });
   // A fleet opens its lanes later. It would stand ready without them, and replace the store's list of lanes.
   const theirs = isFleet ? stores.clusterId : '';

@@ -8,19 +8,26 @@ const REASONS = {
   moved: 'release 0.1.0 can open the store now',
   there: 'the store needs no downgrade',
   fleet: 'the store of a fleet needs no downgrade: release 0.1.0 opens it with --lanes',
+  settled: 'release 0.2.0 can open the store now',
 };
 
 export default class StoreDowngrade extends SeqCommand {
-  static override summary = 'Prepare a store for release 0.1.0 again';
+  static override summary = 'Prepare a store for an earlier release';
   static override description = [
     'Moves the chain of one lane (--lane; the default lane without it) into the file that release 0.1.0 reads when ' +
       'it runs a single lane. Stop the sequencer first. An interrupted move loses nothing, and can be repeated.',
     'The store of a sequencer that runs with --lanes is not moved: the command checks that release 0.1.0 can read ' +
-      'every lane where it is. Release 0.2.0 needs no downgrade.',
+      'every lane where it is.',
+    'Release 0.2.0 needs a downgrade only when the sequencer did not stop in order, and has left its journal ' +
+      'behind. With --to 0.2.0 the command takes in the journal, for all lanes, and moves nothing.',
   ].join('\n');
   static override examples = ['<%= config.bin %> store downgrade --store /var/lib/seq/a'];
   static override flags = {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'the --store of the sequencer' }),
+    to: Flags.option({ options: ['0.1.0', '0.2.0'] as const })({
+      default: '0.1.0',
+      description: 'the release that is to open the store',
+    }),
   };
   static override deadline = false;
   protected readonly kind = 'store.downgrade';
@@ -30,6 +37,7 @@ export default class StoreDowngrade extends SeqCommand {
     const lane = (await this.setting('lane', asLane, '')).value;
     const progress = this.longReading('moved', 'blocks');
     const { outcome, height } = await downgradeStore(flags.store, lane, {
+      to: flags.to,
       signal: this.signal,
       progress: ({ done, total }) => progress.at(done, total),
     });

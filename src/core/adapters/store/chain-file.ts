@@ -1,16 +1,16 @@
 // One chain in a store's file, and the checks that it belongs here: format, cluster, lane, and a head that verifies.
 import { setTimeout } from 'node:timers/promises';
-import { closeSync, fsyncSync, openSync, type BigIntStats } from 'node:fs';
+import { closeSync, fdatasyncSync, fsyncSync, openSync, type BigIntStats } from 'node:fs';
 import type { RootDatabase } from 'lmdb';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import {
-  FORMAT_VERSION,
+  JOURNAL_FORMAT,
   MARKER_FORMAT,
-  TRIMMED_FORMAT,
   decodeHeader,
+  encodeHeader,
   heightKey,
   heightOfKey,
   type KeyWindow,
@@ -45,8 +45,6 @@ export interface ChainFile {
   blocks: Table;
   /** Item key → receipt record. */
   keys: Table;
-  /** See `MapRoom.reserve`. */
-  reserve(bytes: number): () => void;
   onDisk: FileOnDisk;
 }
 
@@ -89,6 +87,8 @@ export const META = {
   history: Buffer.from('history'),
   /** In the default lane: whether a fleet used the store last (fleet-mark.ts). */
   fleet: Buffer.from('fleet'),
+  /** In the default lane, while the store has a journal (journal/checkpoint.ts). */
+  journal: Buffer.from('journal'),
   /** Whether the sequencer that opened the lane last had a child: `yes` or `no`. Earlier releases did not say. */
   child: Buffer.from('child'),
   /** Written to measure the disk. Nobody reads it. */
@@ -120,23 +120,27 @@ export function mustBeOneChain(a: ChainFile, b: ChainFile, dir: string, lane: st
 }
 
 /**
- * Records which cluster this store belongs to, once, and every newer generation. When all nodes have lost their
- * records, only the stores know the last generation. Throws STORE_FOREIGN or STORE_UNREADABLE when the store belongs to
- * another cluster.
+ * Records which cluster this store belongs to, once, and every newer generation or format. When all nodes have lost
+ * their records, only the stores know the last generation. Throws STORE_FOREIGN or STORE_UNREADABLE when the store
+ * belongs to another cluster.
  */
 export async function claimFor(
   file: ChainFile,
   dir: string,
-  { cluster, lane, generation }: Omit<About, 'format'>,
+  { format, cluster, lane, generation }: About,
 ): Promise<void> {
   const about = readAbout(file, dir);
   if (about !== undefined) {
     requireOwn(about, dir, { cluster, lane });
-    if (generation > about.generation)
-      await written(dir, file.meta.put(META.about, Buffer.from(JSON.stringify({ ...about, generation }))));
-    return;
+    if (generation <= about.generation && format <= about.format) return;
+    const raised = {
+      ...about,
+      format: Math.max(format, about.format),
+      generation: Math.max(generation, about.generation),
+    };
+    return written(dir, file.meta.put(META.about, Buffer.from(JSON.stringify(raised))));
   }
-  const fresh: About = { format: FORMAT_VERSION, cluster, lane, generation };
+  const fresh: About = { format, cluster, lane, generation };
   await written(
     dir,
     file.root.batch(() => {
@@ -190,7 +194,7 @@ export function readAbout(file: ChainFile, dir: string): About | undefined {
   if (!Number.isSafeInteger(about.format) || typeof about.cluster !== 'string' || typeof about.lane !== 'string') {
     throw unreadable(dir, 'the record of its format is damaged');
   }
-  if (about.format! > TRIMMED_FORMAT) throw newerFormat(dir, about.format!, TRIMMED_FORMAT);
+  if (about.format! > JOURNAL_FORMAT) throw newerFormat(dir, about.format!, JOURNAL_FORMAT);
   if (about.format! < 1) throw unreadable(dir, `format ${about.format} was never written by any version`);
   return { generation: 0, ...about } as About;
 }
@@ -245,6 +249,13 @@ export function readBlock(file: ChainFile, height: Height): CommittedBlock | und
   return { height, hash: header.hash, parent: header.parent, timestamp: header.timestamp, epoch: header.epoch, data };
 }
 
+/** Call it inside a transaction. */
+export function putBlock({ blocks, headers }: ChainFile, header: StoredHeader, data: Uint8Array): void {
+  const key = heightKey(header.height);
+  void blocks.put(key, Buffer.from(data.buffer, data.byteOffset, data.byteLength));
+  void headers.put(key, encodeHeader(header));
+}
+
 export function readRetained(file: ChainFile): KeyWindow {
   const text = file.meta.get(META.window);
   return text === undefined ? { from: 1, keyed: 0, prunedTo: 0 } : (JSON.parse(text.toString()) as KeyWindow);
@@ -269,6 +280,16 @@ function heightsIn(table: Table, from: Height): number {
   const first = table.firstKey();
   const last = table.lastKey();
   return first === undefined || last === undefined ? 0 : heightOfKey(last) - Math.max(from, heightOfKey(first)) + 1;
+}
+
+/** For a reader. A file system that cannot be written has nothing to sync. */
+export function syncIfPossible(fd: number): void {
+  try {
+    fdatasyncSync(fd);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EROFS' && code !== 'EINVAL') throw error;
+  }
 }
 
 export function syncDirectory(dir: string): void {

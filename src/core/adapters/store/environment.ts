@@ -149,7 +149,6 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
     get root() {
       return environment.root;
     },
-    reserve: (bytes) => environment.room.reserve(bytes),
     onDisk: environment.onDisk,
     meta: tableUnder(() => environment.meta, prefix),
     headers: tableUnder(() => environment.headers, prefix),

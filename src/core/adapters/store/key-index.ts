@@ -3,7 +3,7 @@
 import { keyNamesOf, type keysOf } from '../../format/items.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
-import { META, readBlock, readRetained, type ChainFile } from './chain-file.js';
+import { META, readBlock, readHeader, readRetained, type ChainFile } from './chain-file.js';
 import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
 import { decodeReceipt, encodeReceipt, type KeyWindow, type StoredHeader, type StoredReceipt } from './records.js';
 
@@ -99,13 +99,14 @@ export class KeyIndex {
   writesOf(blocks: readonly AddedKeys[]): Writes {
     const { keys, meta } = this.chain.file;
     const { window } = blocks.at(-1)!;
-    const added = blocks.reduce((sum, { receipts }) => sum + receipts.size, 0);
+    const inside = blocks.filter(({ height }) => height >= window.from);
+    const added = inside.reduce((sum, { receipts }) => sum + receipts.size, 0);
     const gone = this.expired(window.from, 2 * added + PRUNE_KEYS);
     return {
       put() {
         // Removals go first: a key that left the window may come again in this very batch.
         for (const key of gone.keys) void keys.remove(key);
-        for (const { receipts } of blocks)
+        for (const { receipts } of inside)
           for (const [key, receipt] of receipts) void keys.put(Buffer.from(key), encodeReceipt(receipt));
         void meta.put(META.window, Buffer.from(JSON.stringify({ ...window, prunedTo: gone.to })));
       },
@@ -209,12 +210,13 @@ export class KeyIndex {
   private expired(windowFrom: Height, limit: number): { keys: Buffer[]; to: Height } {
     const gone: Buffer[] = [];
     let to = this.prunedTo;
-    // A block that LMDB lacks has no keys in the table yet; a later transaction removes them.
-    const furthest = Math.min(windowFrom - 1, to + PRUNE_BLOCKS, this.chain.storedHeight());
+    const { file } = this.chain;
+    const furthest = Math.min(windowFrom - 1, to + PRUNE_BLOCKS);
     while (to < furthest && gone.length < limit) {
       to++;
-      if (this.chain.header(to).keyed === 0) continue;
-      for (const key of keyNamesOf(readBlock(this.chain.file, to)?.data ?? new Uint8Array(0))) {
+      // A block of this very transaction gives no keys, and neither does one whose records are damaged.
+      if (!readHeader(file, to)?.keyed) continue;
+      for (const key of keyNamesOf(readBlock(file, to)?.data ?? new Uint8Array(0))) {
         const name = Buffer.from(key);
         if (this.leavesWith(name, to)) gone.push(name);
       }

@@ -1,6 +1,7 @@
 // The store of a process: the chains of all its lanes in one LMDB file (docs/decisions/0015). Appends of all lanes in
-// one turn of the event loop share a transaction, and so a sync. The chains stay apart: each lane has its own head, its
+// one turn of the event loop share a sync (commits.ts). The chains stay apart: each lane has its own head, its
 // own window of keys, and its own check when it is opened.
+import { existsSync } from 'node:fs';
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
@@ -8,21 +9,32 @@ import { clusterIdOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
 import { proofAtOpening, type GenerationProof } from '../../protocol/provenance.js';
 import { META, claimFor, readAbout, requireOwn, verifiedHead, written, type ChainFile } from './chain-file.js';
+import { Commits } from './commits.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { markFleet } from './fleet-mark.js';
+import { settleJournal } from './journal/settle.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { readProof, writeProof } from './proof-record.js';
-import type { StoredHeader } from './records.js';
+import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
-import { cannotBeMade, readFailed } from './store-errors.js';
+import { cannotBeMade, closed as storeClosed, readFailed } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 export interface StoreWatcher extends MoveWatcher {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
+  /** An operator has let the store open with as much of its journal as could be read. */
+  lossAccepted?: () => void;
+  /** The disk has no room for a journal, so every block goes straight to LMDB. */
+  noJournal?: () => void;
+}
+
+export interface StoreOpening extends StoreWatcher {
+  /** False: every block goes straight to LMDB. For a writer that gives no receipts. */
+  journal?: boolean;
 }
 
 /** `agreed`: the settings of `generation`. Without them the chain's generation stays unproven. */
@@ -30,6 +42,10 @@ type LaneOptions = Omit<StoreOptions, 'dir'> & { agreed?: Pick<AgreedSettings, '
 
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
+  private readonly opening = new Set<Promise<unknown>>();
+  private readonly commits: Commits;
+  private journal: Promise<boolean> | undefined;
+  private isClosed = false;
 
   /** On an environment that is open, and locked for this writer. */
   constructor(
@@ -37,13 +53,17 @@ export class LaneStores {
     private readonly environment: Environment,
     private readonly stopWatching: () => void,
     private readonly unlock: () => void,
-  ) {}
+    private readonly options: StoreOpening = { journal: false },
+  ) {
+    this.commits = new Commits(environment, dir);
+  }
 
   /**
-   * Takes the writer's lock for all lanes, and migrates the `chain.mdb` of an earlier release. Throws SeqError
-   * STORE_UNREADABLE, STORE_LOCKED or STORE_NO_ROOM (78), STORE_FOREIGN (76), or the reason of `watcher.signal`.
+   * Takes the writer's lock for all lanes, takes in the journal of a writer that crashed, and migrates the `chain.mdb`
+   * of an earlier release. Throws SeqError STORE_UNREADABLE, STORE_LOCKED or STORE_NO_ROOM (78), STORE_FOREIGN (76),
+   * STORE_WRITE_FAILED (74), or the reason of `watcher.signal`.
    */
-  static async open(dir: string, watcher: StoreWatcher = {}): Promise<LaneStores> {
+  static async open(dir: string, watcher: StoreOpening = {}): Promise<LaneStores> {
     try {
       makeFolder(dir);
     } catch (error) {
@@ -54,9 +74,11 @@ export class LaneStores {
     let environment: Environment | undefined;
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
+      const settled = existsSync(lanesPath(dir)) ? await settleJournal(opened(), dir) : 'none';
+      if (settled === 'lossAccepted') watcher.lossAccepted?.();
       await migrate(dir, opened, { ...watcher, afterCrash });
       const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
-      return new LaneStores(dir, opened(), stopWatching, () => lock.release());
+      return new LaneStores(dir, opened(), stopWatching, () => lock.release(), watcher);
     } catch (error) {
       await environment?.root.close();
       lock.release(!afterCrash);
@@ -69,6 +91,15 @@ export class LaneStores {
    * STORE_FOREIGN (76) or STORE_UNREADABLE (78).
    */
   async lane(options: LaneOptions, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
+    if (this.isClosed) throw storeClosed(this.dir);
+    const opening = this.openLane(options, closed);
+    this.opening.add(opening);
+    return opening.finally(() => this.opening.delete(opening));
+  }
+
+  private async openLane(options: LaneOptions, closed: () => Promise<void>): Promise<LmdbStore> {
+    // The chain in LMDB may end below blocks that were acknowledged.
+    if (this.commits.failure !== undefined) throw this.commits.failure;
     const file = laneFile(this.environment, options.lane);
     try {
       await this.keepLossless(file, options);
@@ -77,7 +108,7 @@ export class LaneStores {
         this.open.delete(store);
         return closed();
       };
-      const store = new LmdbStore(file, forget, { ...options, dir: this.dir }, head);
+      const store = new LmdbStore(file, this.commits, forget, { ...options, dir: this.dir }, head);
       store.proof = proof;
       this.open.add(store);
       if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);
@@ -107,11 +138,21 @@ export class LaneStores {
     const kept = readProof(file);
     const chain = { generation: about?.generation ?? 0, height, hash, proof: kept };
     const proof = agreed === undefined ? kept : proofAtOpening(chain, generation, agreed);
+    // Only now, so that a store that is refused stays as it is.
+    this.journal ??= this.startJournal();
+    const format = (await this.journal) ? JOURNAL_FORMAT : FORMAT_VERSION;
     await Promise.all([
-      claimFor(file, this.dir, { cluster, lane, generation }),
+      claimFor(file, this.dir, { format, cluster, lane, generation }),
       proof !== undefined && proof !== kept && writeProof(file, this.dir, proof),
     ]);
     return { head, proof };
+  }
+
+  private async startJournal(): Promise<boolean> {
+    if (this.options.journal === false) return false;
+    const isThere = await this.commits.startJournal();
+    if (!isThere) this.options.noJournal?.();
+    return isThere;
   }
 
   /**
@@ -136,7 +177,7 @@ export class LaneStores {
 
   /** What is synced of every chain, also of those that are not open. */
   folder(): ReturnType<typeof folderIn> {
-    return folderIn(this.environment, this.dir);
+    return folderIn(this.environment, this.dir, this.commits);
   }
 
   readRoster(): ReturnType<typeof readRosterRecord> {
@@ -172,7 +213,7 @@ export class LaneStores {
     return usedBytes(this.environment);
   }
 
-  /** Frees the file's resident pages. Every append must have been synced. */
+  /** Frees the file's resident pages. Every append must have been synced, and the store has no journal. */
   async mapAgain(): Promise<void> {
     await this.environment.mapAgain();
   }
@@ -188,10 +229,15 @@ export class LaneStores {
     return (this.environment.root.getStats() as { lastTxnId: number }).lastTxnId;
   }
 
-  /** Closes the lanes that are still open, and then the file. */
+  /** Closes the lanes that are still open, and then the file. A store that is closed in order has no journal. */
   async close(): Promise<void> {
+    this.isClosed = true;
     this.stopWatching();
-    await Promise.all([...this.open].map((store) => store.close()));
+    const closeLanes = (): Promise<unknown> => Promise.all([...this.open].map((store) => store.close()));
+    // A lane that is being opened is about to say that the store has a journal. Closing it ends a rebuild of its keys.
+    await Promise.all([closeLanes(), Promise.allSettled(this.opening)]);
+    await closeLanes();
+    await this.commits.close();
     await this.environment.root.close();
     this.unlock();
   }

@@ -1,5 +1,5 @@
-// Reads a store from another process while its sequencer writes. Every call sees the newest synced state. The reader
-// changes nothing except the file's length, where LMDB cut off the end (meta-pages.ts).
+// Reads a store from another process while its sequencer writes. Every call sees the newest synced state, in
+// LMDB and in the journal. The reader changes nothing except the file's length, where LMDB cut off the end (meta-pages.ts).
 import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -23,6 +23,8 @@ import {
 } from './chain-file.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
+import type { JournalEntry } from './journal/entries.js';
+import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
 import { readProof } from './proof-record.js';
 import { ResidentPages } from './resident-pages.js';
 import { readRosterRecord } from './roster-record.js';
@@ -35,6 +37,7 @@ interface Chain {
   file: ChainFile;
   about: About;
   environment: Environment;
+  journal?: JournalTail | undefined;
 }
 
 /** Throws SeqError STORE_NOT_FOUND (66), STORE_FOREIGN (76) or STORE_UNREADABLE (78). */
@@ -55,6 +58,8 @@ export function openStoreFolder(dir: string): StoreFolder {
     if (existsSync(lanesPath(dir))) {
       const environment = openEnvironment(dir, lanesPath(dir), { readOnly: true });
       closers.push(() => environment.root.close());
+      const journal = new JournalReader(environment, dir);
+      closers.push(async () => journal.close());
       registry = readRegistryCopy(laneFile(environment, ''));
       roster = readRosterRecord(laneFile(environment, ''))?.text;
       restoredAtMs = Number(laneFile(environment, '').meta.get(META.restored)?.toString()) || undefined;
@@ -62,7 +67,7 @@ export function openStoreFolder(dir: string): StoreFolder {
         const file = laneFile(environment, lane);
         const other = chains.get(lane);
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
-        const chain = about && { file, about, environment };
+        const chain = about && { file, about, environment, journal };
         if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);
       }
     } else if (chains.size === 0) throw absent(dir);
@@ -74,17 +79,21 @@ export function openStoreFolder(dir: string): StoreFolder {
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const chain = chains.get(lane);
     const afterRead = (bytes: number): void => void (resident.isDueAfter(bytes) && chain!.environment.mapAgain());
-    return chain && reader(chain.file, dir, chain.about, afterRead);
+    return chain && reader(chain, dir, afterRead);
   };
   return { lanes: [...chains.keys()], registry, roster, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */
-export function folderIn(environment: Environment, dir: string): Omit<StoreFolder, 'close' | 'roster'> {
+export function folderIn(
+  environment: Environment,
+  dir: string,
+  journal?: JournalTail,
+): Omit<StoreFolder, 'close' | 'roster'> {
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const file = laneFile(environment, lane);
     const about = readAbout(file, dir);
-    return about && reader(file, dir, about);
+    return about && reader({ file, about, environment, journal }, dir);
   };
   const lanes = lanesIn(environment).filter((lane) => readAbout(laneFile(environment, lane), dir));
   return { lanes, registry: readRegistryCopy(laneFile(environment, '')), chainOf };
@@ -115,9 +124,8 @@ export function openStoreReader(dir: string, lane = ''): StoreReader {
 }
 
 function reader(
-  file: ChainFile,
+  { file, about, journal }: Chain,
   dir: string,
-  about: About,
   afterRead?: (bytes: number) => void,
 ): Omit<StoreReader, 'close'> {
   /** Each read has a transaction of its own. One that stayed open would keep the writer from reusing pages. */
@@ -131,14 +139,27 @@ function reader(
       file.root.resetReadTxn();
     }
   };
+  /** The blocks above those of LMDB. It may begin a new read transaction, so LMDB is read after it. */
+  const journaled = (): readonly JournalEntry[] => entriesAbove(file, dir, journal?.entriesOf(about.lane) ?? []);
+  const topHeight = (): Height => journaled().at(-1)?.block.height ?? lastHeight(file);
+  /** Reads at a height of LMDB, or else of the journal. The block may move from there into LMDB meanwhile. */
+  const either = <T>(height: Height, stored: () => T | undefined): T | CommittedBlock | undefined => {
+    const found = stored();
+    if (found !== undefined) return found;
+    const entries = journaled();
+    return entries[height - (entries[0]?.block.height ?? 0)]?.block ?? stored();
+  };
   const get = (height: Height): CommittedBlock | undefined =>
     fresh(() => {
-      const block = Number.isSafeInteger(height) && height >= readFirst(file) ? readBlock(file, height) : undefined;
+      if (!Number.isSafeInteger(height)) return undefined;
+      const block = either(height, () => (height >= readFirst(file) ? readBlock(file, height) : undefined));
       if (block !== undefined && blockHash(block) !== block.hash) throw damagedBlock(height, dir);
       return block;
     });
   const head = (): { height: Height; hash: Hash } =>
     fresh(() => {
+      const newest = journaled().at(-1)?.block;
+      if (newest !== undefined) return { height: newest.height, hash: newest.hash };
       const height = lastHeight(file);
       const recorded = Number(file.meta.get(META.head)?.toString());
       if (recorded > height) throw unreadable(dir, `its head says ${recorded}, but its headers end at ${height}`);
@@ -156,14 +177,16 @@ function reader(
     config: file.meta.get(META.config)?.toString(),
     hasChild: child === undefined ? undefined : child !== 'no',
     history: {
-      get: (height) => fresh(() => readRecord(file, height, readMark(file))),
+      get: (height) =>
+        fresh(() => readRecord(file, height, readMark(file), () => either(height, () => readHeader(file, height)))),
       mark: () => fresh(() => readMark(file)),
     },
     provenance: () =>
       fresh(() => {
+        const height = topHeight();
         const { generation } = isMarker(file) ? about : (readAbout(file, dir) ?? about);
         const recorded = { generation: Math.max(generation, about.generation), proof: readProof(file) };
-        return provenanceOf({ ...recorded, height: lastHeight(file) });
+        return provenanceOf({ ...recorded, height });
       }),
     first,
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
@@ -171,7 +194,7 @@ function reader(
     get,
     *range(from, to = head().height) {
       // The head is read before the blocks and the first height after them, because both may rise meanwhile.
-      const held = fresh(() => lastHeight(file));
+      const held = fresh(topHeight);
       for (let height = Math.max(1, from); height <= to; height++) {
         const block = get(height);
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);

@@ -1,18 +1,20 @@
-// This sequencer's own copy of the committed chain, on disk. Keeps I5 and I10 (docs/PROTOCOL.md section 3): blocks
-// are appended in order, each with its header, its items' receipts and the head in one transaction, and `append`
-// resolves only once that transaction is synced. Appends made while a sync runs share the next one. Readers here see
-// appended blocks at once.
+// This sequencer's own copy of one committed chain, on disk. Keeps I10 (docs/PROTOCOL.md section 3): `append` resolves
+// only once the block is synced (commits.ts). It joins the chain's parts, and reads from its tail what LMDB lacks, so
+// readers here see appended blocks at once.
 import { blockHash, genesisHash } from '../../format/block.js';
 import { keysOf } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../base/ports.js';
-import { configurationText, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
-import { isWorthKeeping, type GenerationProof } from '../../protocol/provenance.js';
+import type { Configuration } from '../../protocol/configuration.js';
+import type { GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { META, commitReason, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
+import { META, putBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
+import { noteLeader, noteSettings, readLeader, type NotedLeader } from './chain-notes.js';
+import { ChainTail, mustFollow } from './chain-tail.js';
+import type { Commits } from './commits.js';
 import { FirstBlock } from './first-block.js';
-import { KeyIndex, type AddedKeys, type KeyLimits } from './key-index.js';
-import { encodeHeader, heightKey, type StoredHeader } from './records.js';
+import { KeyIndex, type KeyLimits } from './key-index.js';
+import { headerOf, type StoredHeader } from './records.js';
 import { closed, writeFailed } from './store-errors.js';
 import { ProvenBlocks } from './proven.js';
 import type { Remembered } from './proven-keys.js';
@@ -35,17 +37,6 @@ export interface StoreOptions {
 const KEEP_ITEMS = 1_000_000;
 const KEEP_MS = 24 * 3600 * 1000;
 
-/** Most bytes in one transaction. A long backlog must not become one huge write. */
-const TRANSACTION_BYTES = 64 * 1024 * 1024;
-
-interface Pending {
-  block: CommittedBlock;
-  header: StoredHeader;
-  keys: AddedKeys;
-  synced: () => void;
-  failed: (error: unknown) => void;
-}
-
 export class LmdbStore implements ChainStore {
   keysWholeAt: Height;
   proof: GenerationProof | undefined;
@@ -54,11 +45,8 @@ export class LmdbStore implements ChainStore {
   private readonly keys: KeyIndex;
   private readonly floors: RetainedFloor;
   private readonly firstBlock: FirstBlock;
-  /** Blocks that are appended but not synced yet, by height in order. */
-  private readonly pending = new Map<Height, Pending>();
-  private unsent: Pending[] = [];
-  private writing: Promise<void> | null = null;
-  private failure: unknown = null;
+  private readonly tail: ChainTail;
+  private closing: Promise<void> | undefined;
   private isClosed = false;
   private readonly proven: ProvenBlocks;
   private readonly damageListeners: ((damaged: DamagedBlock) => void)[] = [];
@@ -70,20 +58,21 @@ export class LmdbStore implements ChainStore {
 
   constructor(
     private readonly file: ChainFile,
+    private readonly commits: Commits,
     private readonly onClosed: () => Promise<void>,
     private readonly options: StoreOptions,
     private top: StoredHeader | undefined,
   ) {
-    this.history = new StoredHistory(file);
+    this.history = new StoredHistory(file, (height) => this.tail.at(height)?.header ?? readHeader(file, height));
     this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const stored = (height: Height): CommittedBlock | undefined =>
-      this.holds(height) && !this.pending.has(height) ? this.proven.read(height) : undefined;
+      this.holds(height) && !this.tail.at(height) ? this.proven.read(height) : undefined;
     const chain = {
       file,
       stored,
-      header: (height: Height) => this.storedHeader(height),
-      storedHeight: () => this.syncedHeight(),
+      header: (height: Height) => this.headerAt(height),
+      storedHeight: () => this.storedHeight(),
       inDoubt: () => this.doubtListeners.forEach((tell) => tell()),
       closed: () => this.isClosed,
     };
@@ -91,13 +80,14 @@ export class LmdbStore implements ChainStore {
       dedupItems: options.keepItems ?? KEEP_ITEMS,
       dedupMs: options.keepMs ?? KEEP_MS,
     });
+    this.tail = new ChainTail(file, commits, this.keys, this.history);
     this.scrubber = new Scrub({
       file,
       keys: this.keys.proven,
       read: stored,
       first: () => this.first(),
       windowFrom: () => this.keys.from,
-      synced: () => this.syncedHeight(),
+      synced: () => this.storedHeight(),
       repaired: (height, receipts) =>
         this.tellRepaired(height, `${receipts} of its receipts ${receipts === 1 ? 'was' : 'were'} wrong`),
       rebuild: (height) => this.rebuildKeys(height),
@@ -106,7 +96,7 @@ export class LmdbStore implements ChainStore {
     });
     this.genesis = genesisHash(options.cluster, options.lane);
     this.keysWholeAt = readKeysWholeAt(file);
-    this.floors = new RetainedFloor((height) => this.storedHeader(height).size);
+    this.floors = new RetainedFloor((height) => this.headerAt(height).size);
   }
 
   head(): ReturnType<ChainStore['head']> {
@@ -129,26 +119,26 @@ export class LmdbStore implements ChainStore {
   }
 
   async trim(first: Height): Promise<void> {
+    if (first > this.keysFrom() && this.tail.lowest !== undefined) await this.flush();
     this.mustBeOpen();
     if (this.beginning) return;
-    const moved = this.firstBlock.raise(Math.min(first, this.keysFrom(), this.syncedHeight()));
+    const moved = this.firstBlock.raise(Math.min(first, this.keysFrom(), this.storedHeight()));
     this.proven.forgetBelow(this.first());
     await moved;
   }
 
   async begin(block: CommittedBlock, keysWholeAt: Height = 0): Promise<void> {
     this.beginning = true;
-    await Promise.all([this.writing, this.firstBlock.moving]);
+    await Promise.all([this.flush(), this.firstBlock.moving]);
     this.mustBeOpen();
-    const { height, data, ...rest } = block;
+    const { height, data } = block;
     invariant(height > this.head().height + 1, `I5: a store whose head is ${this.head().height} begins at ${height}`);
     invariant(blockHash(block) === block.hash, `I6: block ${height} does not match its hash ${block.hash}`);
-    const header: StoredHeader = { ...rest, height, size: data.length, keyed: keysOf(data).length };
+    const header = headerOf(block, keysOf(data).length);
     const keys = this.keys.beginAt(header);
-    const { root, meta, headers, blocks } = this.file;
+    const { root, meta } = this.file;
     const transaction = root.batch(() => {
-      void blocks.put(heightKey(height), asBuffer(data));
-      void headers.put(heightKey(height), encodeHeader(header));
+      putBlock(this.file, header, data);
       void meta.put(META.head, Buffer.from(String(height)));
       void meta.put(META.keysWholeAt, Buffer.from(String(keysWholeAt)));
       keys.put();
@@ -162,16 +152,16 @@ export class LmdbStore implements ChainStore {
     await Promise.all([this.trim(height), this.keys.rebuild()]);
   }
 
-  /** The highest synced block. */
-  syncedHeight(): Height {
-    for (const height of this.pending.keys()) return height - 1;
-    return this.top?.height ?? 0;
+  /** The highest block that LMDB has. */
+  storedHeight(): Height {
+    const { lowest } = this.tail;
+    return lowest === undefined ? this.head().height : lowest - 1;
   }
 
   get(height: Height): CommittedBlock | undefined {
     if (!this.holds(height)) return undefined;
     this.mustBeOpen();
-    return this.pending.get(height)?.block ?? this.proven.read(height);
+    return this.tail.at(height)?.block ?? this.proven.read(height);
   }
 
   get damaged(): ReadonlyMap<Height, DamagedBlock> {
@@ -209,88 +199,41 @@ export class LmdbStore implements ChainStore {
   }
 
   async repair(block: CommittedBlock): Promise<boolean> {
-    const { height, data } = block;
+    const { height } = block;
     if (!this.proven.damaged.has(height)) return false;
     this.mustBeOpen();
-    const above = this.pending.get(height + 1)?.header ?? this.proven.header(height + 1);
+    const above = this.tail.at(height + 1)?.header ?? this.proven.header(height + 1);
     if (!this.proven.proves(block, above?.parent)) return false;
-    // No hash covers the epoch. The stored epoch is kept where the rest of its header is right.
-    const former = this.proven.header(height);
-    const intact =
-      former?.hash === block.hash && former.parent === block.parent && former.timestamp === block.timestamp;
-    const { hash, parent, timestamp } = block;
-    const header: StoredHeader = {
-      height,
-      hash,
-      parent,
-      timestamp,
-      epoch: intact ? former.epoch : block.epoch,
-      size: data.length,
-      keyed: keysOf(data).length,
-    };
-    try {
-      await this.file.root.batch(() => {
-        void this.file.blocks.put(heightKey(height), asBuffer(data));
-        void this.file.headers.put(heightKey(height), encodeHeader(header));
-      });
-    } catch (error) {
-      throw writeFailed(this.options.dir, await commitReason(error));
-    }
-    this.proven.repaired(height);
+    await written(this.options.dir, this.proven.repair(block));
     return true;
   }
 
   header(height: Height): ReturnType<ChainStore['header']> {
     if (!this.holds(height)) return undefined;
     this.mustBeOpen();
-    const { keyed: _, ...header } = this.storedHeader(height);
+    const { keyed: _, ...header } = this.headerAt(height);
     return header;
   }
 
   append(block: CommittedBlock): Promise<void> {
     if (this.isClosed) return Promise.reject(closed(this.options.dir));
-    if (this.failure !== null) return Promise.reject(this.failure);
-    const head = this.head();
-    invariant(
-      block.height === head.height + 1,
-      `I5: block ${block.height} appended to a store whose head is ${head.height}`,
-    );
-    invariant(
-      block.parent === head.hash,
-      `I5: block ${block.height} appended with parent ${block.parent}, but the head is ${head.hash}`,
-    );
-    invariant(block.timestamp >= head.timestamp, `I5: block ${block.height} is older than its parent`);
-    invariant(blockHash(block) === block.hash, `I6: block ${block.height} does not match its hash ${block.hash}`);
-
+    if (this.commits.failure !== undefined) return Promise.reject(this.commits.failure);
+    mustFollow(this.head(), block);
     const keyed = keysOf(block.data);
-    const { data } = block;
-    const header = {
-      height: block.height,
-      hash: block.hash,
-      parent: block.parent,
-      timestamp: block.timestamp,
-      epoch: block.epoch,
-      size: data.length,
-      keyed: keyed.length,
-    };
+    const header = headerOf(block, keyed.length);
     const keys = this.keys.add(header, keyed);
-    return new Promise<void>((synced, failed) => {
-      const pending: Pending = { block, header, keys, synced, failed };
-      this.pending.set(block.height, pending);
-      this.top = header;
-      this.unsent.push(pending);
-      // In a microtask: all appends of this turn of the event loop go into one transaction.
-      this.writing ??= Promise.resolve().then(() => this.write());
-    });
+    this.top = header;
+    return this.tail.append({ lane: this.lane, block, header, keys });
+  }
+
+  /** Resolves when LMDB has every block that was appended so far. Throws STORE_WRITE_FAILED. */
+  flush(): Promise<void> {
+    return this.tail.flush();
   }
 
   async checkDisk(): Promise<void> {
     this.mustBeOpen();
-    try {
-      await this.file.meta.put(META.checked, Buffer.from(this.options.lane));
-    } catch (error) {
-      throw writeFailed(this.options.dir, await commitReason(error));
-    }
+    await written(this.options.dir, this.file.meta.put(META.checked, Buffer.from(this.options.lane)));
   }
 
   keptSettings(): string {
@@ -298,22 +241,17 @@ export class LmdbStore implements ChainStore {
   }
 
   keepSettings(configuration: Configuration): void {
-    if (this.isClosed) return;
-    const kept = parseConfiguration(this.keptSettings());
-    if (kept !== null && !isWorthKeeping(configuration, kept)) return;
-    // A disk that fails is reported by the next append.
-    this.file.meta.put(META.config, Buffer.from(configurationText(configuration))).catch(commitReason);
+    // A recovery must not find blocks that were made under settings that the store lacks.
+    if (!this.isClosed && noteSettings(this.file, configuration)) this.commits.bypassOnce();
   }
 
-  noteLeader(epoch: Epoch, { id, height }: { id: string; height: Height }): void {
-    // A disk that fails is reported by the next append.
-    if (!this.isClosed) this.file.meta.put(leaderKey(epoch), Buffer.from(`${height} ${id}`)).catch(commitReason);
+  noteLeader(epoch: Epoch, leader: NotedLeader): void {
+    if (!this.isClosed) noteLeader(this.file, epoch, leader);
   }
 
-  leaderOf(epoch: Epoch): { id: string; height: Height } | undefined {
+  leaderOf(epoch: Epoch): NotedLeader | undefined {
     this.mustBeOpen();
-    const [, height, id] = /^(\d+) ([\w.-]+)$/.exec(this.file.meta.get(leaderKey(epoch))?.toString() ?? '') ?? [];
-    return id === undefined ? undefined : { id, height: Number(height) };
+    return readLeader(this.file, epoch);
   }
 
   keepKeys({ dedupMs, dedupItems }: KeyLimits): void {
@@ -340,11 +278,15 @@ export class LmdbStore implements ChainStore {
     return this.floors.floor(this.top?.height ?? 0, limits, this.first());
   }
 
-  /** Resolves once everything appended is synced (or has failed). */
-  async close(): Promise<void> {
-    if (this.isClosed) return;
+  /** Resolves once LMDB has everything that was appended, or the disk has failed. */
+  close(): Promise<void> {
     this.isClosed = true;
-    await Promise.all([this.writing, this.history.close()]);
+    this.closing ??= this.finish();
+    return this.closing;
+  }
+
+  private async finish(): Promise<void> {
+    await Promise.all([this.flush().catch(() => {}), this.history.close()]);
     await this.scrubbing.catch(() => {});
     await this.firstBlock.moving;
     await this.onClosed();
@@ -359,71 +301,9 @@ export class LmdbStore implements ChainStore {
     return Number.isSafeInteger(height) && height >= this.first() && height <= (this.top?.height ?? 0);
   }
 
-  private storedHeader(height: Height): StoredHeader {
-    const header = this.pending.get(height)?.header ?? readHeader(this.file, height);
+  private headerAt(height: Height): StoredHeader {
+    const header = this.tail.at(height)?.header ?? readHeader(this.file, height);
     invariant(header !== undefined, `I6: the store has no header at height ${height}`);
     return header;
   }
-
-  /** Writes all appended blocks, one transaction after another. */
-  private async write(): Promise<void> {
-    while (this.unsent.length > 0) {
-      const batch = this.nextBatch();
-      try {
-        if (this.failure !== null) throw this.failure;
-        await this.commit(batch);
-      } catch (error) {
-        // After a failed write, no block may be acknowledged: the chain on disk would have a hole.
-        this.failure ??= writeFailed(this.options.dir, error);
-        for (const pending of batch) pending.failed(this.failure);
-        continue;
-      }
-      for (const pending of batch) {
-        this.pending.delete(pending.block.height);
-        pending.synced();
-      }
-    }
-    this.writing = null;
-  }
-
-  private nextBatch(): Pending[] {
-    let count = 0;
-    for (let bytes = 0; count < this.unsent.length && (count === 0 || bytes < TRANSACTION_BYTES); count++)
-      bytes += this.unsent[count]!.header.size;
-    const batch = this.unsent.slice(0, count);
-    this.unsent = this.unsent.slice(count);
-    return batch;
-  }
-
-  private async commit(batch: Pending[]): Promise<void> {
-    const { meta, headers, blocks, root } = this.file;
-    const last = batch[batch.length - 1]!;
-    const keys = this.keys.writesOf(batch.map((pending) => pending.keys));
-    const release = this.file.reserve(batch.reduce((sum, { header }) => sum + header.size, 0));
-    let historySynced = (): void => {};
-    try {
-      await root.batch(() => {
-        keys.put();
-        for (const { block, header } of batch) {
-          const height = heightKey(block.height);
-          void blocks.put(height, asBuffer(block.data));
-          void headers.put(height, encodeHeader(header));
-        }
-        void meta.put(META.head, Buffer.from(String(last.block.height)));
-        historySynced = this.history.join();
-      });
-    } catch (error) {
-      throw await commitReason(error);
-    } finally {
-      release();
-    }
-    keys.done();
-    historySynced();
-  }
-}
-
-const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
-
-function asBuffer(data: Uint8Array): Buffer {
-  return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
 }

@@ -21,6 +21,7 @@ import {
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
 import { chainsIn, isOfFleet } from './fleet-mark.js';
+import { settleJournal } from './journal/settle.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
 import { absent, noRoom, noSuchLane, notForEarlier, ofFleet, readFailed, twoChains } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
@@ -74,22 +75,32 @@ async function moveIntoLanes(
 }
 
 export interface Downgrade {
-  /** `there`: the lane was in `chain.mdb` before. `fleet`: an earlier fleet reads every lane in `lanes.mdb`. */
-  outcome: 'moved' | 'there' | 'fleet';
+  /**
+   * `there`: the lane was in `chain.mdb` before. `fleet`: an earlier fleet reads every lane in `lanes.mdb`. `settled`:
+   * the store has no journal, which is all that release 0.2.0 needs.
+   */
+  outcome: 'moved' | 'there' | 'fleet' | 'settled';
   height: Height;
 }
 
+export interface Downgrading extends MoveWatcher {
+  /** The release that is to open the store. Default: 0.1.0. */
+  to?: '0.1.0' | '0.2.0';
+}
+
 /**
- * Moves one lane into `chain.mdb`, for an earlier release that runs it alone. The store of a fleet is only checked.
- * Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
+ * Takes in the journal. For release 0.1.0 it then moves one lane into `chain.mdb`, and only checks the store of a
+ * fleet. Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
  */
-export async function downgrade(dir: string, lane: string, watcher: MoveWatcher = {}): Promise<Downgrade> {
+export async function downgrade(dir: string, lane: string, watcher: Downgrading = {}): Promise<Downgrade> {
   if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw absent(dir);
   const lock = takeWriterLock(dir);
   let environment: Environment | undefined;
   try {
     if (!existsSync(lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
+    await settleJournal(lanes, dir);
+    if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
     const isFleet = isOfFleet(lanes) || !existsSync(chainPath(dir));
     if (isFleet && lane !== '') throw ofFleet(dir, lane);

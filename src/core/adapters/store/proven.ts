@@ -2,10 +2,11 @@
 // bit without reporting an error. Every reader of the store reads here: nodes, feeds, peers and children get a right
 // block or none. The height of a damaged block is remembered until the block is repaired.
 import { blockHash } from '../../format/block.js';
+import { keysOf } from '../../format/items.js';
 import type { CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
-import { readBlock, readHeader, type ChainFile } from './chain-file.js';
-import type { StoredHeader } from './records.js';
+import { putBlock, readBlock, readHeader, type ChainFile } from './chain-file.js';
+import { headerOf, type StoredHeader } from './records.js';
 import { lmdbSays } from './store-errors.js';
 
 export class ProvenBlocks {
@@ -60,7 +61,14 @@ export class ProvenBlocks {
     for (const height of this.known.keys()) if (height < first) this.known.delete(height);
   }
 
-  repaired(height: Height): void {
-    this.known.delete(height);
+  /** Stores a block that `proves` has accepted. Rejects as LMDB does. */
+  async repair(block: CommittedBlock): Promise<void> {
+    const header = headerOf(block, keysOf(block.data).length);
+    // No hash covers the epoch. The stored epoch is kept where the rest of its header is right.
+    const former = this.header(block.height);
+    if (former?.hash === block.hash && former.parent === block.parent && former.timestamp === block.timestamp)
+      header.epoch = former.epoch;
+    await this.file.root.batch(() => putBlock(this.file, header, block.data));
+    this.known.delete(block.height);
   }
 }

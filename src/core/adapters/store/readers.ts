@@ -1,5 +1,5 @@
 // LMDB's table of readers. LMDB reuses no page that a reader may still see, so a reader that was killed or stands still
-// makes the file grow with every block. LMDB tells readers apart by their pid, which two containers may share.
+// makes the file grow with every transaction. LMDB tells readers apart by their pid, which two containers may share.
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { tryLock } from './file-lock.js';
@@ -10,31 +10,41 @@ interface Root {
   getStats(): object;
 }
 
+interface Reading {
+  pid: number;
+  transaction: number;
+}
+
 const CHECK_EVERY_MS = 1000;
-/** A reader that is this many transactions behind holds back several MiB. */
-const BEHIND_TRANSACTIONS = 200;
+/** A transaction holds the blocks of up to a second, so a reader that is this far behind may hold back many MiB. */
+const BEHIND_TRANSACTIONS = 10;
 
 /** Clears dead readers, and names each living one that holds space back, once. Returns the function that stops it. */
 export function watchReaders(file: { root: Root }, holdsBack: (pid: number) => void): () => void {
   let named = new Set<number>();
+  let before: Reading[] = [];
   const timer = setInterval(() => {
     const { root } = file;
     root.readerCheck();
-    const behind = readersBehind(root);
+    const now = readersBehind(root);
+    // A short read can be far behind a writer that catches up. One that stands still is seen twice.
+    const still = now.filter((one) => before.some((it) => it.pid === one.pid && it.transaction === one.transaction));
+    before = now;
+    const behind = new Set(still.map(({ pid }) => pid));
     for (const pid of behind) if (!named.has(pid)) holdsBack(pid);
     named = behind;
   }, CHECK_EVERY_MS).unref();
   return () => clearInterval(timer);
 }
 
-function readersBehind(root: Root): Set<number> {
+function readersBehind(root: Root): Reading[] {
   // Each line has a pid, a thread, and the transaction that it reads, or `-` between two reads.
   const reading = [...root.readerList().matchAll(/^\s*(\d+) \w+ (\d+)$/gm)]
     .map(([, pid, transaction]) => ({ pid: Number(pid), transaction: Number(transaction) }))
     .filter(({ pid }) => pid !== process.pid);
-  if (reading.length === 0) return new Set();
+  if (reading.length === 0) return [];
   const { lastTxnId } = root.getStats() as { lastTxnId: number };
-  return new Set(reading.filter((one) => lastTxnId - one.transaction > BEHIND_TRANSACTIONS).map(({ pid }) => pid));
+  return reading.filter((one) => lastTxnId - one.transaction > BEHIND_TRANSACTIONS);
 }
 
 /**

@@ -7,8 +7,10 @@ import type { Height } from '../../protocol/types.js';
 export const FORMAT_VERSION = 1;
 /** Says that a chain is in the store's other file. Earlier releases refuse it as newer. */
 export const MARKER_FORMAT = 2;
-/** A chain that may begin above block 1. It is the newest format, and earlier releases refuse it. */
+/** A chain that may begin above block 1. Release 0.1.0 refuses it. */
 export const TRIMMED_FORMAT = 3;
+/** A chain whose newest blocks may be in the journal alone. It is the newest format, and earlier releases refuse it. */
+export const JOURNAL_FORMAT = 4;
 
 /** A block without its payload, as the store keeps it. */
 export interface StoredHeader extends Omit<CommittedBlock, 'data'> {
@@ -32,8 +34,15 @@ export interface KeyWindow {
   prunedTo: Height;
 }
 
-const HEADER_BYTES = 88;
+export const HEADER_BYTES = 88;
 const RECEIPT_BYTES = 52;
+
+export function headerOf(
+  { height, hash, parent, timestamp, epoch, data }: CommittedBlock,
+  keyed: number,
+): StoredHeader {
+  return { height, hash, parent, timestamp, epoch, size: data.length, keyed };
+}
 
 export function heightKey(height: Height): Buffer {
   const key = Buffer.allocUnsafe(8);

@@ -99,7 +99,7 @@ function mayContinue(draft: string, { key, chains }: Restoring): boolean {
 
 async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
   const { key, chains, registry } = restoring;
-  const stores = await LaneStores.open(draft);
+  const stores = await LaneStores.open(draft, { journal: false });
   try {
     writeFileSync(join(draft, PLAN), JSON.stringify({ key, chains }), { flush: true });
     const opened = await Promise.all(chains.map(async (chain) => ({ chain, store: await openLane(stores, chain) })));

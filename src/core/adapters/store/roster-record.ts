@@ -20,3 +20,9 @@ export function writeRosterRecord({ meta, onDisk }: ChainFile, dir: string, text
   const birth = birthtimeNs === ctimeNs ? 0 : birthtimeNs;
   return written(dir, meta.put(META.roster, Buffer.from(`${ino} ${birth} ${text}`)));
 }
+
+/** From now on the store is not the one that the roster names: no file has the inode 0. Throws STORE_WRITE_FAILED. */
+export async function markAsCopy(file: ChainFile, dir: string): Promise<void> {
+  const record = readRosterRecord(file);
+  if (record) await written(dir, file.meta.put(META.roster, Buffer.from(`0 0 ${record.text}`)));
+}

@@ -221,7 +221,7 @@ export function notForEarlier(dir: string, lane: string, first: number): SeqErro
   return new SeqError({
     code: 'STORE_TRIMMED',
     message: `the chain of ${named(lane)} in ${dir} begins at block ${first}`,
-    why: 'earlier releases read only a store that has every block from 1 on',
+    why: 'release 0.1.0 reads only a store that has every block from 1 on; for release 0.2.0, add --to 0.2.0',
     changed: 'nothing',
     next: [
       seq('backup restore', blank('TARGET'), { store: `${resolve(dir)}.whole` }),

@@ -1,11 +1,11 @@
 // The history records of one chain. They lie in its table `meta`, under keys that no earlier release reads, so the
-// store's format stays as it is. They go to disk in the transaction of the next block: no commit waits for a sync of
+// store's format stays as it is. They go to disk in the next transaction of blocks: no commit waits for a sync of
 // theirs.
 import { parseObject } from '../../base/http-answer.js';
 import type { StateHistory, HistoryMark, HistoryRecord } from '../../base/state-history.js';
 import { decodeHistoryRecord, encodeHistoryRecord, readHistoryMark } from '../../format/state-history.js';
-import type { Height } from '../../protocol/types.js';
-import { META, commitReason, readFirst, readHeader, type ChainFile } from './chain-file.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { META, commitReason, readFirst, type ChainFile } from './chain-file.js';
 import { heightKey, heightOfKey } from './records.js';
 
 /** It sorts behind every other key of the table, so that new records fill their pages. */
@@ -21,11 +21,19 @@ export function readMark({ meta }: ChainFile): HistoryMark {
   return readHistoryMark(parseObject(meta.get(META.history) ?? Buffer.alloc(0)));
 }
 
-export function readRecord(file: ChainFile, height: Height, mark: HistoryMark): HistoryRecord | undefined {
+/** The block at a height of the chain. A record may reach LMDB before its block does. */
+export type BlockAt = (height: Height) => { height: Height; hash: Hash } | undefined;
+
+export function readRecord(
+  file: ChainFile,
+  height: Height,
+  mark: HistoryMark,
+  blockAt: BlockAt,
+): HistoryRecord | undefined {
   if (!Number.isSafeInteger(height) || height < 1 || isDisputed(height, mark)) return undefined;
   const bytes = file.meta.get(keyOf(height));
-  const header = bytes && height >= readFirst(file) ? readHeader(file, height) : undefined;
-  return bytes && header && decodeHistoryRecord(header, bytes);
+  const block = bytes && height >= readFirst(file) ? blockAt(height) : undefined;
+  return bytes && block && decodeHistoryRecord(block, bytes);
 }
 
 /** The keys of the lowest records above one height and below another. */
@@ -49,7 +57,10 @@ export class StoredHistory implements StateHistory {
   private quiet: NodeJS.Timeout | undefined;
   private isClosed = false;
 
-  constructor(private readonly file: ChainFile) {
+  constructor(
+    private readonly file: ChainFile,
+    private readonly blockAt: BlockAt,
+  ) {
     this.current = readMark(file);
     this.synced = this.current;
   }
@@ -57,7 +68,9 @@ export class StoredHistory implements StateHistory {
   get(height: Height): HistoryRecord | undefined {
     if (this.isClosed || isDisputed(height, this.current)) return undefined;
     const unsynced = this.unsynced.get(height);
-    return unsynced ?? (height > this.voidAbove ? undefined : readRecord(this.file, height, this.current));
+    return (
+      unsynced ?? (height > this.voidAbove ? undefined : readRecord(this.file, height, this.current, this.blockAt))
+    );
   }
 
   mark(): HistoryMark {

@@ -1,0 +1,71 @@
+// Moves the blocks of a journal that a writer has left behind into LMDB, and removes the journal. The checkpoint stays
+// until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { lastHeight, readAbout, readHeader, syncDirectory } from '../chain-file.js';
+import { Commits } from '../commits.js';
+import { laneFile, type Environment } from '../environment.js';
+import { LmdbStore } from '../lmdb-store.js';
+import { markAsCopy } from '../roster-record.js';
+import { journalPath, journaledChains, readCheckpoint, removeCheckpoint } from './checkpoint.js';
+import type { JournalEntry } from './entries.js';
+import { acceptLossPath, damagedJournal } from './errors.js';
+import { JournalReader, entriesAbove } from './reader.js';
+
+/** `lossAccepted`: an operator has let the store open with as much of its journal as can be read. */
+export type Settled = 'none' | 'whole' | 'lossAccepted';
+
+/** The caller holds the writer's lock. Throws STORE_UNREADABLE or STORE_WRITE_FAILED. */
+export async function settleJournal(environment: Environment, dir: string): Promise<Settled> {
+  const path = journalPath(dir);
+  const hasJournal = readCheckpoint(environment) !== undefined || journaledChains(environment).length > 0;
+  const isAccepted = existsSync(acceptLossPath(dir));
+  if (hasJournal) {
+    const chains = readChains(environment, dir);
+    // The other stores must not count on this one for what it has acknowledged.
+    if (isAccepted) await markAsCopy(laneFile(environment, ''), dir);
+    const commits = new Commits(environment, dir);
+    const replays = chains.map((entries) => replay({ environment, dir, commits }, entries));
+    // No write may be under way when the caller closes the file.
+    await Promise.allSettled(replays);
+    await Promise.all(replays);
+    await removeCheckpoint(environment, dir);
+  }
+  if (isAccepted) {
+    if (existsSync(path)) renameSync(path, `${path}.damaged`);
+    rmSync(acceptLossPath(dir));
+    syncDirectory(dir);
+  }
+  rmSync(path, { force: true });
+  if (!hasJournal) return 'none';
+  return isAccepted ? 'lossAccepted' : 'whole';
+}
+
+/** For each lane, the entries that LMDB lacks. */
+function readChains(environment: Environment, dir: string): (readonly JournalEntry[])[] {
+  const journal = new JournalReader(environment, dir);
+  try {
+    return journal.lanes
+      .map((lane) => entriesAbove(laneFile(environment, lane), dir, journal.entriesOf(lane)))
+      .filter((entries) => entries.length > 0);
+  } finally {
+    journal.close();
+  }
+}
+
+/** The blocks are appended as they were the first time. The chain below them is checked when its lane is opened. */
+async function replay(
+  { environment, dir, commits }: { environment: Environment; dir: string; commits: Commits },
+  entries: readonly JournalEntry[],
+): Promise<void> {
+  const { lane } = entries[0]!;
+  const file = laneFile(environment, lane);
+  const about = readAbout(file, dir);
+  if (about === undefined) throw damagedJournal(dir, 'it has blocks of a lane that lanes.mdb lacks');
+  const head = readHeader(file, lastHeight(file));
+  const store = new LmdbStore(file, commits, async () => {}, { dir, cluster: about.cluster, lane }, head);
+  const appends = entries.map(async ({ block, limits }) => {
+    store.keepKeys(limits);
+    await store.append(block);
+  });
+  await Promise.all(appends).finally(() => store.close());
+}
