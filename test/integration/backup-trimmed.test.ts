@@ -213,7 +213,7 @@ test('restore: a trimmed store has fewer keys than its window allows → it is r
   });
 });
 
-test('backup and restore: resident memory grows → the store is mapped again, and no block or key is lost', async () => {
+test('restore: resident memory grows → the store is mapped again, and no block or key is lost', async () => {
   const due = vi.spyOn(ResidentPages.prototype, 'isDue').mockReturnValue(true);
   onTestFinished(() => due.mockRestore());
   for (const head of [40, 42]) await hold(1, head).then(() => save());

@@ -189,6 +189,14 @@ test('journal: the store closes while a lane is being opened → no chain says t
   expect(kept(openStoreFolder(dir)).lanes).toEqual(['late']);
 });
 
+test('journal: it has outlived its lanes.mdb → the store begins empty, as it does without one', async () => {
+  const { at } = await threeFrames();
+  fs.rmSync(lanesPath(at));
+  const store = await laneOf(await open(at));
+  await store.append(new ChainMaker().block(keyed('anew')));
+  expect(kept(openStoreReader(at)).head()).toEqual({ height: 1, hash: store.head().hash });
+});
+
 describe('journal, torn or changed', () => {
   /** The number of blocks that the one reader finds. */
   function found(environment: Environment, at: string, blocks: CommittedBlock[]): number | 'damaged' {

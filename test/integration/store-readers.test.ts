@@ -1,11 +1,12 @@
 // A process that reads a store beside its writer: it gets what LMDB has, and it takes nothing from the writer.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import { PageReader, type KeyRange } from '../../src/core/adapters/store/page-reader.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
@@ -18,18 +19,25 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
 const keyOf = (number: number): Buffer => Buffer.from(`${number % 7}\0${String(number).padStart(number % 90, '0')}`);
 
-function openTable() {
+function openTable(pageSize = 4096) {
   const path = join(dir, 'file.mdb');
-  const root = open<Buffer, Buffer>({ path, noSubdir: true, overlappingSync: false, maxDbs: 8, ...BINARY });
+  const root = open<Buffer, Buffer>({ path, noSubdir: true, overlappingSync: false, maxDbs: 8, pageSize, ...BINARY });
   return { path, root, table: root.openDB<Buffer, Buffer>('blocks', BINARY) };
 }
 
-test.each([0, 1, 6000])('reader: a table of %d records → the same answers as LMDB', async (count) => {
-  const { path, root, table } = openTable();
+test.each([
+  [0, 4096],
+  [1, 4096],
+  [6000, 4096],
+  [3000, 16_384],
+  [3000, 65_536],
+])('reader: a table of %d records in pages of %d bytes → the same answers as LMDB', async (count, pageSize) => {
+  const { path, root, table } = openTable(pageSize);
   const sizeOf = (number: number): number => (number % 50 === 0 ? 3 * number : number % 300);
   for (let at = 0; at < count; at++) void table.put(keyOf(2 * at), Buffer.alloc(sizeOf(2 * at), at));
   for (let at = 1; at < count; at += 5) void table.remove(keyOf(2 * at));
   await root.flushed;
+  expect(root.getStats()).toMatchObject({ pageSize });
   const reader = new PageReader(path);
   const ours = reader.table('blocks');
   const ranges: KeyRange[] = [{}, { reverse: true }, { start: Buffer.of(255), reverse: true, limit: 1 }];
@@ -110,4 +118,40 @@ test("reader: it opens a store → the id of the last transaction, which is the 
   expect(reader.head().height).toBe(1);
   await reader.close();
   expect(readFileSync(lock).equals(before)).toBe(true);
+});
+
+test('reader: the writer goes on before any one of its reads of a head → a head of that chain, once it is synced', async () => {
+  const path = join(dir, 'lanes.mdb');
+  const maker = new ChainMaker();
+  const early = await grown();
+  const late = await grown();
+  async function grown(): Promise<Buffer> {
+    const store = await openStore({ dir, cluster: 'c1', lane: '', journal: false });
+    for (let count = 0; count < 3; count++) await store.append(maker.block(keyed(`k${maker.hash}`)));
+    await store.close();
+    return readFileSync(path);
+  }
+  const { readSync } = fs;
+  let untilWrite = Infinity;
+  vi.spyOn(fs, 'readSync').mockImplementation((...args) => {
+    if (untilWrite-- === 0) writeFileSync(path, late);
+    return readSync(...args);
+  });
+  const sync = vi.spyOn(fs, 'fdatasyncSync');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+  const heights = new Set<number>();
+  for (let reads = 0; reads < 20; reads++) {
+    writeFileSync(path, early);
+    untilWrite = Infinity;
+    const reader = openStoreReader(dir);
+    untilWrite = reads;
+    heights.add(reader.head().height);
+    expect(sync).toHaveBeenCalledTimes(reads + 1);
+    await reader.close();
+  }
+  expect([...heights]).toEqual([6, 3]);
 });

@@ -462,25 +462,28 @@ test.skipIf(!mayContain).each([
 test.skipIf(!mayContain).each([
   ['missing', (path: string) => rmSync(path, { force: true })],
   ['a hole', (path: string) => (writeFileSync(path, ''), truncateSync(path, 8272))],
-])('store: a full disk, and the tables of readers are %s → an error, no bus error', async (_how, spoil) => {
-  const disk = mkdtempSync(join(base, 'disk'));
-  expect(spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', disk]).status).toBe(0);
-  try {
-    dir = join(disk, 'store');
-    await (await store()).close();
-    for (const name of ['chain', 'lanes']) spoil(join(dir, `${name}.mdb-lock`));
-    expect(() => writeFileSync(join(disk, 'other'), new Uint8Array(512 * 1024))).toThrow(/ENOSPC/);
-    const noRoom = { exit: 78, why: 'no space is left on its disk' };
-    expect(() => openStoreFolder(dir)).toThrow(expect.objectContaining(noRoom));
-    // Room for the writer's lock alone.
-    truncateSync(join(disk, 'other'), statSync(join(disk, 'other')).size - 4096);
-    expect(await refused(store())).toMatchObject(noRoom);
-    rmSync(join(disk, 'other'));
-    await (await store()).close();
-  } finally {
-    spawnSync('umount', ['-l', disk]);
-  }
-});
+])(
+  'store: a full disk, and the tables of readers are %s → it is read, and a start gets an error',
+  async (_how, spoil) => {
+    const disk = mkdtempSync(join(base, 'disk'));
+    expect(spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', disk]).status).toBe(0);
+    try {
+      dir = join(disk, 'store');
+      await (await store()).close();
+      for (const name of ['chain', 'lanes']) spoil(join(dir, `${name}.mdb-lock`));
+      expect(() => writeFileSync(join(disk, 'other'), new Uint8Array(512 * 1024))).toThrow(/ENOSPC/);
+      const noRoom = { exit: 78, why: 'no space is left on its disk' };
+      await openStoreFolder(dir).close();
+      // Room for the writer's lock alone.
+      truncateSync(join(disk, 'other'), statSync(join(disk, 'other')).size - 4096);
+      expect(await refused(store())).toMatchObject(noRoom);
+      rmSync(join(disk, 'other'));
+      await (await store()).close();
+    } finally {
+      spawnSync('umount', ['-l', disk]);
+    }
+  },
+);
 
 test.skipIf(!mayContain)('store: its disk fills during its first run → it can still be read', async () => {
   const disk = mkdtempSync(join(base, 'disk'));

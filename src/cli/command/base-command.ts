@@ -302,7 +302,6 @@ export abstract class SeqCommand extends Command {
     try {
       this.wraps = { stdout: await terminalWrap(process.stdout), stderr: await terminalWrap(process.stderr) };
       await this.parse();
-      if (await this.ranUnderAnotherPid()) return;
       if (this.given['dialect'] === 'fuel' && !this.own.readsFuel)
         throw (await import('../cluster/fuel-settings.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
       // A missing context or an unreadable setting ends the command before it does anything.
@@ -325,14 +324,6 @@ export abstract class SeqCommand extends Command {
     const result = await this.perform();
     await this.nodes.syncStores();
     return result;
-  }
-
-  private async ranUnderAnotherPid(): Promise<boolean> {
-    const stores = [this.given['store'] ?? []].flat() as string[];
-    if (stores.length === 0 || !(await (await import('../compose/stores.js')).pidIsTakenIn(stores))) return false;
-    this.deadline.stop();
-    process.exitCode = await (await import('./another-pid.js')).runUnderAnotherPid();
-    return true;
   }
 
   /** Shows a result and sets the exit code. A command calls it only to show a partial answer before it throws. */

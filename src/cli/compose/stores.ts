@@ -4,8 +4,3 @@ import type { Downgrade, Downgrading } from '../../core/adapters/store/migrate.j
 export async function downgradeStore(dir: string, lane: string, watcher: Downgrading): Promise<Downgrade> {
   return (await import('../../core/adapters/store/migrate.js')).downgrade(dir, lane, watcher);
 }
-
-/** Does a process of another container use one of these stores under this process' pid? */
-export async function pidIsTakenIn(dirs: readonly string[]): Promise<boolean> {
-  return dirs.some((await import('../../core/adapters/store/readers.js')).pidIsTaken);
-}

@@ -151,6 +151,6 @@ function environmentOf({ inode, tables }: StoreFile, writer?: Life): Environment
     root,
     room: { reserve: () => () => undefined },
     onDisk: { stat: () => ({ ino: inode, birthtimeNs: 1n, ctimeNs: 2n }), syncName: () => undefined },
-    mapAgain: () => undefined,
+    mapAgain: async () => undefined,
   } as unknown as Environment;
 }

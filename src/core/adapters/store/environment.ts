@@ -25,11 +25,10 @@ interface Tables {
 
 export interface Environment extends Tables {
   onDisk: FileOnDisk;
-  /**
-   * Maps the file again, which frees its resident pages (resident-pages.ts). No write may be under way. For a reader it
-   * is done when the call returns.
-   */
-  mapAgain(): Promise<void> | undefined;
+  /** Maps the file again, which frees its resident pages (resident-pages.ts). No write may be under way. */
+  mapAgain(): Promise<void>;
+  /** For a reader: what it has read so far is on disk when the call returns. */
+  syncRead?(): void;
 }
 
 export interface Opening {
@@ -50,10 +49,9 @@ export const lanesPath = (dir: string): string => join(dir, 'lanes.mdb');
 /** Throws STORE_UNREADABLE (78). */
 export function openEnvironment(dir: string, path: string, { readOnly = false, afterCrash }: Opening): Environment {
   checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : MOST_PAGES });
-  const tables = openTables(dir, path, readOnly);
+  const tables = readOnly ? readerTables(dir, path) : openTables(dir, path);
   const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
   const opened = inode();
-  const openAgain = (): undefined => void Object.assign(environment, openTables(dir, path, readOnly));
   const environment: Environment = {
     ...tables,
     onDisk: {
@@ -63,20 +61,19 @@ export function openEnvironment(dir: string, path: string, { readOnly = false, a
         syncDirectory(dirname(dir));
       },
     },
-    mapAgain() {
-      // A file that was moved or replaced can only be read on through the map that is open.
-      if (inode() !== opened) return undefined;
-      const closed = environment.root.close();
-      return readOnly ? openAgain() : closed.then(openAgain);
+    async mapAgain() {
+      // A file that was moved or replaced can only be used through the map that is open.
+      if (inode() !== opened) return;
+      await environment.root.close();
+      Object.assign(environment, openTables(dir, path));
     },
   };
   return environment;
 }
 
-function openTables(dir: string, path: string, readOnly: boolean): Tables {
+function openTables(dir: string, path: string): Tables {
   try {
     const room = new MapRoom(dir, path, mapBytes(dir, path));
-    if (readOnly) return { ...readerTables(path), room };
     const root = open<Buffer, Buffer>({
       path,
       noSubdir: true,
@@ -103,10 +100,14 @@ function openTables(dir: string, path: string, readOnly: boolean): Tables {
 }
 
 /** LMDB must not open a file beside its writer (page-reader.ts). These tables lack the methods that write. */
-function readerTables(path: string): Omit<Tables, 'room'> {
-  const root = new PageReader(path);
-  const [meta, headers, blocks, keys] = ['meta', 'headers', 'blocks', 'keys'].map((name) => root.table(name));
-  return { root, meta, headers, blocks, keys } as unknown as Tables;
+function readerTables(dir: string, path: string): Tables {
+  try {
+    const root = new PageReader(path);
+    const [meta, headers, blocks, keys] = ['meta', 'headers', 'blocks', 'keys'].map((name) => root.table(name));
+    return { root, meta, headers, blocks, keys, syncRead: () => root.sync() } as unknown as Tables;
+  } catch (error) {
+    throw unreadable(dir, lmdbSays(error), error);
+  }
 }
 
 /** The lanes that have records in `lanes.mdb`. It reads one key of each. */

@@ -3,17 +3,14 @@
 import { createRequire } from 'node:module';
 
 interface Library {
-  tryLock(fd: number, offset: number, length: number): boolean;
+  tryLock(fd: number): boolean;
 }
 
-/**
- * Locks `length` bytes from `offset`, by default the whole file. 'missing': the library has no build for this system
- * (musl), or the file system has no locks.
- */
-export function tryLock(fd: number, offset = 0, length = 0): 'taken' | 'busy' | 'missing' {
+/** 'missing': the library has no build for this system (musl), or the file system has no locks. */
+export function tryLock(fd: number): 'taken' | 'busy' | 'missing' {
   try {
     const library = createRequire(import.meta.url)('fs-native-extensions') as Library;
-    return library.tryLock(fd, offset, length) ? 'taken' : 'busy';
+    return library.tryLock(fd) ? 'taken' : 'busy';
   } catch {
     return 'missing';
   }

@@ -46,7 +46,7 @@ export async function replaceFirstChain(dir: string, fill: (file: ChainFile) => 
     // LMDB's table of readers belongs to the file that goes.
     rmSync(`${path}-lock`, { force: true });
     renameSync(draft, path);
-    // Without one, the store could not be read once its disk is full. A reader may have made one just now.
+    // Without one, the store could not be opened once its disk is full. An older reader may have made one just now.
     if (!existsSync(`${path}-lock`)) renameSync(`${draft}-lock`, `${path}-lock`);
     syncDirectory(dir);
   } finally {

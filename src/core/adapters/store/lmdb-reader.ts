@@ -1,5 +1,5 @@
-// Reads a store from another process while its sequencer writes. Every call sees the newest synced state, in
-// LMDB and in the journal. The reader changes nothing except the file's length, where LMDB cut off the end (meta-pages.ts).
+// Reads a store from another process while its sequencer writes. Every call sees the newest state, in LMDB and in the
+// journal, and a head is given only when it is synced. The reader changes nothing.
 import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -26,7 +26,6 @@ import { openFirstChain } from './first-layout.js';
 import type { JournalEntry } from './journal/entries.js';
 import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
 import { readProof } from './proof-record.js';
-import { ResidentPages } from './resident-pages.js';
 import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 import { readMark, readRecord } from './stored-history.js';
@@ -75,11 +74,9 @@ export function openStoreFolder(dir: string): StoreFolder {
     void close();
     throw readFailed(dir, error);
   }
-  const resident = new ResidentPages();
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const chain = chains.get(lane);
-    const afterRead = (bytes: number): void => void (resident.isDueAfter(bytes) && chain!.environment.mapAgain());
-    return chain && reader(chain, dir, afterRead);
+    return chain && reader(chain, dir);
   };
   return { lanes: [...chains.keys()], registry, roster, restoredAtMs, chainOf, close };
 }
@@ -123,12 +120,8 @@ export function openStoreReader(dir: string, lane = ''): StoreReader {
   throw noSuchLane(dir, lane, folder.lanes);
 }
 
-function reader(
-  { file, about, journal }: Chain,
-  dir: string,
-  afterRead?: (bytes: number) => void,
-): Omit<StoreReader, 'close'> {
-  /** Each read has a transaction of its own. One that stayed open would keep the writer from reusing pages. */
+function reader({ file, about, environment, journal }: Chain, dir: string): Omit<StoreReader, 'close'> {
+  /** Begins with the newest transaction. One read may see a later one than the read before it (page-reader.ts). */
   const fresh = <T>(read: () => T): T => {
     file.root.resetReadTxn();
     try {
@@ -160,12 +153,14 @@ function reader(
     fresh(() => {
       const newest = journaled().at(-1)?.block;
       if (newest !== undefined) return { height: newest.height, hash: newest.hash };
-      const height = lastHeight(file);
+      // In this order, because the writer may go on between the two reads.
       const recorded = Number(file.meta.get(META.head)?.toString());
+      const height = lastHeight(file);
       if (recorded > height) throw unreadable(dir, `its head says ${recorded}, but its headers end at ${height}`);
       if (height === 0) return { height, hash: genesisHash(about.cluster, about.lane) };
       const header = readHeader(file, height);
       if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);
+      environment.syncRead?.();
       return { height, hash: header.hash };
     });
   const first = (): Height => fresh(() => readFirst(file));
@@ -200,7 +195,6 @@ function reader(
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
         if (block === undefined && height <= held) throw damagedBlock(height, dir, 'its record is missing');
         if (block === undefined) return;
-        afterRead?.(block.data.length);
         yield block;
       }
     },

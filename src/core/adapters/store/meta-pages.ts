@@ -12,14 +12,11 @@ import {
   readSync,
   rmSync,
   statSync,
-  truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { SeqError } from '../../base/errors.js';
 import { LEAST_MAP_BYTES } from './map-size.js';
 import { readFailed, unreadable } from './store-errors.js';
 import { damagedPage, NO_ROOT, type Snapshot } from './tree-pages.js';
-import { takeWriterLock, type WriterLock } from './writer-lock.js';
 
 // MDB_meta behind a page header of 24 bytes: magic, version, address, map size, two trees of 48 bytes (free pages,
 // main), last page.
@@ -29,14 +26,12 @@ const TREE_AT = { depth: 6, root: 40 };
 const IS_META = 0x08;
 const MAGIC = 0xbeefc0de;
 const VERSION = 2;
-/** The most free pages that LMDB may leave off at the end. A reader repairs no more than that. */
+/** The most free pages that LMDB may leave off at the end. A reader accepts no more than that. */
 const FREE_TAIL_BYTES = 1024 * 1024;
 /** While another process writes, pages are given away and used again. So often the newest snapshot is tried. */
 const ATTEMPTS = 5;
 /** Room for the table of readers and the first pages. */
 const FIRST_BYTES = 64 * 1024;
-/** Room for the first page of the table of readers. */
-const READER_BYTES = 4096;
 
 export interface PageCheck {
   readOnly: boolean;
@@ -46,11 +41,8 @@ export interface PageCheck {
 
 /** Throws STORE_UNREADABLE for a file that is not a database of `seq`. A writer accepts a missing or empty file. */
 export function checkPages(dir: string, path: string, { readOnly, mostPages }: PageCheck): void {
-  if (takesNoRoom(`${path}-lock`) || (!readOnly && takesNoRoom(path))) mustHaveRoom(dir, path, readOnly);
+  if (!readOnly) mustTakeWriter(dir, path);
   if (!existsSync(path)) return;
-  // Readers write to this file too: their slot in it tells which pages may not be reused yet. Never open it here:
-  // closing it would drop the locks that this process may hold on it.
-  if (existsSync(`${path}-lock`)) mustBeWritable(`${path}-lock`, dir);
   const fd = openFor(path, readOnly ? 'r' : 'r+', dir);
   try {
     if (!readOnly && fstatSync(fd).size === 0) return;
@@ -62,7 +54,6 @@ export function checkPages(dir: string, path: string, { readOnly, mostPages }: P
     // may leave free pages off). Where the pages are in use, LMDB reports an error.
     if (needed > size && !readOnly) ftruncateSync(fd, needed);
     if (needed > size + FREE_TAIL_BYTES && readOnly) throw unreadable(dir, `${path} has ${size} bytes of ${needed}`);
-    if (needed > size && readOnly) lengthenForReader(dir, path, needed);
     checkTrees(fd, dir, path, mostPages);
   } finally {
     closeSync(fd);
@@ -111,25 +102,10 @@ function checkTrees(fd: number, dir: string, path: string, mostPages: number): v
 
 const newestOf = (metas: readonly Snapshot[]): Snapshot => metas.reduce((a, b) => (b.txnid > a.txnid ? b : a));
 
-/**
- * Extends the file as a writer does when it opens it. This must never happen beside a running writer, because it could
- * cut off what the writer adds. A running writer has extended the file already.
- */
-function lengthenForReader(dir: string, path: string, needed: number): void {
-  let lock: WriterLock;
-  try {
-    lock = takeWriterLock(dir);
-  } catch (error) {
-    if (error instanceof SeqError && error.code === 'STORE_LOCKED') return;
-    throw error;
-  }
-  try {
-    if (statSync(path).size < needed) truncateSync(path, needed);
-  } catch (error) {
-    throw unreadable(dir, (error as Error).message, error);
-  } finally {
-    lock.release(!lock.afterCrash);
-  }
+function mustTakeWriter(dir: string, path: string): void {
+  if (takesNoRoom(`${path}-lock`) || takesNoRoom(path)) mustHaveRoom(dir, path);
+  // Never open the table of readers here: closing it would drop the locks that this process may hold on it.
+  if (existsSync(path) && existsSync(`${path}-lock`)) mustBeWritable(`${path}-lock`, dir);
 }
 
 /** LMDB gives its table of readers a length, and no blocks. The first of them is taken by a write through the map. */
@@ -137,15 +113,14 @@ const takesNoRoom = (path: string): boolean => !statSync(path, { throwIfNoEntry:
 
 /**
  * LMDB ends the process with a bus error when it cannot make its files. A write finds that out; free space does not
- * show a quota. A reader makes the table of readers too, where it may write at all.
+ * show a quota.
  */
-function mustHaveRoom(dir: string, path: string, readOnly: boolean): void {
-  const trial = readOnly ? `${path}-room-${process.pid}` : `${path}-room`;
+function mustHaveRoom(dir: string, path: string): void {
+  const trial = `${path}-room`;
   try {
-    writeFileSync(trial, Buffer.alloc(readOnly ? READER_BYTES : FIRST_BYTES));
+    writeFileSync(trial, Buffer.alloc(FIRST_BYTES));
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (!readOnly || code === 'ENOSPC' || code === 'EDQUOT') throw readFailed(dir, error);
+    throw readFailed(dir, error);
   } finally {
     if (existsSync(trial)) rmSync(trial, { force: true });
   }

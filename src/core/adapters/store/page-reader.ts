@@ -6,6 +6,7 @@
 // transactions are committed, which is checked after each read. A read that fails the check is repeated in the newest
 // snapshot. Hence a reader may get to a newer snapshot between two reads, and never to an older one.
 import { closeSync, openSync, readSync } from 'node:fs';
+import { syncIfPossible } from './chain-file.js';
 
 // The layout is that of meta-pages.ts and tree-pages.ts.
 const META = { bytes: 160, pageSize: 48, mainRoot: 136, lastPage: 144, txnid: 152 };
@@ -162,6 +163,7 @@ export class PageReader {
   private fd: number | undefined;
   private readonly pageSize: number;
   private snapshot: Snapshot | undefined;
+  private synced: Snapshot | undefined;
   private isStale = true;
 
   constructor(path: string) {
@@ -172,6 +174,13 @@ export class PageReader {
   /** The next read sees the newest transaction. */
   resetReadTxn(): void {
     this.isStale = true;
+  }
+
+  /** A transaction can be read as soon as its first page is written, which is before the writer's sync of it ends. */
+  sync(): void {
+    if (this.fd === undefined || this.synced === this.snapshot) return;
+    syncIfPossible(this.fd);
+    this.synced = this.snapshot;
   }
 
   async close(): Promise<void> {

@@ -1,8 +1,5 @@
-// LMDB's table of readers. LMDB reuses no page that a reader may still see, so a reader that was killed or stands still
-// makes the file grow with every transaction. LMDB tells readers apart by their pid, which two containers may share.
-import { closeSync, existsSync, openSync } from 'node:fs';
-import { join } from 'node:path';
-import { tryLock } from './file-lock.js';
+// LMDB's table of readers, in which commands of earlier releases and other tools take a slot. LMDB reuses no page that
+// such a reader may still see, so one that was killed or stands still makes the file grow with every transaction.
 
 interface Root {
   readerCheck(): number;
@@ -45,24 +42,4 @@ function readersBehind(root: Root): Reading[] {
   if (reading.length === 0) return [];
   const { lastTxnId } = root.getStats() as { lastTxnId: number };
   return reading.filter((one) => lastTxnId - one.transaction > BEHIND_TRANSACTIONS);
-}
-
-/**
- * True when a process of another pid namespace uses the store under the pid of this one. LMDB marks a reader by a lock
- * of the byte at its pid. Call this only while this process has not opened the store: closing the descriptor would drop
- * the locks that it holds itself.
- */
-export function pidIsTaken(dir: string): boolean {
-  return ['lanes.mdb-lock', 'chain.mdb-lock'].some((name) => {
-    if (!existsSync(join(dir, name))) return false;
-    let fd: number;
-    try {
-      fd = openSync(join(dir, name), 'r+');
-    } catch {
-      return false; // Opening the store says what is wrong with this file.
-    }
-    const taken = tryLock(fd, process.pid, 1) === 'busy';
-    closeSync(fd);
-    return taken;
-  });
 }

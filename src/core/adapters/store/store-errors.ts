@@ -127,7 +127,7 @@ const CAUSES: readonly Cause[] = [
     says: /No transaction to renew/,
     means: 'a process of another container uses it under the same pid, and LMDB cannot tell the two apart',
     next: () => [
-      advice('name the store with --store and run the same command again: it then takes another pid by itself'),
+      advice('end that process, which is of an earlier release or another tool, then run the same command again'),
     ],
   },
   {
