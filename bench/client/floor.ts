@@ -53,7 +53,7 @@ export async function floor(on: Measuring, seq: Product, peer: Product): Promise
   const steps = [
     { name: "a POST between Node's own client and server", work: post },
     { name: 'a SET on two of three servers', work: () => nodes.set('item', DATA) },
-    { name: 'a block in the store: two syncs', work: append },
+    { name: 'a block in the store: one sync', work: append },
   ];
   try {
     const sides = [whole(seq), whole(peer), ...steps, { name: 'one sync of one page', work: syncPage }];
