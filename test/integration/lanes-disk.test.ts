@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { STANDSTILL_MS } from '../support/patience.js';
@@ -61,12 +62,17 @@ test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why,
 
 test('run --lanes: the newest block of one lane is damaged → the log has cause and remedy', async () => {
   const first = start('flip');
-  await submit(first, 'flipped', 'one bit of this changes');
-  // In order, so that the block has left the journal.
-  first.child.kill('SIGTERM');
+  await submit(first, 'flipped');
+  first.child.kill('SIGKILL');
   await first.ended;
+  // This moves the newest blocks from the journal into lanes.mdb. An empty one may have followed the item's.
+  const stores = await LaneStores.open(`${home}/flip`);
+  const hash = Buffer.from(stores.folder().chainOf('busy')!.head().hash, 'hex');
+  await stores.close();
   const path = `${home}/flip/lanes.mdb`;
-  writeFileSync(path, readFileSync(path, 'latin1').replaceAll('one bit of', 'one bit og'), 'latin1');
+  const file = readFileSync(path);
+  for (let at = file.indexOf(hash); at >= 0; at = file.indexOf(hash, at + 1)) file[at]! ^= 1;
+  writeFileSync(path, file);
   const again = start('flip');
   expect(await again.line(/^busy: .*does not match its hash.*STORE_UNREADABLE/)).toMatchObject({
     next: expect.arrayContaining([`mv ${home}/flip ${home}/flip.damaged`]) as unknown,
