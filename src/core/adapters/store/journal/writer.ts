@@ -81,7 +81,7 @@ export class JournalWriter {
     return pagesFor(bytes) <= Math.min(FRAME_PAGES, this.freePages);
   }
 
-  /** Calls `synced` before a checkpoint can pass the frame. After a failure no frame may follow: this one may be torn. */
+  /** Calls `synced` before a checkpoint can pass the frame. No frame may follow one that failed: it may be torn. */
   async append(entries: readonly JournalEntry[], synced: () => void = () => {}): Promise<void> {
     const frame = encodeFrame(this.frame, { id: this.id, frame: this.next }, encodeEntries(entries));
     await this.writeAround(frame, offsetOf(this.next));
