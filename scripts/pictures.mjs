@@ -248,11 +248,6 @@ async function takeLab() {
   const rated = / OK [\s\S]*max 1\.0\/s/;
   await picture('watch', { ...watch, shows: rated });
 
-  startLane('orders');
-  const lanes = { columns: 140, rows: 40, line: 'seq watch --lane ,orders' };
-  await picture('watch-large', { ...lanes, shows: /orders {2}OK[\s\S]*commit \d[\s\S]*next: nothing to do/ });
-  for (const child of children.splice(0)) child.kill('SIGTERM');
-
   seq('lab', 'pause', 'r3');
   await picture('status-warn', {
     columns: 100,
@@ -274,6 +269,12 @@ async function takeLab() {
     press: ['h'],
     shows: [rated, /commit latency {2}now [\s\S]*lag[\s\S]*ago/],
   });
+
+  // This comes last: a lane that nobody leads any more would decide the verdict of the other pictures.
+  startLane('orders');
+  const lanes = { columns: 140, rows: 40, line: 'seq watch --lane ,orders' };
+  await picture('watch-large', { ...lanes, shows: /orders {2}OK[\s\S]*commit \d[\s\S]*next: nothing to do/ });
+  for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }
 
