@@ -26,6 +26,7 @@ export default class StoreDowngrade extends SeqCommand {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'the --store of the sequencer' }),
     to: Flags.option({ options: ['0.1.0', '0.2.0'] as const })({
       default: '0.1.0',
+      helpValue: '0.1.0|0.2.0',
       description: 'the release that is to open the store',
     }),
   };
