@@ -254,7 +254,10 @@ test.skipIf(!PYTHON)('examples/orderbook.py (needs python3 3.10): trades, reads,
 
 test.skipIf(!PYTHON)('docs/APPLICATIONS.md (needs python3): its state machine runs as printed', async () => {
   const file = join(newHome(), 'counter.py');
-  writeFileSync(file, /```python\n([^`]+)```/.exec(readFileSync(join(root, 'docs/APPLICATIONS.md'), 'utf8'))![1]!);
+  writeFileSync(
+    file,
+    /```python\n(import[^`]+)```/.exec(readFileSync(join(root, 'docs/APPLICATIONS.md'), 'utf8'))![1]!,
+  );
   await withClient({ sequencers: 1, runArgs: ['--apply', '--', 'python3', file] }, async (lab) => {
     expect((await seq(lab, ['submit', '--results'], 'apple\npear\napple\n')).stdout).toBe('1\n1\n2\n');
     expect((await seq(lab, ['query', '"apple"'])).stdout).toBe('2\n');
