@@ -17,6 +17,7 @@ const ORDER = [
   'journal',
   'applications',
   'replicas',
+  'replay',
   'commit',
   'scan',
   'etcd',
