@@ -7,6 +7,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { appliedOf, lineOf, parseChildLine } from '../src/core/adapters/produce/child-messages.js';
+import { encodeItems } from '../src/core/format/items.js';
+import { hashResults } from '../src/core/format/state-history.js';
 import { ChainMaker } from '../test/support/blocks.js';
 import { openStore } from '../test/support/open-store.js';
 import { interleave } from './harness/rounds.js';
@@ -23,6 +25,14 @@ serve({ initial: () => ({}), apply(values, item) {
   return { before };
 } });`;
 const CHILD = [process.execPath, '--input-type=module', '-e', SOURCE];
+const IDLE_SOURCE = `const say = (message) => process.stdout.write(JSON.stringify({ lane: '', ...message }) + '\\n');
+let lines = 0;
+say({ type: 'hello', protocol: 2 });
+process.stdin.on('data', (chunk) => {
+  for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1))
+    say(lines++ ? { type: 'ack', state: 'same', results: Array(${ITEMS_PER_BLOCK}).fill(0) } : { type: 'opened', height: 0 });
+});`;
+const IDLE_CHILD = [process.execPath, '-e', IDLE_SOURCE];
 
 function batchFrom(first: number) {
   return Array.from({ length: ITEMS_PER_BLOCK }, (_, at) => ({
@@ -62,9 +72,12 @@ async function record(dir: string, items: number, linesFile: string): Promise<vo
   await Promise.all([store.close(), once(file.end(), 'finish')]);
 }
 
-async function replay(dir: string, items: number) {
+async function replay(dir: string, items: number, child: string[]) {
   const options = { limitMs: 1_800_000, watchMemory: true };
-  const run = await runSeq(['replay', '--store', dir, '--json', '--', ...CHILD], options);
+  const run = await runSeq(
+    ['replay', '--store', dir, '--to', `${items / ITEMS_PER_BLOCK}`, '--json', '--', ...child],
+    options,
+  );
   const { data } = JSON.parse(run.output) as { data: { compared: { results: number } } };
   if (data.compared.results !== items / ITEMS_PER_BLOCK) throw new Error('not every block was compared');
   return run;
@@ -75,10 +88,11 @@ async function alone(linesFile: string): Promise<void> {
   await once(shell, 'exit');
 }
 
-async function speed(on: Measuring, small: string, items: number, lines: string): Promise<void> {
+async function speed(on: Measuring, dir: string, items: number, lines: string): Promise<void> {
+  await record(dir, items, lines);
   const sides = [
     { name: 'the child alone', work: () => alone(lines) },
-    { name: 'seq replay', work: async () => (await replay(small, items)).ms },
+    { name: 'seq replay', work: async () => (await replay(dir, items, CHILD)).ms },
   ];
   const measured = await interleave(sides, { rounds: 3, perRound: 1, warm: 0, say: on.say });
   on.table({ title: `${items} items, ${ITEMS_PER_BLOCK} a block`, unit: 'ms', rows: measured.rows });
@@ -90,22 +104,29 @@ async function speed(on: Measuring, small: string, items: number, lines: string)
   });
 }
 
+/** Equal blocks without keys, and a child that does not read them: the child's work is not what is measured. */
 async function memory(on: Measuring, dir: string, items: number): Promise<void> {
-  const { peakMb } = await replay(dir, items);
-  on.figure({ what: `peak memory of seq replay, ${items} items`, value: peakMb, unit: 'MB' });
+  const store = await openStore({ dir, cluster: 'c1', lane: '', keepItems: 1000 });
+  const chain = new ChainMaker();
+  const data = encodeItems(batchFrom(0).map((item) => ({ data: item.data })));
+  const results = hashResults(Array<string>(ITEMS_PER_BLOCK).fill('0'));
+  while (chain.height * ITEMS_PER_BLOCK < 10 * items) {
+    const block = chain.block(data);
+    const synced = store.append(block);
+    store.history.keep({ height: block.height, hash: block.hash, digest: 'same', results });
+    if (block.height % 1000 === 0) await synced;
+  }
+  await store.close();
+  for (const count of [items, 10 * items]) {
+    const { peakMb } = await replay(dir, count, IDLE_CHILD);
+    on.figure({ what: `peak memory of seq replay, ${count} items`, value: peakMb, unit: 'MB' });
+  }
 }
 
 async function measure(on: Measuring, folder: string): Promise<void> {
   const items = on.pick(1_000_000, 200_000);
-  const small = join(folder, 'small');
-  const large = join(folder, 'large');
-  const lines = join(folder, 'lines');
-  await record(small, items, lines);
-  if (on.wants('speed')) await speed(on, small, items, lines);
-  if (!on.wants('memory')) return;
-  await memory(on, small, items);
-  await record(large, 10 * items, '/dev/null');
-  await memory(on, large, 10 * items);
+  if (on.wants('speed')) await speed(on, join(folder, 'speed'), items, join(folder, 'lines'));
+  if (on.wants('memory')) await memory(on, join(folder, 'memory'), items);
 }
 
 export const bench: Bench = {
