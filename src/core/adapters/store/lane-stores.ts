@@ -23,7 +23,7 @@ import { watchReaders } from './readers.js';
 import { cannotBeMade, closed as storeClosed, readFailed } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
-export interface StoreWatcher extends MoveWatcher {
+interface StoreWatcher extends MoveWatcher {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
   /** An operator has let the store open with as much of its journal as could be read. */
