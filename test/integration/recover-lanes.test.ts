@@ -1,5 +1,6 @@
 // One recovery for all lanes, on real servers and processes (docs/PROTOCOL.md section 8). The operator in these tests
 // does what `next` says. A key must keep its receipt, or its lane must be known to be another chain.
+import { renameSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   ALL,
@@ -141,6 +142,39 @@ test(
       const r1 = client(nodes['r1']!);
       await until('a block in the default lane', async () => (await r1.xlen('seq:block:stream')) > 0 || undefined);
     }
+  },
+  LONG_MS,
+);
+
+test(
+  'processes on two hosts have started on nodes without a quorum → the plan names the store that holds more',
+  async () => {
+    const nodes = await cluster(['t-1']);
+    const first = await run(nodes, ALL);
+    const second = await run(nodes, ALL);
+    await first.submit('t-1', 'k1');
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    await done(nodes, 'lane', 'add', 'late');
+    await first.submit('late', 'k1');
+    await first.kill();
+    const kept = [await second.submit('t-1', 'k2'), await second.submit('late', 'k2')];
+    await second.kill();
+    await Promise.all(Object.values(nodes).map((server) => server.kill('SIGKILL')));
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    const behind = await run(nodes, ALL, first.store);
+    const ahead = await run(nodes, ALL, second.store);
+    // The command finds neither store where its process has announced it, as on another host.
+    for (const { store } of [behind, ahead]) renameSync(store, `${store}.there`);
+    const peers = ['--peer', behind.address, '--peer', ahead.address];
+
+    const elsewhere = await until('both announce themselves', async () => {
+      const plan = await seq(nodes, 'cluster', 'recover', '--store', `${behind.store}.there`, ...peers, '-n');
+      return JSON.stringify(plan).includes(`with --store ${ahead.store}:`) ? plan : undefined;
+    });
+    expect(states(elsewhere)).toMatchObject({ 't-1': 'refused', late: 'refused' });
+    const there = await recover(nodes, '--store', `${ahead.store}.there`, ...peers);
+    expect(states(there)).toMatchObject({ 't-1': 'changed', late: 'changed' });
+    expect([await behind.submit('t-1', 'k2'), await behind.submit('late', 'k2')]).toEqual(kept);
   },
   LONG_MS,
 );

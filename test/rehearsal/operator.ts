@@ -73,7 +73,7 @@ export class Operator {
 
   private choose({ steps, code, says }: Answer, isStuck: boolean): Act | undefined {
     const isOld =
-      steps.some(({ text }) => text.startsWith('only if the cluster is new')) &&
+      steps.some(({ text }) => text.startsWith('if the cluster had a chain')) &&
       this.site.services.some((service) => this.hasStore(service));
     const open = steps.filter(({ text }) => !(isOld && text.startsWith('seq cluster init')));
     const isHasty = this.haste-- > 0;
@@ -139,6 +139,9 @@ export class Operator {
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
     }
+    const [, givingUp] = /^only to give up what that store holds: (seq .*)/.exec(text) ?? [];
+    if (givingUp !== undefined && repairs && services.every(({ running, state }) => running || state === 'lost'))
+      return this.command(givingUp);
     const [, add, unknown] = /^only if the lane is new: (seq lane add (\S+))/.exec(text) ?? [];
     if (add !== undefined && !services.some((service) => site.headOf(service, unknown!) !== undefined))
       return this.command(add);

@@ -49,6 +49,24 @@ describe('nodes that were set back in time', () => {
     for (const server of cluster.servers) expect(cluster.chainOf(server).get(height) ?? hash).toBe(hash);
   });
 
+  it('another sequencer has made other blocks since → the one with the old blocks ends before the nodes pass it', async () => {
+    const cluster = new Snapshots();
+    const a = cluster.start('a');
+    await cluster.above(3);
+    cluster.save();
+    await cluster.above(40);
+    await cluster.above(80);
+    void a.sequencer.stop('STOPPED', 'test');
+    await cluster.clock.advance(5000);
+    cluster.setBack();
+    const b = cluster.start('b');
+    await cluster.above(10, [b]);
+    let code = '';
+    void cluster.start('a', a.store).sequencer.failure.then((error) => (code = error.code));
+    await cluster.until(() => code !== '', 60_000, 'its end');
+    expect([code, b.store.head().height < a.store.head().height]).toEqual(['CHAIN_MISMATCH', true]);
+  });
+
   it('the sequencer that has the blocks may not lead → nobody leads and status is CRIT, until it may', async () => {
     let ready = false;
     let fail = (_why: string): void => undefined;

@@ -207,6 +207,8 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'follower', { url: 'http://h', pttlMs: 400 })]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([{ ...leads, url: 'http://h' }, { ...waits, extra: { unreached: 'seq-c,seq-a' } }]), 'WARN LEADER_UNREACHED restart=yes'],
     ['x9@3 x9@3 x9@3', said([{ ...leads, url: 'http://h' }, { ...waits, extra: { unreached: 'seq-c' } }]), 'OK OK restart=yes'],
+    ['x9@3 x9@3 x9@3', said([{ ...leads, extra: { producer: 'batch:seq/items/1' } }, { ...waits, url: 'http://h' }]), 'WARN LEADER_UNREACHED restart=yes'],
+    ['x9@3 x9@3 x9@3', said([{ ...leads, extra: { producer: 'exec:seq/exec/1' } }, { ...waits, url: 'http://h' }]), 'OK OK restart=yes'],
     // who would take over?
     ['x9@3 x9@3 x9@3', said([leads]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],
@@ -238,7 +240,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // A stepdown needs a successor.
     ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c --store DIR'],
     // A lane is not the cluster: other lanes may stand on the same servers.
-    ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised', 'seq cluster init'],
+    ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers, or give their --store to seq cluster recover'],
     ['. . .', said([], { lane: 'tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: it was never added, or its name is wrong', 'seq lane ls'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; seq-b can give the chain back', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
@@ -488,8 +490,8 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     }
     const aim = { cluster: { c: 'lab' } };
     expect(stepTexts(show('. . .').view.next, aim)).toEqual([
+      expect.stringMatching(/^if the cluster had a chain.*seq cluster recover/),
       'seq cluster init -c lab',
-      expect.stringMatching(/if it had a chain.*seq cluster recover/),
     ]);
     const unattended = said([]);
     expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)[0]).toBe('seq run --id ID --store DIR -c lab');

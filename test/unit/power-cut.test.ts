@@ -35,8 +35,13 @@ test.each([
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
-  const answer = powerCutOf({ isAgreed: true, isAnswered: true, seen, nowMs: 5000 });
+  const answer = powerCutOf({ isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
   expect(answer).toEqual({ recovers, why: expect.stringMatching(why) });
+});
+
+test('power cut: the nodes are empty, and no store runs → unknown', () => {
+  const facts = { isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };
+  expect(powerCutOf(facts).recovers).toBeNull();
 });
 
 test.each([

@@ -187,6 +187,28 @@ describe('recover: evidence → plan', () => {
   });
 });
 
+describe('recover: the nodes agree, and may all lack blocks', () => {
+  const DUMP = { info: { aof_enabled: '0' }, absent: [{ id: 'seq-0' }, { id: 'seq-1' }] };
+  const MARKED = {
+    config:
+      '10.0 dedup-ms=1 dedup-items=1 max-block=1024 began=2@25:0123456789abcdef | r1=-@redis://r1 r2=-@redis://r2 r3=-@redis://r3',
+  };
+  test.each([
+    ['dumps, and no store', 'r 5', DUMP, [], ['unknown']],
+    ['dumps, and one of two stores', 'r 5', DUMP, ['5'], ['unknown']],
+    ['dumps, and both stores', 'r 5', DUMP, ['5', '4'], []],
+    ['dumps that name no sequencer any more', 'r 5', { ...DUMP, absent: [] }, [], ['unknown']],
+    ['append-only files', 'r 5', { ...DUMP, info: { aof_enabled: '1' } }, [], []],
+    ['a recovery was interrupted before it had filled them', 'm 5', MARKED, [], ['outdone']],
+    ['a recovery was interrupted after it had filled them', 'm 25', MARKED, [], []],
+  ])('%s → the kinds of doubt', (_, text, more, stores, kinds) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, text));
+    for (const one of nodes) Object.assign(one.view!, more);
+    const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
+  });
+});
+
 describe('recover: which servers end the old generation', () => {
   const CONFIG = '1.0 dedup-ms=1 dedup-items=1 max-block=1024 | r1=n0@redis://r1 r2=n0@redis://r2 r3=n0@redis://r3';
   /** `>`: it is asked at another address than the agreed one. `!`: it has another incarnation than the one that counts. */

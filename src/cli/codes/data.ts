@@ -17,7 +17,10 @@ export const DATA = {
   STORE_FOREIGN: {
     meaning: 'The store holds the chain of another cluster or lane.',
     causes: ['a wrong --store', 'the cluster was made anew'],
-    todo: ['give each cluster and lane its own store'],
+    todo: [
+      'give each cluster and lane its own store',
+      'after seq cluster init on nodes that had lost their data: empty them, and give the store to seq cluster recover',
+    ],
   },
   STORE_LOCKED: {
     meaning: 'Another process is using this store for writing.',

@@ -278,7 +278,13 @@ export const VERDICTS = {
   },
   LEADER_UNREACHED: {
     meaning: 'A follower has never reached the leader at the address that it announces. It cannot forward submissions.',
-    causes: ['a wrong --advertise', 'a firewall', 'another token', 'a certificate that --http-ca does not cover'],
+    causes: [
+      'the leader has no --http',
+      'a wrong --advertise',
+      'a firewall',
+      'another token',
+      'a certificate that --http-ca does not cover',
+    ],
     todo: ['seq status -o wide', 'read the log of that follower: it has the cause'],
   },
   CONFIG_DRIFT: {

@@ -44,3 +44,11 @@ export interface StoreFolder {
   chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
   close(): Promise<void>;
 }
+
+/** The way back to the chain in a store, when its nodes hold another cluster now. */
+export function ifInitialisedByMistake(dir: string): string {
+  return (
+    'if the nodes were initialised after they had lost that chain: stop the sequencers, empty the nodes, and give ' +
+    `--store ${dir} to seq cluster recover`
+  );
+}

@@ -177,6 +177,7 @@ export function rosterForRecovery(
   const roster = given.reduce((all, post) => merged(all, post.roster), seen.roster);
   if (roster.switched === 0 && roster.confirmed.generation === 0) return undefined;
   const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
+  const present = [...roster.stores].filter(([store]) => !absent.has(store) || given.some((post) => post.id === store));
   const others = [...(isOn(roster) ? roster.stores : [])]
     .filter(([store]) => !given.some((post) => post.id === store))
     .map(([store, seat]) => ({
@@ -184,6 +185,7 @@ export function rosterForRecovery(
       text: seatText({ id: store, ...seat }),
       seat,
       isRunning: !absent.has(store),
+      isReplaced: present.some(([other, { host, dir }]) => other !== store && host === seat.host && dir === seat.dir),
     }));
   const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
   const witnesses = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
@@ -206,7 +208,9 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
     absent.map(({ id }) => id),
     { known: roster, members },
   ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
-  return absent.map(
-    ({ text }) => `${text} is off the roster: delete it, because it can fork if it meets empty servers`,
+  return absent.map(({ text, isReplaced }) =>
+    isReplaced
+      ? `${text} is off the roster, and another store has its path: keep that one, and start no earlier copy of it`
+      : `${text} is off the roster: delete it, because it can fork if it meets empty servers`,
   );
 }

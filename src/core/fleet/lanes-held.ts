@@ -4,7 +4,7 @@
 import { advice, seq } from '../base/steps.js';
 import { quorumOf } from '../base/config.js';
 import { EXIT, SeqError } from '../base/errors.js';
-import { isOfRemovedLane, isRetired } from '../format/generation.js';
+import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/generation.js';
 import { describeReply } from '../protocol/describe.js';
 import { serverOf, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
@@ -66,6 +66,7 @@ export async function scanNodes(at: RegistryNodes, mostKeys?: number): Promise<{
 export async function unlistedLanes(
   at: LaneAccess & RegistryNodes,
   isListed: (lane: string) => boolean,
+  isLeftOut: (found: FoundLane) => boolean = () => false,
 ): Promise<string[]> {
   const names = await lanesHeld(at, MOST_KEYS_JUDGED).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;
@@ -74,7 +75,18 @@ export async function unlistedLanes(
   const others = names.filter((lane) => !isListed(lane));
   const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
   const isThere = (view: NodeView): boolean => (view.cluster !== '' && !isRetired(view)) || view.sequencers.length > 0;
-  return found.flatMap((one) => (!isRemoved(one) && memberViews(one).some(isThere) ? one.lane : []));
+  return found.flatMap((one) => (!isRemoved(one) && !isLeftOut(one) && memberViews(one).some(isThere) ? one.lane : []));
+}
+
+/** `lane add` has made it in this cluster, and has not listed it: nobody has run it, and the same command goes on. */
+export function isHalfAdded(found: FoundLane, cluster: string): boolean {
+  const isUnused = ({ head, sequencers, absent = [] }: NodeView): boolean =>
+    head + sequencers.length + absent.length === 0;
+  const views = memberViews(found);
+  return (
+    views.every(isUnused) &&
+    views.some((view) => view.cluster !== '' && clusterIdOf(view.cluster) === clusterIdOf(cluster))
+  );
 }
 
 /** A quorum of its nodes has given it up. */

@@ -82,6 +82,16 @@ function provenanceOf(value: unknown): Provenance {
   return shaped<Provenance>(value, { generation: whole, base: optional(digits) });
 }
 
+/** The rows `stored` of `GET /v1/lanes`. Undefined when they have not this form. */
+export function parseStoredHeads(rows: unknown): Map<string, Head> | undefined {
+  if (!Array.isArray(rows)) return undefined;
+  const head = { lane: word, cluster: word, height: whole, hash: word, provenance: optional(provenanceOf) };
+  return unlessDamaged(() => {
+    const heads = rows.map((row) => shaped<Omit<Head, 'config'> & { lane: string }>(row, head));
+    return new Map(heads.map(({ lane, ...one }) => [lane, { ...one, config: '' }]));
+  });
+}
+
 /** A provenance as a sequencer's status gives it. One that has not this form proves nothing. */
 export function parseProvenance(value: unknown): Provenance | undefined {
   return unlessDamaged(() => provenanceOf(value));

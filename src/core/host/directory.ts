@@ -1,5 +1,6 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
 import type { SequencerApi } from '../base/ports.js';
+import type { Head } from '../protocol/roster.js';
 
 export interface HostStatus {
   id: string;
@@ -18,6 +19,8 @@ export interface LaneDirectory {
   get(lane: string): SequencerApi | undefined;
   /** The named lanes that run. */
   list(): { name: string; api: SequencerApi }[];
+  /** The heads of the open lanes that its store has and that do not run here, for the plan of a recovery. */
+  stored?(): ReadonlyMap<string, Head>;
   /** The block size that this lane has agreed on. The lane runs here. */
   maxBlockBytes(lane: string): number;
   /** How many named lanes should run here: of all, or of those that fit. */

@@ -17,6 +17,7 @@ import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
+import { idleHeads } from './recovery/idle-heads.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
 import { RegistryTurns } from './registry-turns.js';
 import { watchGrowth } from './store-growth.js';
@@ -223,6 +224,7 @@ export class Host {
       get: (name) => this.lane(name),
       list: () =>
         lanes.running().flatMap((one) => (one.name === '' ? [] : { name: one.name, api: one.lane.sequencer })),
+      stored: () => idleHeads(this.ports.roster?.folder(), (name) => lanes.get(name) !== undefined),
       maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
       wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),
       failed: () => lanes.failed,

@@ -1,5 +1,6 @@
 // Handles nodes that contradict each other or this store (docs/PROTOCOL.md section 7). One read may see a repair half
 // done, and so report a false anomaly. An anomaly counts only when many reads in a row show it.
+import { admittedViews, type ProbeResult } from '../nodes/probe.js';
 import type { LedgerAnomaly } from '../protocol/ledger.js';
 import { whereTheyPart } from '../read/divergence.js';
 import type { Failure } from './fatal-error.js';
@@ -23,6 +24,22 @@ export class Contradictions {
   /** A block was applied. */
   clear(): void {
     this.inARow = 0;
+  }
+
+  /** A store that is not behind reads no block from the nodes, so only their heads can show another chain. */
+  compareHeads(seen: ProbeResult, quorum: number): void {
+    const { store } = this.options;
+    const own = store.head();
+    const differing = admittedViews(seen).filter(
+      ({ head, headHash }) =>
+        head > 0 &&
+        head <= own.height &&
+        headHash !== ((head === own.height ? own : store.header(head))?.hash ?? headHash),
+    );
+    if (differing.length < quorum) return;
+    const height = Math.min(...differing.map(({ head }) => head));
+    const why = 'the nodes end in other blocks than this store has';
+    this.found({ kind: 'chain-mismatch', height, why, nodes: differing.map(({ node }) => node) });
   }
 
   found(anomaly: LedgerAnomaly): void {

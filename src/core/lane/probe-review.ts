@@ -75,6 +75,7 @@ export class ProbeReview {
     role.searchLeader();
     this.keepFloorKnown();
     damage.repeat(seen);
+    this.parts.contradictions.compareHeads(seen, this.parts.membership.quorum);
     const counts = !this.endsOnDuplicateId(seen) && !this.followsMovedNodes(seen) && !this.endsWithLane(seen);
     election.probed(seen, counts ? this.judge(seen, at) : []);
   }

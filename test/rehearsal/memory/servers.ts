@@ -82,8 +82,9 @@ export class Server {
 
   /** What `inspect` reads from INFO. */
   info(): Record<string, string> {
-    const { maxmemory } = this.settings;
-    return maxmemory === undefined ? {} : { maxmemory: String(maxmemory), used_memory: String(this.usedBytes()) };
+    const { maxmemory, persistence } = this.settings;
+    const room = maxmemory && { maxmemory: String(maxmemory), used_memory: String(this.usedBytes()) };
+    return { aof_enabled: persistence === 'append-only' ? '1' : '0', ...(room || {}) };
   }
 }
 

@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/adapters/serve/envelope.js';
 import { blockLine } from '../../../src/core/adapters/serve/feed.js';
-import { laneNeeded, laneOf, laneUrl } from '../../../src/core/adapters/serve/lanes.js';
+import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/core/adapters/serve/lanes.js';
 import { listenError, type Listen } from '../../../src/core/adapters/serve/listen.js';
 import type { Clock, SequencerApi } from '../../../src/core/base/ports.js';
 import type { LaneDirectory } from '../../../src/core/host/directory.js';
@@ -83,7 +83,7 @@ async function answer(lanes: LaneDirectory, target: URL): Promise<{ statusCode: 
 
 const ROUTES: Record<string, (asked: { lanes: LaneDirectory; api: () => SequencerApi; target: URL }) => unknown> = {
   '/status': ({ api }) => ({ ...api().status(), limits: { maxItemBytes: 0 } }),
-  '/lanes': ({ lanes }) => ({ lanes: lanes.list().map(({ api }) => api.status()) }),
+  '/lanes': ({ lanes }) => ({ lanes: lanes.list().map(({ api }) => api.status()), stored: storedRows(lanes) }),
   '/leader': ({ lanes }) => {
     const apis = lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api);
     return { leader: apis.map((api) => api.status()).some(({ role, leaseMs }) => role === 'leader' && leaseMs > 0) };

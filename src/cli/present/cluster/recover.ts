@@ -52,6 +52,15 @@ function chainText({ chain, top }: RecoveryPlan): string {
   return `${blocks}, head ${top.hash.slice(0, 16)}`;
 }
 
+/** Of a plan without doubts. No node shows how often it syncs its append-only file. */
+function evidenceText({ stores }: RecoveryPlan): string {
+  const ofStores =
+    stores.length > 0
+      ? 'no store is ahead'
+      : 'no store was read: only with appendfsync always does a power cut leave the nodes every block';
+  return `every node answers, heads and epochs explain each other, ${ofStores}`;
+}
+
 function planLines(plan: RecoveryPlan): string[] {
   const { cluster, nodes, stores } = plan;
   const doubts = plan.doubts.map(({ text }) => text);
@@ -60,7 +69,7 @@ function planLines(plan: RecoveryPlan): string[] {
     ...nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
     ...stores.map((store) => `  store of ${store.id}  ${store.finding}`),
     ...(doubts.length === 0
-      ? ['every node answers, heads and epochs explain each other, no store is ahead: nothing is lost']
+      ? [`${evidenceText(plan)}${stores.length === 0 ? '' : ': nothing is lost'}`]
       : ['what may be lost, or is not explained:', ...doubts.map((doubt) => `  - ${doubt}`)]),
     `the cluster goes on as ${cluster}, epochs above ${plan.epoch}; running sequencers of the old ` +
       'generation stop and have to be started again',
@@ -96,9 +105,7 @@ function recoverResult(
       ['plan', digest],
       [
         'evidence',
-        doubts.length === 0
-          ? 'every node answers, heads and epochs explain each other, no store is ahead'
-          : `${doubts.length} ${doubts.length === 1 ? 'doubt' : 'doubts'}`,
+        doubts.length === 0 ? evidenceText(plan) : `${doubts.length} ${doubts.length === 1 ? 'doubt' : 'doubts'}`,
       ],
     ],
     tables: [

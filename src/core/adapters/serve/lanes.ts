@@ -75,8 +75,18 @@ export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, reada
         const { role, epoch, fence, height, leader, ready, why } = api.status();
         return { lane: name, role, epoch, fence, height, leader: leader?.id ?? null, ready, why };
       }),
+      // A part of them would pass for all that the store has.
+      stored: fits === undefined ? storedRows(directory) : undefined,
     };
   });
+}
+
+export function storedRows(directory: LaneDirectory): object[] | undefined {
+  const heads = directory.stored?.();
+  return (
+    heads &&
+    [...heads].map(([lane, { cluster, height, hash, provenance }]) => ({ lane, cluster, height, hash, provenance }))
+  );
 }
 
 export interface LaneCounts {

@@ -1,4 +1,6 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
+import { ifInitialisedByMistake } from '../../base/store-folder.js';
+import { clusterIdOf } from '../../format/generation.js';
 import { resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
@@ -180,7 +182,10 @@ export function foreign(dir: string, what: 'cluster' | 'lane', theirs: string, o
     message: `the store in ${dir} holds the chain of ${what} '${theirs}', not of '${ours}'`,
     why: `two ${what}s never share a chain; going on would mix them`,
     changed: 'nothing',
-    next: [advice(`point --store to the directory of ${what} '${ours}', or to an empty one`)],
+    next: [
+      ...(what === 'cluster' && clusterIdOf(theirs) !== clusterIdOf(ours) ? [advice(ifInitialisedByMistake(dir))] : []),
+      advice(`point --store to the directory of ${what} '${ours}', or to an empty one`),
+    ],
   });
 }
 

@@ -1,6 +1,7 @@
 // The one way to change a set of lanes, of which a single lane is the small case: plan every lane, confirm once, apply
 // the plans side by side, and report what is left. Each lane is changed and verified by the rules for one lane. No
 // progress is stored: a second run finds on the nodes what is done.
+import { setMaxListeners } from 'node:events';
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
@@ -119,6 +120,8 @@ export async function applyLanes<Result>(
   options: EveryLaneOptions<Result>,
 ): Promise<EveryLaneDone<Result>> {
   const { access, change, home, signal, step } = options;
+  // Every lane that waits listens to the signal.
+  setMaxListeners(0, signal);
   const planned = plan.filter(({ state }) => state === 'planned').length;
   const warnings = new Set<string>();
   let ended = 0;

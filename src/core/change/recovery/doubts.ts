@@ -23,7 +23,8 @@ export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Dou
 
 /** The command reads a store only on the host where it runs. */
 export function giveStore({ name, host, dir }: Seat): NextStep {
-  return advice(`run this command on ${host}, with --store ${dir}: that is the store of ${name}`);
+  const there = `run this command on ${host}, with --store ${dir}: that is the store of ${name}`;
+  return advice(`${there}; or stop ${name}, and give a copy of it here`);
 }
 
 export function startStore({ name, host, dir }: Seat): NextStep {

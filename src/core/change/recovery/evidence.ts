@@ -71,8 +71,8 @@ export interface RosterEvidence {
   isUnwitnessed?: boolean | undefined;
   /** The plan is for another lane than the default lane. */
   isOtherLane?: boolean;
-  /** Stores that were not given. One whose sequencer runs may be asked. */
-  others: readonly { id: string; text: string; seat: Seat; isRunning: boolean }[];
+  /** Stores that were not given. One whose sequencer runs may be asked. `isReplaced`: another store has its path. */
+  others: readonly { id: string; text: string; seat: Seat; isRunning: boolean; isReplaced?: boolean }[];
 }
 
 export interface Evidence {

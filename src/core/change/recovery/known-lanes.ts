@@ -9,6 +9,8 @@ import { scanNodes } from '../../fleet/lanes-held.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
+import { parseStoredHeads } from '../../format/roster.js';
+import type { Head } from '../../protocol/roster.js';
 import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import { bounded } from '../../nodes/ask-all.js';
@@ -43,15 +45,18 @@ export interface KnownLanes {
   registry(cluster: string): Lanes;
   /** The lanes that each running process names, by its address. */
   processes: ReadonlyMap<string, ReadonlySet<string>>;
+  /** By the same address: the heads of the lanes that the process has in its store, and does not run. */
+  stored: ReadonlyMap<string, ReadonlyMap<string, Head>>;
   /** Ids of the nodes on which a process of the fleet announces itself. */
   announcedOn: string[];
   warnings: string[];
 }
 
-export const NO_KNOWN_LANES: KnownLanes = {
+const NO_KNOWN_LANES: KnownLanes = {
   names: [],
   registry: () => new Map(),
   processes: new Map(),
+  stored: new Map(),
   announcedOn: [],
   warnings: [],
 };
@@ -84,15 +89,21 @@ export async function findKnownLanes(
     ...[...registry(cluster).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name)),
     ...folders.flatMap(({ lanes }) => lanes),
     ...known.flatMap(({ posted }) => posted?.lanes ?? []),
-    ...[...fleet.processes.values()].flatMap((lanes) => [...lanes]),
+    ...[...fleet.processes.values(), ...fleet.stored.values()].flatMap((lanes) => [...lanes.keys()]),
   ]);
   return {
     names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
     registry,
     processes: fleet.processes,
+    stored: fleet.stored,
     announcedOn: fleet.announcedOn,
     warnings: scanned.warnings,
   };
+}
+
+/** For the recovery of one named lane: only what the processes of a fleet hold. */
+export async function findStoredHeads(at: LaneAccess, options: LaneSearch): Promise<KnownLanes> {
+  return { ...NO_KNOWN_LANES, ...(await findProcesses(at, options)), announcedOn: [] };
 }
 
 /** A user without the right to scan can still recover the lanes that stores and processes know. */
@@ -108,7 +119,7 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
 async function findProcesses(
   at: LaneAccess,
   options: LaneSearch,
-): Promise<Pick<KnownLanes, 'processes' | 'announcedOn'>> {
+): Promise<Pick<KnownLanes, 'processes' | 'stored' | 'announcedOn'>> {
   if (options.vouched) return NO_KNOWN_LANES;
   const { nodes, limitMs, clock } = at;
   const shown = await Promise.all(
@@ -123,16 +134,39 @@ async function findProcesses(
   const urls = new Set([...options.peers, ...announced].map((url) => url.replace(/\/+$/, '')).filter(Boolean));
   const asked = await Promise.all([...urls].map(async (url) => [url, await lanesOf(url, options)] as const));
   return {
-    processes: new Map(asked.flatMap(([url, lanes]) => (lanes === null ? [] : [[url, lanes]]))),
+    processes: new Map(asked.flatMap(([url, said]) => (said === null ? [] : [[url, said.running]]))),
+    stored: new Map(asked.flatMap(([url, said]) => (said?.stored === undefined ? [] : [[url, said.stored]]))),
     announcedOn: shown.flatMap(({ id, live }) => (live.length > 0 ? id : [])),
   };
 }
 
+interface ProcessLanes {
+  running: Set<string>;
+  /** Undefined: it does not say, as in release 0.2.0. */
+  stored: Map<string, Head> | undefined;
+}
+
 /** Null: no process of many lanes answers at this address. */
-async function lanesOf(url: string, { http, signal }: LaneSearch): Promise<Set<string> | null> {
+async function lanesOf(url: string, { http, signal }: LaneSearch): Promise<ProcessLanes | null> {
   const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: MAX_LIST_BYTES };
   const answer = await httpCall({ url, path: '/v1/lanes', ...http, ...limits, signal });
   if (answer.outcome !== 'answered' || answer.status !== 200) return null;
-  const { lanes } = (parseObject(answer.body) ?? {}) as { lanes?: ({ lane?: unknown } | null)[] };
-  return Array.isArray(lanes) ? new Set(lanes.flatMap((row) => (typeof row?.lane === 'string' ? row.lane : []))) : null;
+  const { lanes, stored } = (parseObject(answer.body) ?? {}) as {
+    lanes?: ({ lane?: unknown } | null)[];
+    stored?: unknown;
+  };
+  if (!Array.isArray(lanes)) return null;
+  const running = new Set(lanes.flatMap((row) => (typeof row?.lane === 'string' ? row.lane : [])));
+  return { running, stored: parseStoredHeads(stored) };
+}
+
+/** Gives each store of a fleet the heads that its process has shown, unless it has posted them. */
+export function withStoredHeads(known: readonly KnownStore[] = [], lanes: KnownLanes, home: string): KnownStore[] {
+  return known.map((store) => {
+    const url = store.url.replace(/\/+$/, '');
+    const heads = lanes.stored.get(url);
+    if (store.posted !== undefined || heads === undefined) return store;
+    const idle = (home === '' ? lanes.names : [home]).filter((lane) => !lanes.processes.get(url)?.has(lane));
+    return { ...store, posted: { lanes: heads.has('') ? ['', ...idle] : idle, heads } };
+  });
 }

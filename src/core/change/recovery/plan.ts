@@ -49,6 +49,7 @@ import {
 import { rosterDoubts } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
+import { unseenBlocks } from './unseen-blocks.js';
 
 export interface NodePlan {
   id: string;
@@ -288,6 +289,7 @@ function planOf(
     ...(emptyChain
       ? [doubt('gap', 'no node and no store shows a block of this lane: it begins again at height 0')]
       : []),
+    ...unseenBlocks(scene, height),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
   ];
   const plan = {

@@ -122,7 +122,7 @@ function impossible(
     advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
-  const stores = (roster?.others ?? []).flatMap(({ seat, isRunning }) => (isRunning ? [] : startStore(seat)));
+  const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: [seq('explain', code)],
     NOTHING_TO_RECOVER_FROM: outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...insteadOf(code, lane)],

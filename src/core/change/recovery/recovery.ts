@@ -36,7 +36,7 @@ import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from '
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
 import { evidenceOf, type KnownRoster } from './roster-evidence.js';
-import { findKnownLanes, NO_KNOWN_LANES, type KnownLanes } from './known-lanes.js';
+import { findKnownLanes, findStoredHeads, withStoredHeads, type KnownLanes } from './known-lanes.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
   /** `nodes`: the members of the home lane. Unless that is the default lane, no other lane is covered. */
@@ -78,7 +78,10 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   // Every HTTP call listens to the signal, in many lanes at once.
   setMaxListeners(0, signal);
   step('gathering what every node and store holds');
-  const knownLanes = home === '' ? await findKnownLanes(await seeking(request), cluster, request) : NO_KNOWN_LANES;
+  const knownLanes =
+    home === ''
+      ? await findKnownLanes(await seeking(request), cluster, request)
+      : await findStoredHeads(await seeking(request), request);
   const options = await laneOptions(request, knownLanes);
   const lanes = await planLanes(options);
   // Old servers that may still run concern every lane: no lane goes ahead before that is settled.
@@ -122,7 +125,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
 }
 
 function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { roster, command }: RecoveryRequest): void {
-  const isStoreAway = roster?.others?.some(({ isRunning }) => !isRunning) ?? false;
+  const isStoreAway = roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
   requireFinished(lostTogether(lanes, isStoreAway), asDryRun(command));
 }
 
@@ -172,6 +175,7 @@ async function seeking({ access, listed, oldGone }: RecoveryRequest): Promise<La
 
 async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Promise<EveryLaneOptions<LaneDecision>> {
   const access = await seeking(request);
+  const probing = { ...request, known: withStoredHeads(request.known, knownLanes, request.home) };
   const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
     const { lane, members, cluster } = found;
     const isKnown = knownLanes.names.includes(lane) || knownLanes.registry(cluster).size > 0;
@@ -216,10 +220,10 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
         request.vouched?.lanes.includes(found.lane) === false ||
         (found.lane !== request.home && wasRemoved(found, knownLanes, request))
           ? null
-          : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), request, planOf),
+          : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), probing, planOf),
       make: (found, planned) => {
         const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.assumed : undefined;
-        return withProbe(sought(found, emptyChain), request, (probe) => recoverLane(probe, planned, request));
+        return withProbe(sought(found, emptyChain), probing, (probe) => recoverLane(probe, planned, request));
       },
       // The registry names a lane that could not be recovered, so the default lane need not wait for it.
       holdsHome: ({ state }) => state === 'left',

@@ -80,12 +80,14 @@ export function rosterDoubts(
   const isAhead = roster.isOtherLane === true && plan.newest !== null && hasMembers(plan.configuration, plan.newest);
   const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
   return [
-    ...unasked.map(({ text, seat, isRunning }) =>
-      doubt(
-        'unknown',
-        `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
-        isRunning ? giveStore(seat) : startStore(seat),
-      ),
+    ...unasked.map(({ text, seat, isRunning, isReplaced }) =>
+      isReplaced
+        ? doubt('unknown', `${text} was not asked: it may have held more than the empty or copied store at its path`)
+        : doubt(
+            'unknown',
+            `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
+            isRunning ? giveStore(seat) : startStore(seat),
+          ),
     ),
     lacksBlocks(least, plan.top, plan.provenances) &&
       doubt(

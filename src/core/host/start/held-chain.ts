@@ -2,8 +2,10 @@
 // chain, so no start makes one then, or advises it.
 import { SeqError } from '../../base/errors.js';
 import type { ClusterIdentity } from '../../base/ports.js';
-import type { StoreFolder } from '../../base/store-folder.js';
-import { familyOf } from '../../format/generation.js';
+import { ifInitialisedByMistake, type StoreFolder } from '../../base/store-folder.js';
+import { clusterIdOf, familyOf } from '../../format/generation.js';
+import type { FoundCluster } from '../../nodes/found-cluster.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 
 export interface HeldChain {
@@ -36,4 +38,35 @@ export async function storeWithChain(
     }
   }
   return undefined;
+}
+
+/**
+ * A sequencer without --store gets a new directory in every cluster. So nothing else would show that these nodes were
+ * initialised after they had lost a chain that this machine still has.
+ */
+export async function warnOfFormerChain(
+  { identity, nodes }: Pick<FoundCluster, 'identity' | 'nodes'>,
+  settings: StartSettings,
+  ports: StartPorts,
+): Promise<void> {
+  const id = clusterIdOf(identity.cluster);
+  const former = settings.formerStores();
+  if (former.includes(settings.storeDir(id, settings.lanes === '' ? identity.lane : FLEET_STORE))) return;
+  for (const dir of former) {
+    let folder: StoreFolder | undefined;
+    try {
+      folder = ports.readStore(dir);
+      const chain = (settings.lanes === '' ? [identity.lane] : folder.lanes)
+        .flatMap((lane) => folder?.chainOf(lane) ?? [])
+        .find((one) => clusterIdOf(one.cluster) !== id && one.head().height > 0);
+      const members = parseConfiguration(chain?.config ?? '')?.members ?? [];
+      if (!members.some(({ url }) => nodes.some((node) => node.url === url))) continue;
+      const text = `it begins a new store, and ${dir} holds blocks of cluster ${chain!.cluster} on these nodes`;
+      ports.log.line('warn', `${text}; ${ifInitialisedByMistake(dir)}`, { code: 'STORE_FOREIGN' });
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+    } finally {
+      await folder?.close();
+    }
+  }
 }

@@ -22,7 +22,7 @@ import {
   type Seen,
 } from './node-faults.js';
 import { firstBootstrap } from './first-start.js';
-import { storeWithChain, type HeldChain } from './held-chain.js';
+import { storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { unknownLaneSteps } from '../../nodes/unknown-lane.js';
@@ -68,6 +68,7 @@ export async function waitForCluster<Cluster extends FoundCluster>(
         const agreed = hasLostQuorum(cluster, replies)
           ? agreedForNow(settings.agreed, views)
           : agreedBy(settings.agreed, views, settings.adoptProducer);
+        await warnOfFormerChain(cluster, settings, ports);
         return { cluster, agreed };
       }
     } catch (error) {

@@ -12,7 +12,7 @@ import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../nodes/in-turns.js';
-import { hasNoMembers, unlistedLanes } from '../../fleet/lanes-held.js';
+import { hasNoMembers, isHalfAdded, unlistedLanes } from '../../fleet/lanes-held.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -123,7 +123,9 @@ export class LaneReader {
     const { withUnlisted, openLane, clock } = this.options;
     if (withUnlisted && clock.now() >= this.unlisted.nextAt) {
       const nodes = openLane('', '').filter(({ url }) => !this.hanging.hangs(url));
-      const names = await unlistedLanes({ ...this.access, nodes }, isListed);
+      const names = await unlistedLanes({ ...this.access, nodes }, isListed, (found) =>
+        isHalfAdded(found, this.cluster),
+      );
       this.unlisted = { names, nextAt: clock.now() + SCAN_MS };
     }
     this.unlisted.names = this.unlisted.names.filter((lane) => !isListed(lane));

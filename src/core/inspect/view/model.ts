@@ -119,6 +119,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     powerCut: powerCutOf({
       isAgreed: configuration?.settings.autoRecover,
       isAnswered: answers.length >= quorum,
+      isKnown: own.some(({ view }) => view.cluster !== ''),
       seen: options.roster,
       nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),

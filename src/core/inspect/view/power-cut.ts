@@ -15,6 +15,8 @@ export interface PowerCutFacts {
   isAgreed: boolean | undefined;
   /** A quorum of the nodes has answered. */
   isAnswered: boolean;
+  /** A node knows the lane. Otherwise only the stores know its settings. */
+  isKnown: boolean;
   /** Undefined: the posts were not read. */
   seen: Posts | undefined;
   /** By the nodes' clocks. */
@@ -27,8 +29,9 @@ export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
-export function powerCutOf({ isAgreed, isAnswered, seen, nowMs }: PowerCutFacts): PowerCut {
+export function powerCutOf({ isAgreed, isAnswered, isKnown, seen, nowMs }: PowerCutFacts): PowerCut {
   if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
+  if (!isKnown && !seen?.roster.switched) return unknown('the nodes hold nothing of this lane');
   if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
   if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
   if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);

@@ -27,6 +27,7 @@ const TIME = long('ms since 1970');
 const FENCE = text('The fencing token of a term. Compare two of them as text.');
 const ROLE = text('follower, promoting, leader or stopping');
 const SEEN_LEADER = orNull(object({ id: text(), epoch: long(), url: text() }));
+const PROVENANCE = object({ generation: whole(), 'base?': text() });
 const SNAPSHOT = { id: text(), height: long(), digest: text() };
 
 export const SCHEMAS: Record<string, Schema> = {
@@ -107,7 +108,7 @@ export const SCHEMAS: Record<string, Schema> = {
     nodes: list(object({ id: text(), state: text(), why: text() })),
     'config?': text(),
     'lossless?': text(),
-    'provenance?': object({ generation: whole(), 'base?': text() }),
+    'provenance?': PROVENANCE,
     inbox: object({ items: whole(), bytes: long(), limitBytes: long() }),
     startedAtMs: number(),
     loopAgeMs: number(),
@@ -187,6 +188,7 @@ export const SCHEMAS: Record<string, Schema> = {
         why: text(),
       }),
     ),
+    'stored?': list(object({ lane: text(), cluster: text(), height: long(), hash: text(), 'provenance?': PROVENANCE })),
   }),
   Live: object({ live: flag(), loopAgeMs: number(), limitMs: number(), pid: whole() }),
   Ready: object({

@@ -125,7 +125,8 @@ const ONE_OF_MANY: NextStep = advice(
 
 /** Nodes that have all lost their data look exactly like new ones. */
 const HAD_A_CHAIN: NextStep = advice(
-  "only if the cluster is new: if it had a chain, give a sequencer's --store to seq cluster recover instead",
+  'if the cluster had a chain, do not initialise it: ' +
+    'start its sequencers, or give their --store to seq cluster recover',
 );
 
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
@@ -148,12 +149,12 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
     bootstrap.length > 0
       ? `the bootstrap of this cluster was broken off: ${list(idsOf(bootstrap))} show its nonce`
       : `${answered === configured ? 'all' : answered} of ${configured} nodes ` +
-          (lane === '' ? 'are empty: this cluster was never initialised' : laneUnknown(lane)),
+          (lane === '' ? 'are empty: this cluster was never initialised, or has lost its data' : laneUnknown(lane)),
     idsOf([...empty, ...bootstrap]),
     lane === '' || bootstrap.length > 0
       ? [
-          seq('cluster init'),
           ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
+          seq('cluster init'),
           ...(configured === 1 ? [ONE_OF_MANY] : []),
         ]
       : unknownLaneSteps(lane),

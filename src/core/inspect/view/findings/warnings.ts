@@ -5,6 +5,7 @@ import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
 import { childFindings } from './children.js';
+import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { list, members, warning, type Facts } from './facts.js';
 import { standbyFindings } from './leader.js';
 import { stateFindings } from './states.js';
@@ -137,12 +138,21 @@ function addressFindings({ sequencers }: Facts): Finding[] {
 }
 
 function reachFindings({ sequencers, leader }: Facts): Finding[] {
-  const leads = sequencers.find(({ id, url }) => id === leader?.id && url !== '');
+  const leads = sequencers.find(({ id }) => id === leader?.id);
   if (leads === undefined) return [];
+  if (leads.url === '') return addresslessLeader(leads, sequencers);
   const ids = sequencers.filter(({ alive, unreached }) => alive && unreached?.includes(leads.id)).map(({ id }) => id);
   if (ids.length === 0) return [];
   const reason = `${list(ids)} cannot forward to the leader ${leads.id} at ${leads.url}`;
   return [
     warning('LEADER_UNREACHED', reason, [], advice(`check --advertise of ${leads.id}; the log of ${ids[0]} says why`)),
   ];
+}
+
+/** Items come only over HTTP, and other sequencers take them for a leader that they cannot forward to. */
+function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Finding[] {
+  const takers = sequencers.filter(({ alive, role, url }) => alive && role !== 'stopping' && url !== '');
+  if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
+  const reason = `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}: it has no --http`;
+  return [warning('LEADER_UNREACHED', reason, [], advice(`restart ${id} with --http`))];
 }
