@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { distinct, isSeq, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/base/step-lines.js';
@@ -53,7 +54,7 @@ export default class Doctor extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Doctor);
     const scope = await (flags.acl ? this.scopeIfNamed() : this.scope(flags.lanes));
-    if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? ''));
+    if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? DEFAULT_LANE));
     const { cluster, listed } = scope;
     this.step('checking every node');
     // A node gets two tries and a checkup, one after the other. One that hangs must leave time for the report.

@@ -5,6 +5,7 @@ import { usageError } from '../cli/support/failure.js';
 import { durationFlag } from '../cli/support/flags.js';
 import { operatorOf } from '../cli/support/operator.js';
 import { lendStdout, writeErr } from '../cli/support/output.js';
+import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { printable } from '../core/base/printable.js';
 import { advice } from '../core/base/steps.js';
 import { lockLost, requireLockName } from '../core/lock/errors.js';
@@ -72,7 +73,7 @@ export default class Lock extends SeqCommand {
       waitMs: flags['no-wait'] ? 0 : (flags.wait ?? Infinity),
       operator: operatorOf(this.id ?? '', this.argv),
       signal: this.signal,
-      open: () => this.cluster({ lane: '' }),
+      open: () => this.cluster({ lane: DEFAULT_LANE }),
       note: (text) => this.note(printable(text)),
     };
     this.step(`waiting for lock ${name}`);

@@ -9,6 +9,7 @@ import type { Result } from '../cli/present/result.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 import { powerCutOfAll } from '../core/inspect/view/power-cut.js';
+import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { isWorse } from '../core/base/verdicts.js';
 import { readLocks } from '../core/nodes/keep-locks.js';
 
@@ -43,7 +44,7 @@ export default class Status extends SeqCommand {
     const scope = await this.scope(flags.lanes);
     const { cluster, listed } = scope;
     this.step('asking every node');
-    const showsLocks = cluster.identity.lane === '' && flags['from-bundle'] === undefined;
+    const showsLocks = cluster.identity.lane === DEFAULT_LANE && flags['from-bundle'] === undefined;
     // A node that has cost its timeout once is not waited for again.
     const answering = cluster.nodes.filter(({ id }) => cluster.views.get(id)?.outcome === 'accepted');
     const locks = showsLocks
@@ -54,7 +55,7 @@ export default class Status extends SeqCommand {
     const { view } = await readLane(scope.options(reading));
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
     // The other lanes are read only beside a default lane that commits.
-    const isAlone = cluster.identity.lane === '' && isWorse(view, { verdict: 'WARN' });
+    const isAlone = cluster.identity.lane === DEFAULT_LANE && isWorse(view, { verdict: 'WARN' });
     const powerCut = isAlone ? powerCutOfAll(view.powerCut, undefined) : view.powerCut;
     const result = withLocks(statusResult({ ...view, powerCut }, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.

@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { advice, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
@@ -83,9 +84,9 @@ export default class Wait extends SeqCommand {
     pattern: string | undefined,
   ): Promise<{ scope: Scope; home: Scope | null }> {
     if (condition.is !== 'restart-safe') return { scope: await this.scope(pattern), home: null };
-    const namesLane = pattern === undefined && (await this.surroundings()).clusterSettings().lane !== '';
+    const namesLane = pattern === undefined && (await this.surroundings()).clusterSettings().lane !== DEFAULT_LANE;
     // It is opened first, because the next steps name the lane that was opened last.
-    const home = namesLane ? await this.scope(undefined, { lane: '' }) : null;
+    const home = namesLane ? await this.scope(undefined, { lane: DEFAULT_LANE }) : null;
     const scope = await this.scope(pattern);
     return { scope, home: home ?? scope };
   }
@@ -99,6 +100,6 @@ async function readScope(scope: Scope, home: Scope | null, condition: Condition)
   const isLeftOut = (home === scope && scope.listed === null) || (await readLane(home.options())).view.leader === null;
   const ofDefault = isLeftOut ? own : await readRound(home.ownLane(), condition);
   if (ofDefault.met) return { ...own, ...(await readRound(others.lanes('as shown'), condition)) };
-  const next = ofDefault.next.map((step) => (isSeq(step) ? { lane: '', ...step } : step));
+  const next = ofDefault.next.map((step) => (isSeq(step) ? { lane: DEFAULT_LANE, ...step } : step));
   return { ...own, met: false, now: `the default lane: ${ofDefault.now}`, next };
 }

@@ -1,5 +1,6 @@
 // How the next steps of a command name the cluster that it ran against, so that each can be pasted unchanged. Never a
 // secret: urls are redacted, and passwords are references.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { ClusterSettings } from './settings.js';
@@ -23,7 +24,7 @@ export function aimAt({ settings, nodes }: Opened): Aim {
 
 /** For a command that opened no cluster: its flags are repeated. `settings` is null where they cannot be read. */
 export function aimAsGiven(flags: Record<string, unknown>, settings: ClusterSettings | null): Aim {
-  const { context, node = [], lane = '' } = flags as { context?: string; node?: string[]; lane?: string };
+  const { context, node = [], lane = DEFAULT_LANE } = flags as { context?: string; node?: string[]; lane?: string };
   return {
     cluster: context === undefined ? { node: node.map(withoutSecrets) } : { c: context },
     lane,

@@ -1,5 +1,6 @@
 // The settings in effect with their origins, as `seq config show` prints them. For a secret only its source is shown,
 // never its value.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
 import {
@@ -39,7 +40,7 @@ const SHOWN_APART = ['context', 'node'];
 
 export function effectiveSettings(around: Surroundings): { settings: EffectiveSetting[]; nodes: EffectiveNode[] } {
   const { sources } = around;
-  const lane = setting(sources, 'lane', asLane, sources.context?.entry.lane ?? '');
+  const lane = setting(sources, 'lane', asLane, sources.context?.entry.lane ?? DEFAULT_LANE);
   const laneOfContext = lane.origin === 'default' && sources.context?.entry.lane !== undefined;
   const found: [
     name: string,

@@ -1,5 +1,6 @@
 // Which cluster is meant? Turns flags, SEQ_*, context and config file into the settings of one cluster. Opens nothing.
 // Secrets stay references (address.ts reads them).
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
 import { DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
@@ -111,7 +112,7 @@ function clusterSettings(sources: Sources): ClusterSettings {
     unlisted: unlistedOf(nodes, entry !== undefined && nodesFrom.startsWith('context') ? entry : undefined, sources),
     nodesFrom,
     on: setting<string[] | null>(sources, 'on', asList, null).value,
-    lane: asLane(setting(sources, 'lane', asLane, entry?.lane ?? '').value, '--lane'),
+    lane: asLane(setting(sources, 'lane', asLane, entry?.lane ?? DEFAULT_LANE).value, '--lane'),
     cluster: entry?.cluster ?? '',
     nodeTimeoutMs: nodeTimeout(sources),
     sequencers: entry?.sequencers ?? [],

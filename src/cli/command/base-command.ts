@@ -21,6 +21,7 @@
 // SeqError for errors that an operator can act on. Never call process.exit. Write to stdout only through this class.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Config, type Interfaces } from '@oclif/core';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { printable } from '../../core/base/printable.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
@@ -156,7 +157,7 @@ export abstract class SeqCommand extends Command {
     (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
     const [{ Fleet }, cluster] = await Promise.all([
       import('../../core/inspect/survey/fleet.js'),
-      this.cluster({ lane: '' }),
+      this.cluster({ lane: DEFAULT_LANE }),
     ]);
     this.step('asking every node about its lanes');
     return Fleet.open(cluster, pattern, { signal: this.signal, starts: await startsOf(cluster), ...covers });

@@ -8,6 +8,7 @@ import { confirmChange, givenCommand, type Asking, type Change } from '../suppor
 import { expectationOf } from '../support/expectation.js';
 import { operatorOf } from '../support/operator.js';
 import { SeqCommand } from './base-command.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { GivenStep } from '../../core/base/steps.js';
 
 /** The values of ACT_FLAGS. */
@@ -53,7 +54,7 @@ export abstract class ChangeCommand extends SeqCommand {
   /** With --lanes, the cluster is opened in its default lane, and the answer is of another kind. */
   protected lanesCluster({ lanes }: LanesFlags): Promise<Cluster> {
     if (lanes !== undefined) this.kind = 'lanes.change';
-    return this.cluster(lanes === undefined ? {} : { lane: '' });
+    return this.cluster(lanes === undefined ? {} : { lane: DEFAULT_LANE });
   }
 
   /** What a change of a set of lanes takes. The timeout is for each lane. */

@@ -2,6 +2,7 @@
 // sequence plan, show, confirm, apply, verify.
 import { Flags } from '@oclif/core';
 import { hostname } from 'node:os';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { withFlags } from '../../core/base/given-step.js';
 import { advice, type GivenStep } from '../../core/base/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
@@ -184,7 +185,7 @@ export abstract class RepairCommand extends SeqCommand {
     const repaired: Repaired = await applyRepair(options);
     endProgress();
     // Without a sequencer, nobody else tells a node that was admitted again of the locks and their highest fence.
-    if (!options.dryRun && cluster.identity.lane === '') await keepLocks(cluster.nodes, options);
+    if (!options.dryRun && cluster.identity.lane === DEFAULT_LANE) await keepLocks(cluster.nodes, options);
     return {
       ...repairedResult(repaired, options.dryRun, command),
       meta: { nodesAnswered: cluster.nodes.length },

@@ -4,6 +4,7 @@ import { refuseLaneFlag } from './lane-names.js';
 import { asDuration } from '../config/settings.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand } from './change-command.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };
 
@@ -16,7 +17,7 @@ export abstract class SteerCommand extends ChangeCommand {
     refuseLaneFlag(flags);
     const timeoutMs = (await this.setting('timeout', asDuration, 60_000)).value;
     await this.surroundings();
-    const cluster = await this.cluster({ lane: '' });
+    const cluster = await this.cluster({ lane: DEFAULT_LANE });
     return { ...this.changeOptions(flags, cluster), ...(await fleetOf(cluster)), timeoutMs, command: this.asGiven };
   }
 }

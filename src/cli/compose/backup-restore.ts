@@ -19,6 +19,7 @@ import { BackedSnapshots, snapshotsAtOnce } from '../../core/adapters/backup/sna
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import type { Restoring } from '../../core/adapters/store/restore.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { SeqError } from '../../core/base/errors.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { Hash } from '../../core/protocol/types.js';
@@ -44,7 +45,7 @@ function wantedBy(pattern: string): (lane: string) => boolean {
   const leftOut = parts.filter((part) => part.startsWith('!')).map((part) => part.slice(1));
   const isNamed = lanePattern(named.length === 0 ? '*' : named.join());
   const isLeftOut = leftOut.length === 0 ? () => false : lanePattern(leftOut.join());
-  return (lane) => (lane === '' ? !leftOut.includes('default') : isNamed(lane) && !isLeftOut(lane));
+  return (lane) => (lane === DEFAULT_LANE ? !leftOut.includes('default') : isNamed(lane) && !isLeftOut(lane));
 }
 
 /** Progress is counted in blocks. Resolves with the range of each restored lane. */

@@ -1,4 +1,5 @@
 // Turns flags and settings into the nodes of the other dialect. They are read and never written (docs/FUEL.md).
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { FuelOptions } from '../../core/fuel/probe.js';
 import { fuelQuorumOf } from '../../core/fuel/types.js';
@@ -31,7 +32,7 @@ export async function openFuel(around: Surroundings): Promise<FuelCluster | null
     'quorum-budget': given('quorum-budget') && budget,
   };
   return {
-    aim: { ...aim, cluster: { ...aim.cluster, ...repeated }, lane: '' },
+    aim: { ...aim, cluster: { ...aim.cluster, ...repeated }, lane: DEFAULT_LANE },
     settings,
     nodes,
     leaseKey,

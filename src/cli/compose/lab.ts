@@ -10,6 +10,7 @@ import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { unconfirmed } from '../../core/base/given-step.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { find } from '../../lab/act.js';
@@ -64,7 +65,7 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
           clock: systemClock,
           random: systemRandom,
           dryRun: false,
-          lane: '',
+          lane: DEFAULT_LANE,
           settings: LAB_AGREED,
         });
       } finally {

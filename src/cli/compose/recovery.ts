@@ -2,6 +2,7 @@
 // and `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed.
 // Doubts need a flag of their own.
 import { resolve } from 'node:path';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { SeqError } from '../../core/base/errors.js';
 import { laneNamesText } from '../../core/change/members/every-lane.js';
 import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
@@ -36,7 +37,7 @@ export async function recoveryOf(
   for (const { id, dir } of dirs) {
     const folder = (await cluster.machine.storeReader())(dir);
     onClose(() => folder.close());
-    if (lane !== '' && !folder.lanes.includes(lane))
+    if (lane !== DEFAULT_LANE && !folder.lanes.includes(lane))
       throw (await import('../../core/adapters/store/store-errors.js')).foreign(
         dir,
         'lane',

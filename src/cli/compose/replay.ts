@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { RecordedBlock } from '../../core/adapters/produce/read-ahead.js';
 import { replay, type ReplayOptions } from '../../core/adapters/produce/replay.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { ReplayOutcome } from '../../core/base/replayed.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
@@ -38,7 +39,7 @@ interface Source {
 /** Without a lane and without anything to compare, the application may well run in the other lanes. */
 export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {
   const outcome = await replayOne(request);
-  if (outcome.lane !== '' || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
+  if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
   const others = await namedLanes(request);
   return others.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep(request, { lanes: '*' }) };
 }
@@ -68,11 +69,11 @@ async function namedLanes({ store, backup = '', signal, onClose }: ReplayRequest
   if (store !== undefined) {
     const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(store);
     await folder.close();
-    return folder.lanes.filter((lane) => lane !== '');
+    return folder.lanes.filter((lane) => lane !== DEFAULT_LANE);
   }
   const { requireCatalog } = await import('../../core/adapters/backup/catalog.js');
   const { chains } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
-  return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== '');
+  return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== DEFAULT_LANE);
 }
 
 /** The source is closed with its lane, so that a thousand lanes do not hold a thousand readers. */
@@ -113,7 +114,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
 
 /** The same command with other flags. */
 function replayStep({ store, backup, lane, fromSnapshot, child }: ReplayRequest, flags: StepFlags = {}): SeqStep {
-  const own = { store, backup, lane: lane === '' ? undefined : lane, 'from-snapshot': fromSnapshot };
+  const own = { store, backup, lane: lane === DEFAULT_LANE ? undefined : lane, 'from-snapshot': fromSnapshot };
   return { ...seq('replay', own, flags), child: [child.command, ...child.args] };
 }
 

@@ -24,6 +24,7 @@ import { snapshotsOf } from './run-snapshots.js';
 import { startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 /**
  * Runs until the signal aborts (then it resolves) or it cannot continue (then it throws SeqError). Closes everything
@@ -111,7 +112,7 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
     limitMs,
     openNode: (member) => cluster.openMember(member),
     openOwnNode: cluster.openOwnNode,
-    agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === ''),
+    agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === DEFAULT_LANE),
   };
 }
 

@@ -8,6 +8,7 @@ import { batchProducer } from '../../core/adapters/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from '../run/settings.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
@@ -37,7 +38,7 @@ export async function producersOf(
   const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
-    if (manyLanes && identity.lane === '') return batchProducer({ maxBlockBytes });
+    if (manyLanes && identity.lane === DEFAULT_LANE) return batchProducer({ maxBlockBytes });
     const why = manyLanes ? 'its child has opened the lane again' : 'its child was started again';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;

@@ -6,6 +6,7 @@ import { FLEET_STORE } from '../../core/host/start/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { networkDisk } from '../../core/adapters/store/disk-kind.js';
 import type { LaneStores } from '../../core/adapters/store/lane-stores.js';
@@ -76,7 +77,7 @@ export async function openRunStore(
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
     const store = await stores.lane(options);
     // A fleet only holds the default lane. It cannot know whether the sequencers of that lane have a child.
-    if (!(isFleet && lane === '')) await stores.noteChild(lane, settings.exec !== null);
+    if (!(isFleet && lane === DEFAULT_LANE)) await stores.noteChild(lane, settings.exec !== null);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;

@@ -1,5 +1,6 @@
 // A lane as `seq watch` and `seq events` follow it: its nodes, and the way to open them again when the members or the
 // generation have changed.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import { generationOf } from '../../core/format/generation.js';
@@ -33,7 +34,7 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
   const name = settings.context ?? (identity.cluster || 'nodes');
   return {
     name: settings.lane,
-    title: [name, ...(settings.lane === '' ? [] : [settings.lane])].join(':'),
+    title: [name, ...(settings.lane === DEFAULT_LANE ? [] : [settings.lane])].join(':'),
     nodes: everyNamed(cluster),
     rediscover: reopening && rediscovery(cluster, reopening),
     identified: identity.cluster !== '',

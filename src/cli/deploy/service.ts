@@ -1,5 +1,6 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
@@ -57,7 +58,7 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
     args: child.length === 0 ? ['run'] : ['run', ...(applies ? ['--apply'] : ['--producer', 'exec']), '--', ...child],
     env: {
       SEQ_NODE: nodeList(settings.nodes),
-      ...(settings.lane === '' ? {} : { SEQ_LANE: settings.lane }),
+      ...(settings.lane === DEFAULT_LANE ? {} : { SEQ_LANE: settings.lane }),
       ...env,
       ...Object.fromEntries(
         Object.entries(run).map(([flag, value]) => [`SEQ_${flag.toUpperCase().replaceAll('-', '_')}`, value]),

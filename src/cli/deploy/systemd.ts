@@ -2,6 +2,7 @@
 // and from then on that its main loop turns (sd_notify). Secrets come as credentials, so the unit runs under a user of
 // its own that may read nothing else.
 import { secretComments, secretVariables, STOP_SECONDS, type Service } from './service.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export interface SystemdOptions {
   /** The program and its first argument, as absolute paths. */
@@ -53,7 +54,7 @@ const HARDENING = [
 
 export function systemdUnit(service: Service, options: SystemdOptions): string {
   const { name, context, lane, http } = service;
-  const of = [context === '' ? '' : ` of ${context}`, lane === '' ? '' : `, lane ${lane}`].join('');
+  const of = [context === '' ? '' : ` of ${context}`, lane === DEFAULT_LANE ? '' : `, lane ${lane}`].join('');
   const env: Record<string, string> = {
     ...service.env,
     ...options.ownEnv,

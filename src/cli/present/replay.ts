@@ -1,4 +1,5 @@
 // What `seq replay` found: how much it compared, and the first block that differs or that the child fails at.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { ReplayOutcome } from '../../core/base/replayed.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
@@ -28,7 +29,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     ...(passed && { lanesPassed: passed.count }),
   };
   const facts: Result['facts'] = [
-    ['lane', lane === '' ? 'default' : lane],
+    ['lane', lane === DEFAULT_LANE ? 'default' : lane],
     ['version', version ?? 'not named'],
     ['snapshot', snapshot === undefined ? 'none' : `at block ${snapshot}`],
     ['got through', hasBlocks ? `blocks ${openedAt + 1} to ${applied}` : 'no block'],

@@ -1,4 +1,5 @@
 // All settings of `seq run`, checked before anything is opened: flags, SEQ_*, context and config file, in that order.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
 import { existsSync, readdirSync } from 'node:fs';
@@ -181,7 +182,7 @@ export async function runSettings(
     storeDir: (clusterId, lane) =>
       store !== ''
         ? store
-        : join(stateHome(sources.env), 'seq', 'run', lane === '' ? clusterId : `${clusterId}-${lane}`, id),
+        : join(stateHome(sources.env), 'seq', 'run', lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
     formerStores: () => (store !== '' ? [] : storesBelow(join(stateHome(sources.env), 'seq', 'run'), id)),
     logLevel: get('log-level', asText, 'info') as LogLevel,
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
@@ -220,7 +221,7 @@ function execOf(producer: string, applies: boolean, child: string[] | null): Run
 function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstrap' | 'adoptNodes', unknown>): string {
   if (text === '') return '';
   lanePattern(text);
-  if (cluster.lane !== '')
+  if (cluster.lane !== DEFAULT_LANE)
     throw usageError(`--lanes runs many lanes, and lane ${cluster.lane} is named as the only one`, [
       advice('leave out --lane (and the lane of the context)'),
     ]);

@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
@@ -47,7 +48,7 @@ export default class ClusterInit extends SeqCommand {
     const around = await this.surroundings();
     const agreed = agreedGiven((flag, parse, fallback) => setting(around.sources, flag, parse, fallback));
     const found = await this.cluster({ members: 'as-listed' });
-    if (flags['auto-recover'] && found.identity.lane !== '')
+    if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
       throw usageError('--auto-recover is a setting of a whole cluster, and --lane names one lane', [
         advice('initialise the cluster without --lane, and then add the lane with seq lane add'),
       ]);

@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/run/agreed-given.js';
@@ -62,7 +63,7 @@ export default class ClusterSet extends ChangeCommand {
     };
     if (Object.keys(settings).length === 0)
       throw usageError('no setting is given', [seq('cluster set', { 'dedup-window': '48h', 'dry-run': true })]);
-    const cluster = await (on === undefined ? this.lanesCluster(flags) : this.cluster({ lane: '' }));
+    const cluster = await (on === undefined ? this.lanesCluster(flags) : this.cluster({ lane: DEFAULT_LANE }));
     const change = {
       what: changeText({ kind: 'set', settings }),
       useCase: changingSettings(settings),

@@ -6,6 +6,7 @@ import type { Result } from '../../cli/present/result.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { upgradeCluster } from '../../core/change/upgrade.js';
 import { lanesHeld } from '../../core/fleet/lanes-held.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { unconfirmed, withFlags } from '../../core/base/given-step.js';
 
 export default class ClusterUpgrade extends ChangeCommand {
@@ -29,7 +30,7 @@ export default class ClusterUpgrade extends ChangeCommand {
     const cluster = await this.cluster();
     const home = cluster.identity.lane;
     const access = await laneAccess(cluster);
-    const otherLanes = async (): Promise<string[]> => (home === '' ? lanesHeld(access) : []);
+    const otherLanes = async (): Promise<string[]> => (home === DEFAULT_LANE ? lanesHeld(access) : []);
     // Servers that hold nothing at all are no cluster in which everything is done.
     if (cluster.identity.cluster === '' && (await otherLanes()).length === 0) await fleetOf(cluster);
     const done = await upgradeCluster({

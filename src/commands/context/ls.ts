@@ -1,3 +1,4 @@
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { configPath } from '../../cli/config/file.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
@@ -15,7 +16,7 @@ export default class ContextLs extends SeqCommand {
       name,
       current: name === sources.config?.current,
       nodes: entry.nodes.length,
-      lane: entry.lane ?? '',
+      lane: entry.lane ?? DEFAULT_LANE,
       cluster: entry.cluster ?? '',
       urls: entry.nodes.map((node) => node.url).join(' '),
     }));

@@ -11,6 +11,7 @@ import { readRoster } from '../../core/change/roster.js';
 import { levelOf } from '../../core/format/level.js';
 import { withSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom } from '../../core/protocol/open-settings.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class LaneAdd extends ChangeCommand {
   static override summary = 'Add lanes to the cluster: chains of their own on the same servers';
@@ -49,7 +50,7 @@ export default class LaneAdd extends ChangeCommand {
     refuseLaneFlag(flags);
     const names = laneNames(argv as string[], flags['from-file']);
     await this.surroundings();
-    const cluster = await this.cluster({ lane: '' });
+    const cluster = await this.cluster({ lane: DEFAULT_LANE });
     const { ...fleet } = await fleetOf(cluster);
     const { random, reason, operator, dryRun, changing, step } = this.changeOptions(flags, cluster);
     const command = this.asGiven;

@@ -6,6 +6,7 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
 import { removeLanes } from '../../core/change/members/remove-lanes.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class LaneRm extends ChangeCommand {
   static override summary = 'Remove lanes from the cluster, with their blocks on the nodes';
@@ -35,7 +36,7 @@ export default class LaneRm extends ChangeCommand {
     const names = laneNames(argv as string[], undefined);
     const timeoutMs = (await this.setting('timeout', asDuration, 30_000)).value;
     await this.surroundings();
-    const cluster = await this.cluster({ lane: '' });
+    const cluster = await this.cluster({ lane: DEFAULT_LANE });
     const { ...fleet } = await fleetOf(cluster);
     const { random, reason, operator, dryRun, signal, changing, step } = this.changeOptions(flags, cluster);
     const command = this.asGiven;

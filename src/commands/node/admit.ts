@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { withFlags } from '../../core/base/given-step.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
@@ -44,7 +45,7 @@ export default class NodeAdmit extends ChangeCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(NodeAdmit);
     const limitMs = (await this.setting('timeout', asDuration, 10_000)).value;
-    const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: '' });
+    const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
     if (flags.damaged) {
       if (flags.on === undefined)
         throw usageError('--damaged needs --on: what is set aside is named, node by node', [

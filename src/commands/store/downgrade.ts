@@ -3,6 +3,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { downgradeStore } from '../../cli/compose/stores.js';
 import { asLane } from '../../cli/config/settings.js';
 import type { Result } from '../../cli/present/result.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 const REASONS = {
   moved: 'release 0.1.0 can open the store now',
@@ -47,7 +48,7 @@ export default class StoreDowngrade extends SeqCommand {
       verdict: { verdict: 'OK', reason: REASONS[outcome], reasonCode: 'OK' },
       facts: [
         ['store', flags.store],
-        ['lane', lane === '' ? 'default' : lane],
+        ['lane', lane === DEFAULT_LANE ? 'default' : lane],
         ['height', height],
       ],
     };

@@ -4,6 +4,7 @@ import { rosterAt } from '../../core/change/auto-recover.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { seq } from '../../core/base/steps.js';
 import { forgetStores, readRoster, requireAbsent } from '../../core/change/roster.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
@@ -32,7 +33,7 @@ export default class StoreForget extends ChangeCommand {
     const { flags, argv } = await this.parse(StoreForget);
     const dryRun = Boolean(flags['dry-run']);
     if (argv.length === 0 && !dryRun) throw usageError('no store is named', [seq('store forget', { 'dry-run': true })]);
-    const cluster = await this.cluster({ lane: '' });
+    const cluster = await this.cluster({ lane: DEFAULT_LANE });
     const at = await rosterAt(cluster);
     const seen = await readRoster(at);
     const gone = requireAbsent(seen, argv as string[]);

@@ -3,6 +3,7 @@
 import { printable } from './printable.js';
 import { withoutPasswords } from './url-password.js';
 import { isBlank, isSeq, type NextStep, type RedisStep, type SeqStep, type StepFlags, type Word } from './steps.js';
+import { DEFAULT_LANE } from './default-lane.js';
 
 export interface StepLine {
   label: 'next' | 'advice';
@@ -87,8 +88,8 @@ export function namesLanes(step: SeqStep): boolean {
 /** The flags that a step lacks to reach the same cluster and lane. */
 function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
   if (!asksCluster(step)) return {};
-  const lane = namesLanes(step) ? '' : (step.lane ?? aim.lane ?? '');
-  return { ...(has(step, 'c', 'context', 'node') ? {} : aim.cluster), ...(lane === '' ? {} : { lane }) };
+  const lane = namesLanes(step) ? '' : (step.lane ?? aim.lane ?? DEFAULT_LANE);
+  return { ...(has(step, 'c', 'context', 'node') ? {} : aim.cluster), ...(lane === DEFAULT_LANE ? {} : { lane }) };
 }
 
 export function flagWords(flags: StepFlags): Word[] {

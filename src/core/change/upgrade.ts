@@ -2,6 +2,7 @@
 // the records of the nodes are raised first, which locks older releases out. Then the leader lets the nodes note the
 // level in the configuration, so that nodes that are admitted later get it. A lane without a leader leaves that to its
 // next one. No progress is stored: a second run finds on the nodes what is done.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
 import {
@@ -57,7 +58,7 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
   const releases = { level: FORMAT_LEVEL, sequencers: [] as SequencerRelease[], warnings: [] as string[] };
   const review = async (lanes: LaneOutcome[]): Promise<string[]> => {
     // A process of many lanes may run none of them at this moment.
-    if (options.home === '') views.push(...memberViews(await findLane(options, PROCESS_LANE)));
+    if (options.home === DEFAULT_LANE) views.push(...memberViews(await findLane(options, PROCESS_LANE)));
     releases.sequencers = releasesOf(views);
     if (!lanes.some(({ state }) => state === 'planned')) return [];
     refuseOlder(releases.sequencers);
@@ -231,7 +232,7 @@ function refuseOlder(sequencers: readonly SequencerRelease[]): void {
 }
 
 function unfinished([first, ...more]: readonly LaneOutcome[], again: NextStep): SeqError {
-  const lane = first!.lane === '' ? 'the default lane' : `lane ${first!.lane}`;
+  const lane = first!.lane === DEFAULT_LANE ? 'the default lane' : `lane ${first!.lane}`;
   return new SeqError({
     code: 'PARTIAL',
     message: `${lane}${more.length > 0 ? ` and ${more.length} more` : ''} not finished: ${first!.text}`,

@@ -2,6 +2,7 @@
 import { keepRegistry } from './keep-registry.js';
 import type { LaneAccess } from '../nodes/find-lane.js';
 import { requireCluster, type OpenCluster } from '../nodes/found-cluster.js';
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { Clock, NodePort } from '../base/ports.js';
 
 /** A call of many lanes at once waits for the others. */
@@ -46,6 +47,6 @@ export async function fleetOf(cluster: OpenCluster): Promise<FleetOf> {
  * and goes on where this command cannot.
  */
 export async function giveLanes(nodes: NodePort[], { identity, nodeTimeoutMs, clock }: OpenCluster): Promise<void> {
-  if (identity.lane !== '') return;
+  if (identity.lane !== DEFAULT_LANE) return;
   await keepRegistry({ nodes, limitMs: nodeTimeoutMs, clock }).catch(() => undefined);
 }

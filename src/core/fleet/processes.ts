@@ -5,6 +5,7 @@ import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
 import type { Candidate } from './placement.js';
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { HOST_TIMES } from '../base/times.js';
 
 /** What still depends on a process: lanes without another leader, submissions without an answer, open feeds. */
@@ -74,7 +75,7 @@ export function memberOf(record: Presence): FleetMember | null {
       starting: factOf(record, 'starting') ?? false,
       remaining: { lanes: count('led'), submissions: count('submissions'), readers: count('readers') },
       // Every process holds the default lane where nobody else does.
-      runs: (lane) => lane === '' || fits(lane),
+      runs: (lane) => lane === DEFAULT_LANE || fits(lane),
     };
   } catch {
     return null;

@@ -1,5 +1,6 @@
 // Can any sequencer ever answer for the lane of this command? In a cluster with lanes, a wrong or missing `--lane` is
 // told at once: waiting for a leader would not help. Whatever is not certain is left to the command.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
 import { seq } from '../base/steps.js';
 import { formatNewer } from '../format/newer.js';
@@ -17,7 +18,7 @@ export async function requireServedLane(
   const seen = [...views.values()].flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
   if (seen.length < quorum) return;
   const running = seen.flatMap(({ sequencers }) => sequencers).filter(({ role }) => role !== 'stopping');
-  if (lane === '') {
+  if (lane === DEFAULT_LANE) {
     // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
     const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
     if (wasServed || running.length === 0 || !running.every(runsManyLanes)) return;

@@ -1,5 +1,6 @@
 // The source of a host with --lanes (docs/decisions/0015): every open lane of the registry that fits the pattern. The
 // host shares them out with the other processes of its fleet. A lane that fails ends alone, and is started again.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
@@ -95,7 +96,7 @@ export class FleetLanes implements LaneSource {
       nodes: await openFound(cluster, found),
       openNode: (member) => cluster.openLaneNode(identity, member),
       schedule: this.process.share(lane),
-      path: lane === '' ? null : `/lanes/${lane}`,
+      path: lane === DEFAULT_LANE ? null : `/lanes/${lane}`,
       facts: { lanes: 'many' },
     };
   }
@@ -148,7 +149,7 @@ export class FleetLanes implements LaneSource {
         this.host.ports.log.line('warn', `${whyNewerEntry(name)}: it is not run`, { code: 'FORMAT_NEWER', lane: name });
     this.listed = listed;
     this.process.takeLanes(listed);
-    wantListed(this.host.lanes, listed, (lane) => (lane === '' ? holdsDefault : this.fits(lane)));
+    wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : this.fits(lane)));
   }
 
   /** A successful hand-over is already in the lane's own log lines. */
@@ -165,7 +166,7 @@ export class FleetLanes implements LaneSource {
 export function wantListed(set: LaneSet<RunningLane>, listed: Lanes, wanted: (lane: string) => boolean): void {
   const open = [...listed.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
   void set.want(['', ...open].filter(wanted), (lane) =>
-    lane === '' ? 'another process runs it' : (listed.get(lane)?.state ?? 'not listed any more'),
+    lane === DEFAULT_LANE ? 'another process runs it' : (listed.get(lane)?.state ?? 'not listed any more'),
   );
 }
 

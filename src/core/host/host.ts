@@ -1,6 +1,7 @@
 // `seq run`: one process that hosts one lane or many (docs/decisions/0015). It has one start, one store, one HTTP
 // server and one stop, and decides their order. At the stop the locks are released first. Its lane source decides which
 // lanes run (lane-source.ts).
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
 import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
@@ -197,7 +198,7 @@ export class Host {
     this.server?.observe(event, lane);
     if (event.type === 'committed') this.keeper?.committed(event.bytes);
     // A node that has come back, or has another incarnation, is given the lane registry at once.
-    if (lane === '' && event.type === 'node') this.turns.soon();
+    if (lane === DEFAULT_LANE && event.type === 'node') this.turns.soon();
     // All lanes write to one disk.
     if (event.type === 'alarm' && event.code === 'STORE_STALLED')
       for (const other of this.lanes.running()) if (other.name !== lane) other.lane.sequencer.disk.hear();

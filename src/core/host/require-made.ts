@@ -1,4 +1,5 @@
 // Checks that a lane of the registry may be started: a quorum of its members must hold it for this cluster.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { whatLaneShows } from '../change/members/lane-nodes.js';
@@ -22,7 +23,7 @@ export function requireMade(found: FoundLane, cluster: string): void {
   throw new SeqError({
     code,
     exit: EXIT.precondition,
-    message: `${lane === '' ? 'the default lane' : `lane ${lane}`} cannot be started: ${message}`,
+    message: `${lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`} cannot be started: ${message}`,
     why: 'a lane is run where a quorum of nodes holds it for this cluster',
     changed: 'nothing',
     next: [seq('status', { lane: lane || undefined })],

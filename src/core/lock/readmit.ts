@@ -1,5 +1,6 @@
 // Who re-admits a node where no sequencer runs? `seq lock` does, by the term of a repair (docs/PROTOCOL.md section 5).
 // It carries out only what a leader would do by itself, and leaves every decision to `seq repair`.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { NodePort } from '../base/ports.js';
 import { given } from '../base/steps.js';
 import { applyRepair, plannedRepair, type RepairOptions } from '../change/repair/repair.js';
@@ -19,7 +20,7 @@ export async function readmitAlone(nodes: readonly NodePort[], access: ReadmitOp
   const options: RepairOptions = {
     ...access,
     nodes,
-    lane: '',
+    lane: DEFAULT_LANE,
     choose: [],
     without: [],
     expect: {},

@@ -1,6 +1,7 @@
 // Collects the history during the run: one clock, entries in memory and, line by line, in history.ndjson. The file
 // survives a crash of this process.
 import { createWriteStream, type WriteStream } from 'node:fs';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Entry, StatusRead, Trouble } from './history.js';
 
@@ -22,7 +23,7 @@ export class Recorder {
     private readonly file: WriteStream,
     private readonly startedAt: number,
     private readonly say: (line: string) => void,
-    private readonly lane = '',
+    private readonly lane = DEFAULT_LANE,
   ) {}
 
   /** `say` receives the timeline. */
@@ -42,7 +43,7 @@ export class Recorder {
 
   add(entry: Entry): void {
     this.entries.push(entry);
-    this.file.write(`${JSON.stringify(this.lane === '' ? entry : { lane: this.lane, ...entry })}\n`);
+    this.file.write(`${JSON.stringify(this.lane === DEFAULT_LANE ? entry : { lane: this.lane, ...entry })}\n`);
   }
 
   note(text: string): void {
@@ -71,7 +72,7 @@ export class Recorder {
     this.answeredAt.set(entry.who, entry.from);
     const leads = entry.role === 'leader' && entry.leaseMs > 0;
     if (leads && entry.epoch > (this.leader?.epoch ?? 0)) {
-      if (this.lane === '' && this.leader?.name !== entry.who)
+      if (this.lane === DEFAULT_LANE && this.leader?.name !== entry.who)
         this.note(`${entry.who} leads under epoch ${entry.epoch}, at height ${entry.height}`);
       this.leader = { name: entry.who, epoch: entry.epoch };
     }

@@ -1,5 +1,6 @@
 // Epochs of the nodes → Result. Pure. The names in `data` are a contract (schemas/epoch.show.json,
 // schemas/epoch.heal.json).
+import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import { withFlags } from '../../../core/base/given-step.js';
 import { seq, type GivenStep } from '../../../core/base/steps.js';
 import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
@@ -8,7 +9,7 @@ import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.j
 import type { Result, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
-export function epochResult(epochs: EpochView, lane = ''): Result {
+export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
   const { leader, reference, rows, view } = epochs;
   const below = rows.filter((row) => row.standing === 'below').map((row) => row.id);
   const above = rows.filter((row) => row.standing === 'above').map((row) => row.id);

@@ -1,5 +1,6 @@
 // `seq cluster upgrade` → the question, and Result. Pure. The names in `data` are a contract
 // (schemas/cluster.upgrade.json).
+import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import { seq, type NextStep } from '../../../core/base/steps.js';
 import type { UpgradePlan } from '../../../core/change/upgrade.js';
 import { releasesFor } from '../../../core/format/level.js';
@@ -30,7 +31,8 @@ export function upgradeResult(
   const { level, sequencers, lanes } = plan;
   const has = (wanted: string): boolean => lanes.some(({ state }) => state === wanted);
   const state = has('planned') ? 'would be raised to' : has('changed') ? 'raised to' : 'is already';
-  const alone = home === '' ? [] : [`only lane ${home} is meant: without --lane the command covers every lane`];
+  const alone =
+    home === DEFAULT_LANE ? [] : [`only lane ${home} is meant: without --lane the command covers every lane`];
   return {
     data: { level, dryRun, sequencers, lanes: itemsOf(lanes) },
     facts: [

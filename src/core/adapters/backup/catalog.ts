@@ -1,5 +1,6 @@
 // Surveys a backup: from the names of its files, its notes and its newest round. No block is read, and no list of files
 // is kept.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -93,9 +94,10 @@ export async function readCatalog(target: BackupTarget, survey: Survey = {}): Pr
 export async function requireCatalog(target: BackupTarget, survey: Survey = {}): Promise<Catalog> {
   const { lane } = survey;
   const catalog = await readCatalog(target, survey);
-  if (catalog.chains.length > 0 || catalog.damages.length > 0 || catalog.savedLanes.has(lane ?? '')) return catalog;
+  if (catalog.chains.length > 0 || catalog.damages.length > 0 || catalog.savedLanes.has(lane ?? DEFAULT_LANE))
+    return catalog;
   // Tables show the default lane under this name.
-  if (lane === 'default') return requireCatalog(target, { ...survey, lane: '' });
+  if (lane === 'default') return requireCatalog(target, { ...survey, lane: DEFAULT_LANE });
   const hasOthers = lane !== undefined && (catalog.log !== undefined || (await holdsAny(target, `${ROOT}/`)));
   throw backupNotFound(target.name, hasOthers ? laneName(lane) : undefined);
 }

@@ -1,9 +1,10 @@
 // The errors of backups. A backup that is refused is not changed.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import type { Height } from '../../protocol/types.js';
 
-export const laneName = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
+export const laneName = (lane: string): string => (lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`);
 
 /** A file that is wrong, or heights that no sound file holds. */
 export interface Damage {

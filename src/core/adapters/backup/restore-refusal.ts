@@ -1,5 +1,6 @@
 // Refuses the restore of a damaged backup, and says what can still be restored. No store may be left to mend the
 // backup from. Nothing is left out of a store unless the operator has asked for that.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
 import { advice, seq, type NextStep, type StepFlags } from '../../base/steps.js';
 import type { Catalog } from './catalog.js';
@@ -36,7 +37,7 @@ export function restoreRefused(
   const sound = planned.filter(({ chain }) => !damaged.has(chain.lane));
   const above = heightAbove(catalog, asked, damages);
   // The default lane alone is of little use where the others can be had from above their damage.
-  if (sound.some(({ chain }) => chain.lane !== '' || above === undefined) && damaged.size <= MOST_LEFT_OUT)
+  if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || above === undefined) && damaged.size <= MOST_LEFT_OUT)
     next.push(again({ lanes: [asked.lanes ?? '*', ...[...damaged].map((lane) => `!${lane || 'default'}`)].join() }));
   if (above !== undefined)
     next.push(

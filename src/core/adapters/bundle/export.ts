@@ -14,6 +14,7 @@ import { bounded } from '../../nodes/ask-all.js';
 import { heldRange, readChunks, type Chunk } from '../../read/chunks.js';
 import type { MatrixOptions } from '../../read/matrix.js';
 import type { BundleFacts, BundleLine } from './format.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 
 /** Every bundle has this many heights below the top, whatever range was asked for. Status and the checks read them. */
 const TOP = 64;
@@ -39,7 +40,7 @@ export interface Exported {
 export async function exportBundle(options: ExportOptions): Promise<Exported> {
   const { nodes, signal } = options;
   const before = markForeign(await probeNodes(options), options.expectedCluster);
-  refuseNoAnswer(summarize(before, { ...options, lane: nodes[0]?.lane ?? '' }));
+  refuseNoAnswer(summarize(before, { ...options, lane: nodes[0]?.lane ?? DEFAULT_LANE }));
   const held = heldRange(before);
   const counts = nodes.map(({ id }) => ({ id, answered: false, copies: 0, damaged: 0 }));
   const wanted = windowsOf(held, options.from, options.to);

@@ -2,6 +2,7 @@
 // our scripts PUBLISH, and keyspace events of the lock (`E`, `x` and `g`: a release is a DEL) where the server sends
 // them. A lane's channel is subscribed while somebody listens to it. A hint only makes a probe earlier
 // (docs/PROTOCOL.md section 7), so a lost hint costs time and nothing else.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { NodeHint } from '../../base/ports.js';
 import { Connection, send, type ConnectionSettings } from './connection.js';
 import type { Wire } from './wire/wire.js';
@@ -117,7 +118,7 @@ export class Hints {
         : message === 'released' || message === 'request'
           ? message
           : null;
-    if (hint !== null) for (const listener of [...(this.listeners.get(lane ?? '') ?? [])]) listener(hint);
+    if (hint !== null) for (const listener of [...(this.listeners.get(lane ?? DEFAULT_LANE) ?? [])]) listener(hint);
   }
 
   private later(): void {

@@ -1,5 +1,6 @@
 // The names of all keys that `seq` keeps on a node (docs/PROTOCOL.md section 2): prefix `seq:`, in lane L `seq:L:`.
 // A lane is a second, independent chain on the same servers.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 
@@ -32,7 +33,7 @@ export const WATCHED_KEY = 'seq:witness';
 const LANE = /^[A-Za-z0-9_.-]{1,64}$/;
 
 function prefixOf(lane: string): string {
-  if (lane === '') return 'seq:';
+  if (lane === DEFAULT_LANE) return 'seq:';
   if (!LANE.test(lane)) {
     throw new SeqError({
       code: 'BAD_LANE',

@@ -4,6 +4,7 @@
 // remove the old one.
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { shellWord } from '../../base/step-lines.js';
 import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
@@ -149,7 +150,7 @@ function stepsFor(path: string, cause: string | undefined): NextStep[] {
 function laneScopeOf(word: string): LaneScope | undefined {
   const [, scope, pattern] = /^(submit|read):(.+)$/.exec(word) ?? [];
   if (scope === undefined || pattern === undefined || !isScope(scope)) return undefined;
-  if (pattern === HELD_LANE) return { scope, pattern, fits: (lane) => lane === '' };
+  if (pattern === HELD_LANE) return { scope, pattern, fits: (lane) => lane === DEFAULT_LANE };
   try {
     return { scope, pattern, fits: lanePattern(pattern) };
   } catch {

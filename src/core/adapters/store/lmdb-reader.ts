@@ -2,6 +2,7 @@
 // journal, and a head is given only when it is synced. The reader changes nothing.
 import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { StoreFolder, StoreReader } from '../../base/store-folder.js';
@@ -112,9 +113,9 @@ function longerOf(a: Chain, b: Chain, dir: string): Chain {
 }
 
 /** The chain of `lane`. Without a lane, a store of a single lane gives that one. Throws as `openStoreFolder`. */
-export function openStoreReader(dir: string, lane = ''): StoreReader {
+export function openStoreReader(dir: string, lane = DEFAULT_LANE): StoreReader {
   const folder = openStoreFolder(dir);
-  const chain = folder.chainOf(lane === '' && folder.lanes.length === 1 ? folder.lanes[0]! : lane);
+  const chain = folder.chainOf(lane === DEFAULT_LANE && folder.lanes.length === 1 ? folder.lanes[0]! : lane);
   if (chain !== undefined) return { ...chain, close: () => folder.close() };
   void folder.close();
   throw noSuchLane(dir, lane, folder.lanes);

@@ -25,6 +25,7 @@ import { settleJournal } from './journal/settle.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
 import { absent, noRoom, noSuchLane, notForEarlier, ofFleet, readFailed, twoChains } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 
 export interface MoveWatcher {
   /** Called before the first block is copied and after each transaction. */
@@ -103,7 +104,7 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
     if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
     const isFleet = isOfFleet(lanes) || !existsSync(chainPath(dir));
-    if (isFleet && lane !== '') throw ofFleet(dir, lane);
+    if (isFleet && lane !== DEFAULT_LANE) throw ofFleet(dir, lane);
     if (!isFleet && !chainsIn(lanes).includes(lane)) return await alreadyThere(dir, lane, chainsIn(lanes));
     // An interrupted move, or a store that an earlier release used both ways, becomes one file first.
     await migrate(dir, () => lanes, { ...watcher, afterCrash: lock.afterCrash });

@@ -1,4 +1,5 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { ifInitialisedByMistake } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { resolve } from 'node:path';
@@ -189,7 +190,7 @@ export function foreign(dir: string, what: 'cluster' | 'lane', theirs: string, o
   });
 }
 
-const named = (lane: string): string => (lane === '' ? 'the default lane' : `lane '${lane}'`);
+const named = (lane: string): string => (lane === DEFAULT_LANE ? 'the default lane' : `lane '${lane}'`);
 const MOST_NAMED = 5;
 
 export function noSuchLane(dir: string, lane: string, held: readonly string[]): SeqError {

@@ -1,6 +1,7 @@
 // Makes a change of members or settings in the lanes that it covers. Invariant: the default lane leaves a server last,
 // because the other lanes are found through it (docs/decisions/0015).
 import { createHash } from 'node:crypto';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { advice, inLane, seq, type NextStep } from '../../base/steps.js';
 import { fleetOf, giveLanes, laneAccess } from '../../fleet/lane-access.js';
@@ -69,7 +70,7 @@ export async function scopeOf(cluster: OpenCluster, flags: LaneFlags): Promise<L
     leavesLanes,
     warnings: [],
   };
-  if (scope.home !== '' || (pattern === undefined && leavesLanes)) return scope;
+  if (scope.home !== DEFAULT_LANE || (pattern === undefined && leavesLanes)) return scope;
   try {
     const names = await lanesHeld(await laneAccess(cluster));
     // Servers that hold nothing at all are no cluster in which everything is done.
@@ -107,7 +108,7 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   const inScope: LaneChange<Done> = {
     ...inEach,
     plan: async (found, before) =>
-      skipsHome && found.lane === ''
+      skipsHome && found.lane === DEFAULT_LANE
         ? { state: 'left', text: 'the pattern leaves it out' }
         : change.isOfOneCluster && isOfOtherCluster(found, cluster.identity.cluster)
           ? null
@@ -126,7 +127,8 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   ];
   // The default lane may have left a server, or found a new one, so the lanes are sought where it is now.
   const relist = async (): Promise<readonly string[]> => {
-    if (scope.home !== '' || scope.warnings.length > 0 || (pattern === undefined && scope.leavesLanes)) return [];
+    if (scope.home !== DEFAULT_LANE || scope.warnings.length > 0 || (pattern === undefined && scope.leavesLanes))
+      return [];
     const now = await findLane(node === undefined ? access : await seekingAlso(cluster, node), '');
     return lanesHeld({ ...access, nodes: await openFound(access, now) });
   };
@@ -141,7 +143,12 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   });
   const home = dryRun || node === undefined ? null : await findLane(await seekingAlso(cluster, node), scope.home);
   if (home !== null) await giveLanes(await openFound(access, home), cluster);
-  return { done, digest, nodes: home?.members ?? cluster.nodes, isLast: scope.home === '' && !scope.leavesLanes };
+  return {
+    done,
+    digest,
+    nodes: home?.members ?? cluster.nodes,
+    isLast: scope.home === DEFAULT_LANE && !scope.leavesLanes,
+  };
 }
 
 /** A cluster of one node that was replaced is found at the new address only. */
@@ -161,13 +168,14 @@ async function keepingLanesInReach<Done>(
   const access = await laneAccess(cluster);
   const leaves = !node.isNew && cluster.nodes.some(({ id, url }) => id === node.id && url !== node.url);
   const requireLast = async (lane: string): Promise<void> => {
-    if (lane === '' && leaves) await refuseLanesLeft(access, node.id, [inAllLanes, seq('explain', 'LANES_LEFT')]);
+    if (lane === DEFAULT_LANE && leaves)
+      await refuseLanesLeft(access, node.id, [inAllLanes, seq('explain', 'LANES_LEFT')]);
   };
   let defaultLane: ReturnType<typeof findLane> | undefined;
   return {
     plan: async (found, before) => {
       const plan = await change.plan(found, before);
-      if (plan !== null && found.lane !== '')
+      if (plan !== null && found.lane !== DEFAULT_LANE)
         requireWithinReach(found, await (defaultLane ??= findLane(access, '')), node);
       if (isAlone) await requireLast(found.lane);
       return plan;

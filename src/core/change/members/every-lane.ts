@@ -2,6 +2,7 @@
 // the plans side by side, and report what is left. Each lane is changed and verified by the rules for one lane. No
 // progress is stored: a second run finds on the nodes what is done.
 import { setMaxListeners } from 'node:events';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
@@ -193,7 +194,8 @@ export function requireFinished(
   if (lanes.length === 1) throw first.error;
   const rest = refused.filter((one) => one !== first);
   const others = rest.length === 0 ? '' : ` (also refused: ${laneNamesText(rest)})`;
-  const message = `${first.lane === '' ? 'the default lane' : `lane ${first.lane}`}: ${first.error.message}${others}`;
+  const where = first.lane === DEFAULT_LANE ? 'the default lane' : `lane ${first.lane}`;
+  const message = `${where}: ${first.error.message}${others}`;
   const { code, exit, why, changed, steps, retryable } = first.error;
   const next = inLane(first.lane, steps);
   if (!lanes.some(({ state, error }) => state === 'changed' || (error && error.changed !== 'nothing')))

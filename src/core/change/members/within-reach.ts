@@ -1,6 +1,7 @@
 // Checks that a lane stays reachable after a change of its members. A lane is found through the default lane's servers,
 // so every quorum of its members must include one of them. Otherwise it could be healthy and still not be found
 // (docs/decisions/0015).
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
@@ -20,7 +21,8 @@ export function requireWithinReach(
   home: FoundLane,
   { id, url }: { id: string; url: string | null },
 ): void {
-  if (lane.lane === '' || home.cluster === '' || clusterIdOf(home.cluster) !== clusterIdOf(lane.cluster)) return;
+  if (lane.lane === DEFAULT_LANE || home.cluster === '' || clusterIdOf(home.cluster) !== clusterIdOf(lane.cluster))
+    return;
   const before = lane.members.map((one) => ({ ...one, isAway: !home.members.some((own) => isSameServer(own, one)) }));
   const after = [
     ...before.filter((one) => one.id !== id),

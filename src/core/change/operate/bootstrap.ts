@@ -5,6 +5,7 @@
 // phase 2 admits exactly that mark. A late call may arrive after the node was admitted, used and emptied. Its mark is
 // another one, so no repeated call of phase 2 can admit it. Once a quorum is admitted, a leader may exist and fill the
 // other nodes itself. A node that the leader has begun with no longer belongs to this bootstrap.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
 import { advice, blank, redisAdmin, seq, type NextStep } from '../../base/steps.js';
@@ -74,12 +75,12 @@ const PHASES = { 1: 'phase 1 (the nonce on every node)', 2: 'phase 2 (admission)
 
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
   const { nodes, cluster, random } = options;
-  requireNewName(options.lane ?? '');
+  requireNewName(options.lane ?? DEFAULT_LANE);
   const seen = await probeAll(options);
   refuseUnfit(seen);
   const found = findNonce(seen, options);
   if (found === null && options.isNamed && !(await isLaneOfLivingCluster(options))) throw nameIsUsed(cluster);
-  if (found === null && options.lane === '') await refuseFleet(options);
+  if (found === null && options.lane === DEFAULT_LANE) await refuseFleet(options);
   if (found === null && options.lane) await refuseFormerLane(options.lane, options);
   const nonce = found ?? random.hex(8);
   const result: BootstrapResult = {
@@ -101,7 +102,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
 
   options.changing?.();
   // First: a cluster with this setting has no leader before a roster is allowed.
-  if (options.settings?.autoRecover && options.lane === '') await beginRoster(options);
+  if (options.settings?.autoRecover && options.lane === DEFAULT_LANE) await beginRoster(options);
   const open = seen.filter(({ view }) => view.admission !== 'admitted').map(({ port }) => port);
   // One node first. When two bootstraps meet, only the one that gets this node goes on. The other has written nothing.
   const [gate, ...rest] = seen.filter(({ view }) => !isPrepared(view)).sort((a, b) => (a.port.id < b.port.id ? -1 : 1));
@@ -357,7 +358,7 @@ function findNonce(seen: readonly Seen[], options: BootstrapOptions): string | n
       'neither can be finished, and neither has admitted every node',
       begun
         .filter(({ view }) => nonceOf(markOf(view)) !== [...nonces][0])
-        .map(({ port }) => forgetRecord(port.url, port.lane ?? '')),
+        .map(({ port }) => forgetRecord(port.url, port.lane ?? DEFAULT_LANE)),
     );
   }
   return [...nonces][0] ?? null;

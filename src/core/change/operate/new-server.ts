@@ -1,5 +1,6 @@
 // Checks a server before it becomes a node, by `node replace` or `cluster resize --add`: it answers, it is empty, no
 // other node is being admitted, and the leader reaches it.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice, given, seq } from '../../base/steps.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { EXIT, SeqError } from '../../base/errors.js';
@@ -77,7 +78,7 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
   const rejoin = [
     { id: server.id, url: server.url, expect: recoveryExpectation(reply.value), epoch: reply.value.epoch },
   ];
-  const genesis = genesisHash(familyOf(expectedCluster), server.lane ?? '');
+  const genesis = genesisHash(familyOf(expectedCluster), server.lane ?? DEFAULT_LANE);
   const marking = { ...options, nodes: [server], readers: [], command: given('status'), changed: () => undefined };
   await handToLeader({ rejoin }, genesis, marking).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;

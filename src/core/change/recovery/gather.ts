@@ -1,5 +1,6 @@
 // Gathers the evidence for one lane's recovery (docs/PROTOCOL.md section 8): what every node and every known store
 // holds. It only reads.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
@@ -33,7 +34,7 @@ export interface Gathered extends Evidence {
 }
 
 export async function gather(options: GatherOptions): Promise<Gathered> {
-  const { reported, stores: given = [], lane = '' } = options;
+  const { reported, stores: given = [], lane = DEFAULT_LANE } = options;
   const nodes = await gatherNodes(options);
   const records = reported ? [] : nodes.flatMap(({ view }) => view?.sequencers ?? []);
   const known = withAnnounced(options.known ?? [], records, options.readHere);
@@ -87,7 +88,7 @@ async function gatherNodes(options: GatherOptions): Promise<NodeEvidence[]> {
 }
 
 function urlsToAsk(
-  { peers, stores = [], lane = '' }: GatherOptions,
+  { peers, stores = [], lane = DEFAULT_LANE }: GatherOptions,
   records: readonly Presence[],
   known: readonly KnownStore[],
 ): string[] {
@@ -118,6 +119,6 @@ function shownBy(
     // A store that may be lost for good must not rule out the chains that are left.
     return headEvidence(id, seat.isRunning ? head : { ...head, provenance: undefined });
   }
-  if (lane === '' || !fits?.(lane) || announced.length > 0) return undefined;
+  if (lane === DEFAULT_LANE || !fits?.(lane) || announced.length > 0) return undefined;
   return { id, url: '', cluster: '', chain: null, why: 'its process runs, and has not opened this lane' };
 }

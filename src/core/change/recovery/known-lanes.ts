@@ -1,6 +1,7 @@
 // Finds the lanes that a recovery must cover: every lane that is known to the nodes (their keys, and what is left of
 // the lane registry), the stores that are given (their chains, and their copy of the registry), and the running
 // processes. A lane that is overlooked here could be added again, as a second chain of the same name.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, mergeLanes, type Lanes } from '../../fleet/entries.js';
@@ -166,7 +167,7 @@ export function withStoredHeads(known: readonly KnownStore[] = [], lanes: KnownL
     const url = store.url.replace(/\/+$/, '');
     const heads = lanes.stored.get(url);
     if (store.posted !== undefined || heads === undefined) return store;
-    const idle = (home === '' ? lanes.names : [home]).filter((lane) => !lanes.processes.get(url)?.has(lane));
+    const idle = (home === DEFAULT_LANE ? lanes.names : [home]).filter((lane) => !lanes.processes.get(url)?.has(lane));
     return { ...store, posted: { lanes: heads.has('') ? ['', ...idle] : idle, heads } };
   });
 }

@@ -1,5 +1,6 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
 // command that accepts it, and that is a command only when no known store holds more than the plan.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
 import { withFlags } from '../../base/given-step.js';
@@ -47,7 +48,7 @@ export function insteadOfRecovery(
   if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
   const give = withFlags(command, { store: blank('DIR') });
   if (why === 'NOT_INITIALISED') return [give, seq('cluster init')];
-  if (lane === '') return [give, seq('status')];
+  if (lane === DEFAULT_LANE) return [give, seq('status')];
   return [give, seq('lane add', lane, { anew: true, 'dry-run': true })];
 }
 
@@ -59,7 +60,7 @@ export function lostTogether<Result>(
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
   const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
-  const anew = { ...seq('lane add', ...names, { anew: true }), lane: '' };
+  const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
   const givingUp = isStoreAway
     ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
     : [

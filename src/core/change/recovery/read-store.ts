@@ -1,4 +1,5 @@
 // Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { describeForeignAnswer, parseObject, sequencerErrorOf } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
@@ -67,11 +68,13 @@ export async function storeEvidence(
   blocks: StoreBlocks,
   options: StoreReading,
 ): Promise<StoreEvidence | null> {
-  const { http: access = {}, signal, lane = '' } = options;
+  const { http: access = {}, signal, lane = DEFAULT_LANE } = options;
   const answer = await askStatus(url, access, HTTP_MS, signal);
   // A process of many lanes answers for each of them under a path of its own.
   if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
-    return lane === '' ? null : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
+    return lane === DEFAULT_LANE
+      ? null
+      : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
   if (answer.answered && answer.status.lane !== lane) return null;
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
   const { id, cluster, height, hash, firstHeight = 1 } = answer.status;

@@ -3,6 +3,7 @@
 // caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
 import { asDryRun } from '../../base/given-step.js';
 import { advice, seq, type GivenStep } from '../../base/steps.js';
@@ -79,7 +80,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   setMaxListeners(0, signal);
   step('gathering what every node and store holds');
   const knownLanes =
-    home === ''
+    home === DEFAULT_LANE
       ? await findKnownLanes(await seeking(request), cluster, request)
       : await findStoredHeads(await seeking(request), request);
   const options = await laneOptions(request, knownLanes);
@@ -89,7 +90,8 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   if (forks.length > 0) requireFinished(lanes, options.again, forks);
   refuseOtherFleet(lanes, knownLanes, request);
   const last = lanes.at(-1)!;
-  const relists = home === '' && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
+  const relists =
+    home === DEFAULT_LANE && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
   if (planned.length === 0 && !relists) requireRecovered(lanes, request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
@@ -111,12 +113,12 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   const options = await laneOptions(request, plan.knownLanes);
   const { lanes, warnings } = await applyLanes(plan.lanes, options);
   const home = lanes.at(-1)!;
-  if (request.home === '' && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
+  if (request.home === DEFAULT_LANE && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
     warnings.push(...(await relistLanes(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
   requireRecovered(lanes, request);
   if (
     !request.vouched &&
-    request.home === '' &&
+    request.home === DEFAULT_LANE &&
     plan.recovers.length > 0 &&
     !lanes.some(({ state }) => state === 'left')
   )
@@ -139,7 +141,7 @@ function refuseOtherFleet(
   { home, stores, command }: RecoveryRequest,
 ): void {
   const { result } = lanes.at(-1)!;
-  if (home !== '' || result === undefined) return;
+  if (home !== DEFAULT_LANE || result === undefined) return;
   const ours = clusterIdOf(clusterAfter(result));
   // A lane that `cluster init --lane` made has a cluster of its own, and is in no fleet.
   const inFleet = (lane: string): boolean =>
@@ -168,7 +170,7 @@ async function seeking({ access, listed, oldGone }: RecoveryRequest): Promise<La
   const members: readonly NodePort[] = access.nodes;
   const nodes = members.map(async (node) => {
     const moved = listed.find(({ id }) => id === node.id && oldGone.includes(id));
-    return moved === undefined ? node : access.openLaneNode({ cluster: '', lane: '' }, moved);
+    return moved === undefined ? node : access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, moved);
   });
   return { ...access, nodes: await Promise.all(nodes) };
 }
@@ -179,8 +181,9 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
   const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
     const { lane, members, cluster } = found;
     const isKnown = knownLanes.names.includes(lane) || knownLanes.registry(cluster).size > 0;
-    const existed = isKnown || (lane === '' && (request.roster?.stores.size ?? 0) + knownLanes.announcedOn.length > 0);
-    const running = [...knownLanes.processes].filter(([, lanes]) => lane === '' || lanes.has(lane));
+    const existed =
+      isKnown || (lane === DEFAULT_LANE && (request.roster?.stores.size ?? 0) + knownLanes.announcedOn.length > 0);
+    const running = [...knownLanes.processes].filter(([, lanes]) => lane === DEFAULT_LANE || lanes.has(lane));
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
     const { vouched } = request;
     const known = {
@@ -278,13 +281,13 @@ function neverWritten(
   birth: string,
   config: string,
 ): Evidence['emptyChain'] {
-  const name = cluster || (lane === '' ? home : madeAnew(home, birth));
+  const name = cluster || (lane === DEFAULT_LANE ? home : madeAnew(home, birth));
   const settings = parseConfiguration(config)?.settings;
   const genesis = genesisHash(familyOf(name), lane);
   return {
     cluster: name,
     genesis,
-    settings: settings && { ...settings, producer: lane === '' ? settings.producer : '' },
+    settings: settings && { ...settings, producer: lane === DEFAULT_LANE ? settings.producer : '' },
   };
 }
 

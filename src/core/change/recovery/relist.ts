@@ -1,6 +1,7 @@
 // Restores the lane registry on the nodes after a recovery. Recovered nodes have new incarnations, so none of them
 // counts as remembering it (docs/PROTOCOL.md section 2). Every lane that anybody knows of is listed, also one that
 // could not be recovered: a listed name is never given to a second chain by mistake.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry } from '../../fleet/keep-registry.js';
@@ -34,7 +35,7 @@ export function relistLanes(access: LaneAccess, lanes: readonly Outcome[], optio
     const known = knownLanes.registry(cluster);
     // Version 0 loses against any real entry that a running process writes back.
     const guessed = lanes
-      .filter((one) => one.lane !== '' && !known.has(one.lane) && belongsTo(cluster, one))
+      .filter((one) => one.lane !== DEFAULT_LANE && !known.has(one.lane) && belongsTo(cluster, one))
       .map((one): LaneEntry => ({ name: one.lane, version: 0, state: wasRemoved(one) ? 'removed' : 'open', ...stamp }));
     const entries = [...known.values(), ...guessed];
     if (isForgotten(registry)) {

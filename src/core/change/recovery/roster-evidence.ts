@@ -1,5 +1,6 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
 import { createHash } from 'node:crypto';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice } from '../../base/steps.js';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
@@ -25,7 +26,7 @@ export function evidenceOf(
     home: home.config,
     fence,
     isUnwitnessed,
-    isOtherLane: lane !== '',
+    isOtherLane: lane !== DEFAULT_LANE,
   };
 }
 

@@ -1,6 +1,7 @@
 // The recovery that sequencers run themselves (docs/PROTOCOL.md section 8). It is the plan of `seq cluster recover`.
 // Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
 // in which it has no doubts.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { given } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -74,7 +75,9 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
   const { lanes, access, call } = options;
   const done: VouchedDone = { recovered: [], doubts: new Map(), failure: '' };
   if (lanes.length === 0) return done;
-  const nodes = await Promise.all(access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: '' }, node)));
+  const nodes = await Promise.all(
+    access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node)),
+  );
   const request = requestOf(options, { ...access, nodes });
   let isWriting = false;
   try {
@@ -141,7 +144,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     signal,
     command: COMMAND,
     insteadOf: () => [],
-    home: '',
+    home: DEFAULT_LANE,
     cluster: `${cluster}.1`,
     listed: [],
     oldGone: [],

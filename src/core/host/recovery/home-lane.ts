@@ -1,5 +1,6 @@
 // The default lane as the roster needs it, in a process of any lanes: its members carry the posts, and its registry
 // names the lanes. When the nodes have forgotten who they are, the members are those that the stores have kept.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { NodePort } from '../../base/ports.js';
 import { HOST_TIMES } from '../../base/times.js';
 import {
@@ -23,7 +24,7 @@ import { stateOf, type LaneState } from './survey.js';
 
 export class HomeLane {
   access: LaneAccess;
-  found: FoundLane = { lane: '', cluster: '', configuration: null, members: [] };
+  found: FoundLane = { lane: DEFAULT_LANE, cluster: '', configuration: null, members: [] };
   private state: LaneState = 'unknown';
 
   /** `cluster`: its id. */
@@ -77,7 +78,7 @@ export class HomeLane {
   /** The members, in whatever generation they are. */
   async withNodes<T>(use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
     const { nodes, openLaneNode } = this.access;
-    return using(await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: '' }, node))), use);
+    return using(await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node))), use);
   }
 
   /**

@@ -1,6 +1,7 @@
 // What must be true before a sequencer starts: it may use the servers, they are one cluster, and a quorum of its
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
@@ -105,7 +106,7 @@ async function usable(
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
     const remembered = await rememberedCluster(cluster.settings, settings, ports);
     if (remembered !== null) return remembered;
-    if (cluster.identity.lane === '' && (await awaitsRecovery(cluster, ports))) return false;
+    if (cluster.identity.lane === DEFAULT_LANE && (await awaitsRecovery(cluster, ports))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
     if (!settings.bootstrap)
@@ -268,11 +269,11 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
   return new SeqError({
     ...refusal,
     message:
-      lane === ''
+      lane === DEFAULT_LANE
         ? 'the nodes are empty: no cluster has been made of them yet'
         : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
     why,
-    next: lane === '' ? [seq('cluster init'), BOOTSTRAP, RECOVER] : [...unknownLaneSteps(lane), BOOTSTRAP],
+    next: lane === DEFAULT_LANE ? [seq('cluster init'), BOOTSTRAP, RECOVER] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });
 }
 

@@ -1,5 +1,6 @@
 // A sequencer that starts on empty nodes. If its store is on the roster of a cluster with automatic recovery, the store
 // says which cluster that is, and who its members are.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import type { StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -27,10 +28,11 @@ export async function rememberedCluster(
       const { home } = said.post.roster;
       const chain = folder.chainOf(listed.lane);
       const members = parseConfiguration(home.config)?.members;
-      if (members === undefined || (listed.lane !== '' && !chain) || ![said.cluster, ''].includes(named)) continue;
+      if (members === undefined || (listed.lane !== DEFAULT_LANE && !chain) || ![said.cluster, ''].includes(named))
+        continue;
       // A store that nobody has named may be that of a cluster on other servers.
       if (dir !== dirOf(named) && !members.some(({ url }) => listed.nodes.some((node) => node.url === url))) continue;
-      const generation = Math.max(chain?.generation ?? 0, listed.lane === '' ? home.generation : 0);
+      const generation = Math.max(chain?.generation ?? 0, listed.lane === DEFAULT_LANE ? home.generation : 0);
       const cluster = `${chain?.cluster ?? said.cluster}.${generation}`;
       const config = (generation === chain?.generation && chain.config) || home.config;
       found.push({ cluster, members, config });

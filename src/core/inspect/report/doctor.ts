@@ -1,6 +1,7 @@
 // Finds present and foreseeable problems of a cluster's servers. Each finding has its severity and the command that
 // repairs it. Pure: readings in, findings out (docs/PROTOCOL.md sections 8 and 10, docs/PERSISTENCE.md). What could not
 // be read is reported. It never counts as healthy.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice } from '../../base/steps.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { MAX_EPOCH_LEAP } from '../../protocol/types.js';
@@ -22,7 +23,9 @@ export function diagnose(nodes: readonly CheckedNode[], options: DoctorOptions):
     ...ofJudge(options.judged ?? []),
     ...(options.ofLanes ?? []),
     ...nodes.flatMap((node) => ofNode(node, options, noCluster)),
-    ...((options.judged ?? []).some(({ code }) => code === 'NODE_FENCED') ? [] : ofEpochs(nodes, options.lane ?? '')),
+    ...((options.judged ?? []).some(({ code }) => code === 'NODE_FENCED')
+      ? []
+      : ofEpochs(nodes, options.lane ?? DEFAULT_LANE)),
     ...ofClocks(nodes, options),
     ...ofSequencers(nodes),
     ...ofForecast(nodes),

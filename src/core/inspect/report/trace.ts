@@ -1,6 +1,7 @@
 // Traces one item. It asks every sequencer (`GET /v1/trace`) and merges the answers into one timeline. Each sequencer
 // reports times by its own clock. The offset from this machine's clock is estimated from the request's round trip,
 // corrected for, and reported.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -110,7 +111,10 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   if (error) return { url, why: `it answered ${answer.status} ${error.code}: ${error.message}` };
   if (answer.status !== 200 || !isTold(said)) return { url, why: describeForeignAnswer(answer) };
   if (lane !== null && said.lane !== lane)
-    return { url, why: `it is a sequencer of ${said.lane === '' ? 'the default lane' : `lane ${said.lane}`}` };
+    return {
+      url,
+      why: `it is a sequencer of ${said.lane === DEFAULT_LANE ? 'the default lane' : `lane ${said.lane}`}`,
+    };
   const errorMs = Math.ceil((after - before) / 2);
   const aheadMs = Math.round(said.nowMs - (before + after) / 2);
   return { url, told: said, aheadMs, errorMs };

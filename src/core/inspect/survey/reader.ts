@@ -1,5 +1,6 @@
 // The lanes of the registry that fit a pattern, as a set for the survey. Each lane is counted by its own configuration
 // and judged as `seq status --lane` judges it.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
@@ -97,7 +98,7 @@ export class LaneReader {
     const registry = await surveyRegistry({
       ...this.options,
       nodes: openLane('', cluster).map(this.hanging.guard),
-      openMember: (member) => this.access.openLaneNode({ cluster, lane: '' }, member),
+      openMember: (member) => this.access.openLaneNode({ cluster, lane: DEFAULT_LANE }, member),
     });
     const named = [...registry.possible.values()].map((entry) => registry.lanes.get(entry.name) ?? entry);
     const unlisted = await this.readUnlisted((lane) => registry.possible.has(lane));

@@ -1,5 +1,6 @@
 // The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { seq } from '../../base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../base/verdicts.js';
 import { MOST_KEYS_JUDGED } from '../../fleet/lanes-held.js';
@@ -74,7 +75,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   async others(signal = this.signal, { skipsSilent = false } = {}): Promise<Fleet | null> {
     const { identity, nodes, nodeTimeoutMs, quorum, views } = this.cluster;
     // A bundle holds one lane.
-    if (identity.lane !== '' || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
+    if (identity.lane !== DEFAULT_LANE || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
     // Most clusters have no lanes: one round trip says so, and nothing more is loaded.
     // A node that has cost its timeout once is not waited for again.
     const answering = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');

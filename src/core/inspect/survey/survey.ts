@@ -1,6 +1,7 @@
 // The survey behind `status`, `check`, `doctor`, `wait` and `history`: it reads each lane of a set and keeps what the
 // command makes of it. One named lane is the small case; reader.ts has the lanes of a pattern. Every lane is judged by
 // the same rules (view/verdict.ts), so no command can say better of a lane than another one does.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Judgement, Verdict } from '../../base/verdicts.js';
@@ -53,7 +54,7 @@ export async function readLane(options: LaneOptions): Promise<ReadLane> {
   const { nodes, strangers } = options;
   const { view, probes } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers] });
   const isMember = ({ id }: NodeProbe): boolean => nodes.some((node) => node.id === id);
-  return { name: nodes[0]?.lane ?? '', nodes, probes: probes.filter(isMember), view };
+  return { name: nodes[0]?.lane ?? DEFAULT_LANE, nodes, probes: probes.filter(isMember), view };
 }
 
 export function oneLane(options: LaneOptions, outside: LaneSet['outside'] = async () => null): LaneSet {

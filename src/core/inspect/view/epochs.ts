@@ -1,4 +1,5 @@
 // Compares the epoch of every node with the leader's epoch, or with the highest one when nobody leads. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { redis, type NextStep } from '../../base/steps.js';
 import { isNearEnd, MAX_EPOCH_LEAP, MAX_NUMBER, sequencerOf, type Epoch } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, NodeState } from './cluster-view.js';
@@ -48,7 +49,7 @@ export function restoreCluster(url: string, lane: string, cluster: string): Next
 }
 
 function prefixOf(lane: string): string {
-  return lane === '' ? 'seq:' : `seq:${lane}:`;
+  return lane === DEFAULT_LANE ? 'seq:' : `seq:${lane}:`;
 }
 
 export function epochsOf(view: ClusterView, probes: readonly NodeProbe[]): EpochView {

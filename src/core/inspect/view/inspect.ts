@@ -2,6 +2,7 @@
 // each with its own deadline. A node that misses the deadline gets a second try. Heads differ for a moment while a
 // block is written. A second probe, shortly after, tells such a moment from a real problem.
 import { bounded } from '../../nodes/ask-all.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { describeReply } from '../../protocol/describe.js';
 import { shownBy } from '../../protocol/copies.js';
@@ -42,7 +43,7 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
   const first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
-  const options = { ...given, lane: given.nodes[0]?.lane ?? '', roster: await postsBeside(first, given) };
+  const options = { ...given, lane: given.nodes[0]?.lane ?? DEFAULT_LANE, roster: await postsBeside(first, given) };
   const view = summarize(first, options);
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));

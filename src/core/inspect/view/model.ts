@@ -4,6 +4,7 @@
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { levelOf } from '../../format/level.js';
 import { releasesOf } from '../../format/skew.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { quorumOf } from '../../base/config.js';
 import { isOfRemovedLane } from '../../format/generation.js';
 import { shownBy } from '../../protocol/copies.js';
@@ -125,7 +126,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     }),
   };
   const besides = {
-    lane: options.lane ?? '',
+    lane: options.lane ?? DEFAULT_LANE,
     producer,
     newer: answers.filter(({ view }) => view.newer).map(({ id }) => id),
     retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),

@@ -1,5 +1,6 @@
 // The metrics of a process that runs many lanes: how many lanes are in which state. Only the busiest lanes are a label,
 // because a thousand lanes would be a thousand series of everything.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { SeqEvent } from '../../../base/events.js';
 import type { LaneDirectory } from '../../../host/directory.js';
 import { countLanes } from '../lanes.js';
@@ -27,9 +28,9 @@ export class FleetMetrics extends ProcessMetrics {
     super(options);
   }
 
-  override observe(event: SeqEvent, lane = ''): void {
+  override observe(event: SeqEvent, lane = DEFAULT_LANE): void {
     // The default lane is only held here. Its terms and blocks are nobody's work.
-    if (lane === '' && event.type !== 'alarm') return;
+    if (lane === DEFAULT_LANE && event.type !== 'alarm') return;
     super.observe(event, lane);
     if (event.type === 'fatal-error') this.#failures.inc();
     if (event.type === 'committed' && event.items > 0)

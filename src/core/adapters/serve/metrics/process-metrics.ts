@@ -1,6 +1,7 @@
 // The metrics that every `seq run` has, whether it runs one lane or many: what its events count and time, its HTTP
 // traffic, the process itself. Prefix `seq_`, in a registry of its own. With many lanes they are totals.
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { printableLines } from '../../../base/printable.js';
 import type { SeqEvent } from '../../../base/events.js';
 import { withOldMetrics } from '../../../format/old-names.js';
@@ -98,7 +99,7 @@ export abstract class ProcessMetrics {
     return new Histogram({ name: `seq_${name}`, help, labelNames, registers: [this.#registry], buckets: BUCKETS });
   }
 
-  observe(event: SeqEvent, lane = ''): void {
+  observe(event: SeqEvent, lane = DEFAULT_LANE): void {
     const count = this.#counters;
     switch (event.type) {
       case 'committed':
@@ -160,7 +161,7 @@ export abstract class ProcessMetrics {
     if (takeover?.phase !== phase) return;
     this.#takeovers.delete(lane);
     // A lane of a fleet rests until it has work, so its first block says nothing about the takeover.
-    if (this.#phases.length >= MOST_NOTED || (phase === 'first_block' && lane !== '')) return;
+    if (this.#phases.length >= MOST_NOTED || (phase === 'first_block' && lane !== DEFAULT_LANE)) return;
     this.#phases.push({ phase, seconds: (performance.now() - takeover.since) / 1000 });
   }
 
@@ -181,7 +182,7 @@ export abstract class ProcessMetrics {
   async render(status: HostStatus, feeds: number): Promise<{ type: string; text: string }> {
     await this.#cluster?.update(performance.now());
     for (const { phase, seconds } of this.#phases.splice(0)) this.#times.takeover.observe({ phase }, seconds);
-    const lane = status.lane === '' ? {} : { lane: status.lane };
+    const lane = status.lane === DEFAULT_LANE ? {} : { lane: status.lane };
     this.#registry.setDefaultLabels({ cluster: status.cluster, ...lane });
     const waiting = this.show();
     const show = this.#gauges;

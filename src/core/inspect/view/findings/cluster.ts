@@ -1,4 +1,5 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
@@ -136,12 +137,12 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
   const bootstrap = nodes.filter((n) => n.admission === 'bootstrap');
   if (answered < quorum || empty.length + bootstrap.length !== answered) return null;
   // A silent node may hold a chain that the others have lost.
-  if (answered < configured && bootstrap.length === 0 && lane === '') return null;
+  if (answered < configured && bootstrap.length === 0 && lane === DEFAULT_LANE) return null;
   if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
   if (bootstrap.length === 0 && isListed) {
     const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still listed`;
     return crit('NOT_INITIALISED', reason, idsOf(empty), [
-      { ...seq('cluster recover', { 'dry-run': true }), lane: '' },
+      { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE },
     ]);
   }
   return crit(
@@ -149,9 +150,11 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
     bootstrap.length > 0
       ? `the bootstrap of this cluster was broken off: ${list(idsOf(bootstrap))} show its nonce`
       : `${answered === configured ? 'all' : answered} of ${configured} nodes ` +
-          (lane === '' ? 'are empty: this cluster was never initialised, or has lost its data' : laneUnknown(lane)),
+          (lane === DEFAULT_LANE
+            ? 'are empty: this cluster was never initialised, or has lost its data'
+            : laneUnknown(lane)),
     idsOf([...empty, ...bootstrap]),
-    lane === '' || bootstrap.length > 0
+    lane === DEFAULT_LANE || bootstrap.length > 0
       ? [
           ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
           seq('cluster init'),

@@ -1,4 +1,5 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { blank, seq, type NextStep } from '../../../base/steps.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
@@ -96,7 +97,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
 function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): NextStep[] {
   if (facts.committed?.height !== 0) return restartSteps(facts, blank('ID'));
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
-  return [runStep(facts, { id }), ...(facts.lane === '' ? [seq('lane ls')] : [])];
+  return [runStep(facts, { id }), ...(facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [])];
 }
 
 /** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
@@ -203,7 +204,7 @@ export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[
 /** A fleet holds the default lane, and the sequencers that have served it within a day cannot take it back. */
 function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefined {
   const { lane, leader, sequencers } = all;
-  if (lane !== '' || !sequencers.some((one) => one.id === leader?.id && !serves(one))) return undefined;
+  if (lane !== DEFAULT_LANE || !sequencers.some((one) => one.id === leader?.id && !serves(one))) return undefined;
   const facts = onlyServing(all);
   const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
@@ -214,7 +215,9 @@ function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefine
 /** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */
 function withoutHolders(facts: Facts): Facts {
   const { lane, leader, sequencers } = facts;
-  return lane === '' && sequencers.some((one) => one.id === leader?.id && serves(one)) ? onlyServing(facts) : facts;
+  return lane === DEFAULT_LANE && sequencers.some((one) => one.id === leader?.id && serves(one))
+    ? onlyServing(facts)
+    : facts;
 }
 
 function onlyServing(facts: Facts): Facts {

@@ -1,4 +1,5 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
@@ -28,14 +29,14 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
-  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === '' || isToldLost))) return finding;
+  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost))) return finding;
   const lost = isGivenUp
     ? 'the nodes are in a generation that the stores have given up'
     : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.
-  const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: '' };
+  const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
   if (absent.length > 0)
     return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
       ...absent.flatMap((seat) => bringBack(seat, seen, options)),
@@ -67,7 +68,7 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
   return absentStores(seen)
     .filter((seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen))
     .map((seat) => {
-      const forget = { ...seq('store forget', seat.id, { 'dry-run': true }), lane: '' };
+      const forget = { ...seq('store forget', seat.id, { 'dry-run': true }), lane: DEFAULT_LANE };
       const waits = 'a recovery would wait for it';
       if (isReplaced(seat, seen))
         return warning('STORE_ABSENT', `${seatText(seat)} was replaced: ${waits}`, [], forget);
