@@ -315,7 +315,7 @@ test.skipIf(onDisk('true', '1m').status !== 0).each([
   ['12m', false],
 ])('journal: a disk of %s fills up, and a start fails on it → every acknowledged block is kept', async (size, has) => {
   vi.useRealTimers();
-  const program = await compileProgram('test/support/store-writer.ts');
+  const program = compileProgram('test/support/store-writer.ts');
   onTestFinished(() => fs.rmSync(program, { force: true }));
   const write = `"$1" "$2" /mnt/store c1`;
   const { stdout, stderr } = onDisk(`${write}; ${write}; cp -r /mnt/store "$3"`, size, process.execPath, program, dir);
