@@ -120,7 +120,10 @@ export class Operator {
     const named = (id: string | undefined) => services.filter((service) => service.id === id);
     const [, started] = /^(?:start|seq run --id) (\S+)/.exec(text) ?? [];
     if (named(started).length > 0) return this.starting(named(started), repairs);
-    if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) return this.starting(services, repairs);
+    if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) {
+      const start = this.starting(services, repairs);
+      if (start !== undefined || !text.includes('give their stores')) return start;
+    }
     if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
       const [, lane] = /cluster recover --lane (\S+) --store DIR/.exec(text) ?? [];
       const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));

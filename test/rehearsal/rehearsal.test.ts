@@ -20,6 +20,8 @@ const MENDED = [
   ['the nodes have lost a lane of cluster init --lane', 345],
   ['only a fleet holds the default lane', 473],
   ['a duplicate id shows after its store has joined', 489],
+  ['a fleet that has never held the default lane, beside a lane of cluster init --lane', 1085],
+  ['the dumps are older than the generation of sequencers that still run', 2297],
 ] as const;
 
 describe('rehearsal', () => {

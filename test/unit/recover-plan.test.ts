@@ -207,6 +207,16 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
   });
+
+  test.each([
+    [[], /^c\.\d{4,}$/],
+    [['5'], /^c\.2$/],
+  ])('dumps, and the stores %j → the generation %s', (stores, name) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    for (const one of nodes) Object.assign(one.view!, DUMP);
+    const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { cluster: expect.stringMatching(name) } });
+  });
 });
 
 describe('recover: which servers end the old generation', () => {

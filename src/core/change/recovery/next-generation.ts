@@ -15,6 +15,7 @@ import { beganText, latestConfiguration } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
+import { hasOnlyDumps } from './unseen-blocks.js';
 
 /** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
 export function lastGeneration({ cluster, newest, stores }: Scene): number {
@@ -27,9 +28,9 @@ export function nextGeneration(scene: Scene): string {
   // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
   const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
   if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
+  const isBlind = roster === undefined ? hasOnlyDumps(scene) : roster.isUnwitnessed;
   const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
-  const skipped =
-    isRestored || roster?.isUnwitnessed ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
+  const skipped = isRestored || isBlind ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
   return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
 }
 

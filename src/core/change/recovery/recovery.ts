@@ -259,10 +259,10 @@ function emptyChainOf(
   const sequencers = memberViews(found).flatMap((view) => view.sequencers);
   if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
   // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
-  const isOfFleet = (lane: string): boolean =>
-    knownLanes.registry(named).has(lane) ||
-    knownLanes.announcedOn.length > 0 ||
-    stores.some((one) => one.lanes.includes(lane));
+  const isListed = (lane: string): boolean => knownLanes.registry(named).has(lane);
+  const isOfFleet = others.some(({ lane, result }) => result && isListed(lane))
+    ? isListed
+    : (lane: string): boolean => knownLanes.announcedOn.length > 0 || stores.some((one) => one.lanes.includes(lane));
   const clusters = others.flatMap(({ lane, result }) => (result && isOfFleet(lane) ? clusterAfter(result) : []));
   const [id, ...more] = new Set(clusters.map(clusterIdOf));
   if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;

@@ -39,8 +39,8 @@ export function firstFreeGeneration(roster: RosterEvidence | undefined): number 
 const LEAP = { least: 1000, spread: 100_000 };
 
 /**
- * How many generations a person's recovery skips where automatic recovery is agreed and no member of the roster is
- * asked. The evidence is a backup or a dump then, and the cluster may have gone through later generations since. A
+ * How many generations a person's recovery skips where it has asked no store that knows of every earlier
+ * one. The evidence is a backup or a dump then, and the cluster may have gone through later generations since. A
  * client that knows such a name must not meet it again on another chain, and a store that returns must not outrank the
  * new chain. The leap depends on the servers, so that the plan stays the same until it is confirmed, and a second
  * restore of the backup takes another one.

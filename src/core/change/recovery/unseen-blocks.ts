@@ -5,6 +5,7 @@ import { advice } from '../../base/steps.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
+import type { AnsweringNode } from './evidence.js';
 import type { Scene } from './scene.js';
 
 const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
@@ -12,6 +13,15 @@ const ASK_STORES = advice('start the sequencers, or give their stores by --store
 /** `top`: the head of the chosen chain. The stores of a whole roster hold all that was acknowledged. */
 export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
   return scene.roster?.isVouched ? [] : [interrupted(scene, top) ?? afterDumps(scene, top) ?? []].flat();
+}
+
+/** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
+export function hasOnlyDumps({ ours, quorum, stores, roster }: Scene): boolean {
+  return !roster?.isVouched && ours.filter(isFromDump).length >= quorum && stores.every(({ chain }) => chain === null);
+}
+
+function isFromDump({ view }: AnsweringNode): boolean {
+  return view.admission === 'restarted' && view.info?.['aof_enabled'] === '0';
 }
 
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
@@ -24,7 +34,7 @@ function interrupted({ newest, configuration }: Scene, top: Height): Doubt | und
 
 /** Dumps of one moment agree with each other, however old they are. */
 function afterDumps({ ours, quorum, stores, without = [] }: Scene, top: Height): Doubt | undefined {
-  const dumped = ours.filter(({ view }) => view.admission === 'restarted' && view.info?.['aof_enabled'] === '0');
+  const dumped = ours.filter(isFromDump);
   if (dumped.length < quorum) return undefined;
   const known = new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
   const read = stores.filter(({ chain }) => chain !== null).length + without.length;

@@ -248,9 +248,7 @@ function silenceOf(reply: NodeReply<NodeView>): string {
 }
 
 const BOOTSTRAP = advice('or seq run --bootstrap, when all of this is new');
-const RECOVER = advice(
-  "or, when the nodes lost what sequencers' stores still hold: seq cluster recover --store DIR --dry-run",
-);
+const RECOVER = advice('if the cluster had a chain, do not initialise it: seq cluster recover --store DIR --dry-run');
 
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
 function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
@@ -273,7 +271,7 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
         ? 'the nodes are empty: no cluster has been made of them yet'
         : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
     why,
-    next: lane === DEFAULT_LANE ? [seq('cluster init'), BOOTSTRAP, RECOVER] : [...unknownLaneSteps(lane), BOOTSTRAP],
+    next: lane === DEFAULT_LANE ? [RECOVER, seq('cluster init'), BOOTSTRAP] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });
 }
 
