@@ -260,8 +260,8 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
       message: `the nodes hold nothing of this lane, but ${held.text}`,
       why,
       next: [
+        advice('another sequencer may hold more blocks: give every --store to seq cluster recover'),
         seq('cluster recover', { store: held.dir, 'dry-run': true }),
-        advice('give the store of every other sequencer by --store, too: one of them may hold more'),
       ],
     });
   return new SeqError({
