@@ -5,6 +5,7 @@ import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { lastHeight } from '../../src/core/adapters/store/chain-file.js';
 import { laneFile, openEnvironment } from '../../src/core/adapters/store/environment.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { heightKey } from '../../src/core/adapters/store/records.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';
@@ -241,6 +242,8 @@ test(
       await loads[1].stopAndCheck();
       await cutPower(lab);
       const dir = lab.dataDirectory('seq-a');
+      // This moves the newest blocks from the journal into lanes.mdb.
+      await (await LaneStores.open(dir)).close();
       const environment = openEnvironment(dir, `${dir}/lanes.mdb`, { afterCrash: false });
       const file = laneFile(environment, damaged);
       await file.headers.remove(heightKey(lastHeight(file)));

@@ -1,11 +1,11 @@
 // One recovery for all lanes, on real servers and processes (docs/PROTOCOL.md section 8). The operator in these tests
 // does what `next` says. A key must keep its receipt, or its lane must be known to be another chain.
-import { renameSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   ALL,
   cluster,
   done,
+  ELSEWHERE,
   LONG_MS,
   run,
   seq,
@@ -161,18 +161,16 @@ test(
     await second.kill();
     await Promise.all(Object.values(nodes).map((server) => server.kill('SIGKILL')));
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
-    const behind = await run(nodes, ALL, first.store);
-    const ahead = await run(nodes, ALL, second.store);
-    // The command finds neither store where its process has announced it, as on another host.
-    for (const { store } of [behind, ahead]) renameSync(store, `${store}.there`);
+    const behind = await run(nodes, ALL, first.store, [], ELSEWHERE);
+    const ahead = await run(nodes, ALL, second.store, [], ELSEWHERE);
     const peers = ['--peer', behind.address, '--peer', ahead.address];
 
-    const elsewhere = await until('both announce themselves', async () => {
-      const plan = await seq(nodes, 'cluster', 'recover', '--store', `${behind.store}.there`, ...peers, '-n');
-      return JSON.stringify(plan).includes(`with --store ${ahead.store}:`) ? plan : undefined;
+    const elsewhere = await until('the store that is ahead is known', async () => {
+      const plan = await seq(nodes, 'cluster', 'recover', '--store', behind.store, ...peers, '-n');
+      return plan.data && states(plan)['t-1'] === 'refused' && states(plan)['late'] === 'refused' ? plan : undefined;
     });
-    expect(states(elsewhere)).toMatchObject({ 't-1': 'refused', late: 'refused' });
-    const there = await recover(nodes, '--store', `${ahead.store}.there`, ...peers);
+    expect(JSON.stringify(elsewhere)).toContain(`run this command on elsewhere, with --store ${ahead.store}:`);
+    const there = await recover(nodes, '--store', ahead.store, ...peers);
     expect(states(there)).toMatchObject({ 't-1': 'changed', late: 'changed' });
     expect([await behind.submit('t-1', 'k2'), await behind.submit('late', 'k2')]).toEqual(kept);
   },

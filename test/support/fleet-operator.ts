@@ -45,12 +45,26 @@ export async function cluster(lanes: string[], more: string[] = []): Promise<Nod
   return nodes;
 }
 
+/** A process with this environment names another host, so no command reads its store unless that is given. */
+export const ELSEWHERE = {
+  NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(
+    "import os from 'node:os'; import { syncBuiltinESMExports } from 'node:module';" +
+      "os.hostname = () => 'elsewhere'; syncBuiltinESMExports();",
+  ).replaceAll("'", '%27')}`,
+};
+
 let started = 0;
-export async function run(nodes: Nodes, lanes: string[], store = join(newHome(), 'store'), more: string[] = []) {
+export async function run(
+  nodes: Nodes,
+  lanes: string[],
+  store = join(newHome(), 'store'),
+  more: string[] = [],
+  env = {},
+) {
   const id = `s${++started}`;
   const flags = ['--id', id, ...lanes, '--store', store, '--http', '127.0.0.1:0', '--eager', ...more];
   const timing = ['--ttl', '3s', '--block-time', '200ms', '--node-timeout', '500ms'];
-  const running = startSequencer(newHome(), [...flags, ...timing, ...flagsOf(nodes)]);
+  const running = startSequencer(newHome(), [...flags, ...timing, ...flagsOf(nodes)], { env });
   afterTest(() => running.child.kill('SIGKILL'));
   const url = await running.url();
   const at = (lane: string): string => (lanes[0] === '--lanes' ? `${url}/v1/lanes/${lane}` : `${url}/v1`);
