@@ -28,9 +28,9 @@ export function nextGeneration(scene: Scene): string {
   // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
   const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
   if (dated > Math.max(lastGeneration(scene), firstFreeGeneration(roster))) return `${familyOf(cluster)}.${dated}`;
-  const isBlind = roster === undefined ? hasOnlyDumps(scene) : roster.isUnwitnessed;
   const isRestored = roster === undefined && lastSettings(scene)?.settings.autoRecover;
-  const skipped = isRestored || isBlind ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
+  const skipped =
+    isRestored || hasOnlyDumps(scene) ? generationsSkipped(ours.map(({ view }) => serverOf(view.runId))) : 0;
   return `${familyOf(cluster)}.${Math.max(lastGeneration(scene) + skipped + 1, firstFreeGeneration(roster))}`;
 }
 

@@ -17,7 +17,8 @@ export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
 export function hasOnlyDumps({ ours, quorum, stores, roster }: Scene): boolean {
-  return !roster?.isVouched && ours.filter(isFromDump).length >= quorum && stores.every(({ chain }) => chain === null);
+  if (ours.filter(isFromDump).length < quorum) return false;
+  return roster === undefined ? stores.every(({ chain }) => chain === null) : roster.isUnwitnessed === true;
 }
 
 function isFromDump({ view }: AnsweringNode): boolean {
