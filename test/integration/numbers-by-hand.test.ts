@@ -222,7 +222,13 @@ test('a generation of 7 on two nodes → as after a recovery: the sequencers end
   await until('a to end', async () => a.ended() ?? undefined);
   const b = await start('b', nodes);
   expect(await until('the key to be known', () => b.submit('second'))).toMatchObject({ height: receipt.height });
-  expect(await obeyStatus(nodes)).toHaveLength(1);
+  const asked = [...flagsOf(nodes), '--node-timeout', '2s', '--json'];
+  const status = await runSeq(newHome(), ['status', ...asked]);
+  expect(JSON.parse(status.stdout).data.findings).toContainEqual(
+    expect.objectContaining({ code: 'NODE_FOREIGN', next: [expect.stringMatching(/^seq cluster recover --dry-run/)] }),
+  );
+  const recovered = await runSeq(newHome(), ['cluster', 'recover', ...asked]);
+  expect(JSON.parse(recovered.stdout).data).toMatchObject({ rejoined: ['r1'] });
   await until('r1 to be in step', () => inStep({ ...nodes, r1: nodes.r3, r3: nodes.r1 }));
 }, 180_000);
 
