@@ -128,7 +128,7 @@ export const LONG = {
 };
 
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */
-export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts', 'test/integration/store-journal.test.ts'];
+export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts'];
 
 /** True for a file that only `npm run test:long` runs. */
 export const isLong = (file) => file in LONG || file.startsWith('test/long/');

@@ -136,8 +136,10 @@ describe('run: refused, and why', () => {
     const [r1, r2] = lab.nodeFlags as [string, string];
     const stranger = `r4=${empty[0]!.url}`;
     const says = new RegExp(`r4 \\(${empty[0]!.url}\\) is no member of cluster .*its nodes are r1, r2, r3`, 's');
-    expectRefused(await run(nodes(r1, r2, stranger)), 78, 'NOT_MEMBER', says);
-    expectRefused(await run(nodes(r1, ...lab.nodeFlags.slice(1), stranger)), 78, 'NOT_MEMBER', says);
+    // A member that answers too late would look like a lost quorum, which refuses no start.
+    const patient = ['--ttl', '10s', '--node-timeout', '2s'];
+    expectRefused(await run([...nodes(r1, r2, stranger), ...patient]), 78, 'NOT_MEMBER', says);
+    expectRefused(await run([...nodes(r1, ...lab.nodeFlags.slice(1), stranger), ...patient]), 78, 'NOT_MEMBER', says);
     expect((await lab.status('seq-a'))?.['role']).toBe('leader');
   });
 
