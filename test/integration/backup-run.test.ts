@@ -13,7 +13,7 @@ import {
   type Nodes,
 } from '../support/live-sequencers.js';
 import { runSeq } from '../support/run-seq.js';
-import { newHome } from '../support/spawn-seq.js';
+import { newHome, root } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -73,6 +73,23 @@ test('backup: --backup-keep without a child → old blocks are given up, and the
   const { data } = await ask('backup', 'restore', target, '--store', join(home, 'restored'));
   expect(Number(data.lanes[0].heightFrom)).toBeGreaterThanOrEqual(Number(first));
   expect((await ask('backup', 'verify', target)).data.damages).toEqual([]);
+});
+
+test('backup: only a sequencer without --backup has a child → the writer records it, and every block stays', async () => {
+  const target = join(newHome(), 'backup');
+  const nodes = await threeServers();
+  await initialise(nodes, ['--dedup-items', '2']);
+  const a = await start('a', nodes, ['--backup', target, '--backup-every', '1s', '--rest']);
+  for (const key of ['k1', 'k2', 'k3', 'k4']) await submit(a, key);
+  const planned = (keptFor: string) =>
+    until(`a lane that is kept for ${keptFor}`, async () => {
+      const { data } = await ask('backup', 'prune', target, '--keep', '1s', '--dry-run');
+      return data?.lanes[0].keptFor === keptFor ? data.lanes[0] : undefined;
+    });
+  await planned('keys');
+  const tally = join(root, 'examples/tally.mjs');
+  await start('b', nodes, ['--rest', '--snapshot-every', 'never', '--apply', '--', process.execPath, tally]);
+  expect(await planned('child')).toMatchObject({ heightFrom: '1', expiredBlocks: 0 });
 });
 
 test('backup: the target cannot be written → commits go on, status says why, and it recovers by itself', async () => {

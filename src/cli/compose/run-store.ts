@@ -24,6 +24,7 @@ export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
+  noteChild: LaneStores['noteChild'];
   roster: RosterStore;
   usedBytes(): number;
   dormantLanes(): number;
@@ -76,8 +77,8 @@ export async function openRunStore(
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
     const store = await stores.lane(options);
-    // A fleet only holds the default lane. It cannot know whether the sequencers of that lane have a child.
-    if (!(isFleet && lane === DEFAULT_LANE)) await stores.noteChild(lane, settings.exec !== null);
+    // A fleet only holds the default lane, without its child.
+    if (settings.exec !== null && !(isFleet && lane === DEFAULT_LANE)) await stores.noteChild(lane, true);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;
@@ -91,6 +92,7 @@ export async function openRunStore(
     dir,
     openStore,
     keepRegistry: (copy) => stores.keepRegistry(copy),
+    noteChild: (lane, hasChild) => stores.noteChild(lane, hasChild),
     roster: {
       dir: resolve(dir),
       read: () => stores.readRoster(),

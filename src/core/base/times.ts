@@ -92,6 +92,8 @@ export const HOST_TIMES = {
     /** A drained store waits this long for another one to note that it has left. */
     leaveMs: 2 * SECOND,
   },
+  /** A host without a child asks this often whether another sequencer of its lanes has one. */
+  censusMs: 2 * SECOND,
   /** The registry is read this often. A large one is read less often, because a change asks for a reading anyway. */
   registry: { everyMs: 2 * SECOND, perLaneMs: 10, mostMs: 20 * SECOND },
   /** The least limit of a call about the registry, which is about 1 MB for 10,000 lanes. */

@@ -9,6 +9,7 @@ import { aborted } from '../nodes/pause.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { HOST_TIMES } from '../base/times.js';
 import { announceRefusal } from './announce-refusal.js';
+import { watchChildren } from './child-census.js';
 import type { LaneDirectory } from './directory.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
@@ -118,6 +119,7 @@ export class Host {
     const watching = new AbortController();
     const watched = this.source.watch(watching.signal);
     const stopWatchingStore = this.watchStore();
+    const stopCensus = this.startCensus();
     supervisor?.ready(() => this.loopAgeMs());
     const left = Promise.race([this.source.leave(asked), aborted(failed)]);
     // A service manager limits the time after it is notified of the stop, and an operator's drain has no limit. So it
@@ -126,6 +128,7 @@ export class Host {
     await left;
     watching.abort();
     stopWatchingStore();
+    stopCensus();
     const error = failed.reason as SeqError | undefined;
     const code = (asked.reason as StopCode | undefined) ?? 'STOPPED';
     const reason = asked.aborted ? `${code} received` : 'drained';
@@ -154,6 +157,14 @@ export class Host {
       stopMeasuring();
       this.keeper?.stop();
     };
+  }
+
+  /** Returns the function that stops it. */
+  private startCensus(): () => void {
+    const { clock, noteChild: note } = this.ports;
+    if (note === undefined) return () => undefined;
+    const lanes = () => this.lanes.running().map(({ name, lane }) => ({ name, views: () => lane.needed.views() }));
+    return watchChildren({ clock, lanes, note });
   }
 
   private async openLane(name: string): Promise<HostedLane> {

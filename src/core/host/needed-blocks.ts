@@ -6,7 +6,7 @@ import type { SequencerOptions } from '../lane/options.js';
 import { askAll } from '../nodes/ask-all.js';
 import { parseConfiguration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
-import type { Height } from '../protocol/types.js';
+import type { Height, NodeView } from '../protocol/types.js';
 
 export const NEEDS = {
   keys: 'their keys are remembered (--dedup-window, --dedup-items)',
@@ -49,7 +49,8 @@ export class NeededBlocks {
     return this.nodesFloor < this.ownFloor();
   }
 
-  async askNodes(): Promise<void> {
+  /** What the members show. Undefined: fewer than a quorum of admitted ones have answered. */
+  async views(): Promise<NodeView[] | undefined> {
     const { nodes, clock, timing } = this.lane;
     const limitMs = timing.nodeTimeoutMs;
     const members = parseConfiguration(this.status().config ?? '')?.members ?? [];
@@ -60,7 +61,13 @@ export class NeededBlocks {
     });
     const views = replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
     const admitted = views.filter(({ admission }) => admission === 'admitted');
-    if (members.length === 0 || admitted.length < quorumOf(members.length)) return;
+    return members.length === 0 || admitted.length < quorumOf(members.length) ? undefined : views;
+  }
+
+  async askNodes(): Promise<void> {
+    const views = await this.views();
+    if (views === undefined) return;
+    const admitted = views.filter(({ admission }) => admission === 'admitted');
     // A node that is being filled gets its blocks from the leader's store.
     const filled = views.filter(({ admission }) => admission === 'admitting');
     this.nodesFloor = Math.min(...admitted.map(({ floor }) => floor), ...filled.map(({ head }) => head));
