@@ -379,7 +379,7 @@ test.each([
       'removed t-1/snapshot 25',
     ],
   ],
-  ['layout 2', 3, [...MARKER, 'removed t-1/snapshot 15', 'removed the newest round']],
+  ['layout 2', 3, [...MARKER, 'removed _registry/record', 'removed t-1/snapshot 15', 'removed the newest round']],
 ])(
   'files: each one of %s is removed, cut or changed in turn → named, but for those to which nothing refers',
   async (_name, level, unnoticed) => {
@@ -411,7 +411,7 @@ test.each([
         ? 'the newest round'
         : name
             .replace(/^seq-backup-1\/([^./]+)[^/]*/, '$1')
-            .replace(/note-.*/, 'note')
+            .replace(/(note|record)-.*/, '$1')
             .replace(/0+\/0+31-.*/, 'the newest blocks')
             .replace(/snapshots\/0+(\d+)-\w+\/index.*/, 'snapshot $1');
     const silent = new Set<string>();

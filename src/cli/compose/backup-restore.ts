@@ -33,7 +33,12 @@ export interface Restore extends Watcher, AskedRestore {
   warn?(text: string): void;
 }
 
-class Overtaken extends Error {}
+class PlanAgain extends Error {
+  /** `spoilt`: the snapshots that the next plan passes over. */
+  constructor(readonly spoilt: Damage[] = []) {
+    super();
+  }
+}
 
 /**
  * The pattern of other commands, and `!PATTERN` for lanes to leave out. The default lane holds what all lanes of a
@@ -48,32 +53,42 @@ function wantedBy(pattern: string): (lane: string) => boolean {
   return (lane) => (lane === DEFAULT_LANE ? !leftOut.includes('default') : isNamed(lane) && !isLeftOut(lane));
 }
 
+/** The first part of a pattern that fits no lane. A slip in one name must not pass for a whole restore. */
+function partWithoutLane(pattern: string, names: readonly string[]): string | undefined {
+  const parts = pattern.split(',').map((part) => part.trim());
+  const fitsNone = (part: string): boolean =>
+    !names.some((name) => (name === DEFAULT_LANE ? ['*', 'default'].includes(part) : lanePattern(part)(name)));
+  return parts.find((part) => !part.startsWith('!') && fitsNone(part));
+}
+
 /** Progress is counted in blocks. Resolves with the range of each restored lane. */
 export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
   const { target, lane, lanes: pattern, toHeight } = request;
   const fits = wantedBy(pattern ?? '*');
+  const spoilt: Damage[] = [];
   for (let plans = 1; ; plans++) {
     const catalog = await requireCatalog(target, { lane });
-    const names = new Set([...catalog.chains.map((chain) => chain.lane), ...catalog.savedLanes]);
+    const lost = catalog.damages.filter(({ of }) => of === 'lane');
+    const names = new Set([...catalog.chains, ...lost].map((one) => one.lane));
     const chosen = [...names].filter(fits);
-    const isOnlyDefault =
-      chosen.every((name) => name === '') && !pattern?.split(',').some((part) => /^(\*|default|!.*)$/.test(part));
-    if (pattern !== undefined && (chosen.length === 0 || isOnlyDefault))
-      throw backupNotFound(target.name, `a lane that fits ${pattern}`);
+    const unmet = pattern && (chosen.length === 0 ? pattern : partWithoutLane(pattern, [...names]));
+    if (unmet !== undefined) throw backupNotFound(target.name, `a lane that fits ${unmet}`);
     if (toHeight !== undefined && chosen.length > 1)
       throw usageError(`--to-height needs --lane: the backup has ${names.size} lanes, each with its own heights`, []);
     const isWanted = (name: string): boolean => (lane === undefined ? fits(name) : name === catalog.lane);
-    const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted });
+    const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted }, spoilt);
     if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
     const short = lanes.find(({ height, keysWholeAt }) => height < keysWholeAt);
     if (short && request.acceptsMissingKeys !== true)
       throw keysMissing(target.name, request.dir, { ...short, lane: short.chain.lane }, headOf(short.chain));
     const { restoreStore } = await import('../../core/adapters/store/restore.js');
+    const mayPlanAgain = plans < MOST_PLANS + spoilt.length;
     try {
-      await restoreStore(request.dir, restoringOf(catalog, lanes, { ...request, mayPlanAgain: plans < MOST_PLANS }));
+      await restoreStore(request.dir, restoringOf(catalog, lanes, { ...request, mayPlanAgain }));
     } catch (error) {
-      if (error instanceof Overtaken) continue;
-      throw error;
+      if (!(error instanceof PlanAgain)) throw error;
+      spoilt.push(...error.spoilt);
+      continue;
     }
     for (const text of warnings) request.warn?.(text);
     return lanes;
@@ -92,7 +107,9 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
       damages.some(({ lane }) => lane === chain.lane) &&
       (floorOf({ floor: floors.get(chain.folder) }) > floorOf(chain) ||
         floors.get(chain.folder)?.snapshot !== chain.floor?.snapshot);
-    if (request.mayPlanAgain && lanes.some(isOvertaken)) throw new Overtaken();
+    if (request.mayPlanAgain && lanes.some(isOvertaken)) throw new PlanAgain();
+    if (request.acceptsMissingSnapshots === true && damages.every(({ snapshot }) => snapshot !== undefined))
+      throw new PlanAgain(damages);
     throw restoreRefused(catalog, request, { planned: lanes, damages });
   };
   return {

@@ -34,13 +34,24 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
   onClose(() => folder.close());
   const chains = folder.lanes.map((name): SourceChain => {
     const chain = folder.chainOf(name)!;
-    const { cluster, lane, generation, config, hasChild, history } = chain;
+    const { cluster, lane, generation, config, hasChild, earlierWindows, history } = chain;
     const note = { cluster, lane, generation, config };
     const snapshots = snapshotFolder(dir, { cluster, lane });
     const { first, head, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
-    return { note, first, head, keysWholeAt, read: chain.range, hasChild, history, snapshots, ...failure };
+    return {
+      note,
+      first,
+      head,
+      keysWholeAt,
+      read: chain.range,
+      hasChild,
+      earlierWindows,
+      history,
+      snapshots,
+      ...failure,
+    };
   });
   return { chains, registry: folder.registry };
 }

@@ -2,7 +2,14 @@
 import type { Catalog } from '../../core/adapters/backup/catalog.js';
 import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/adapters/backup/errors.js';
 import type { Damage } from '../../core/adapters/backup/errors.js';
-import { absencesOf, firstOf, headOf, missingOf, neverSaved } from '../../core/adapters/backup/holdings.js';
+import {
+  absencesOf,
+  childUnserved,
+  firstOf,
+  headOf,
+  missingOf,
+  neverSaved,
+} from '../../core/adapters/backup/holdings.js';
 import { sizeOf } from '../../core/adapters/backup/ranges.js';
 import { doubtsOf, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
@@ -94,7 +101,13 @@ function warningsOf(catalog: Catalog): string[] {
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
   const rounds =
     lost === 0 ? [] : [`the files of ${count(lost, 'round')} were removed by something other than a prune`];
-  return [...gaps, ...rounds, ...doubtsOf(catalog, { isWanted: (lane) => lane === (catalog.lane ?? lane) })];
+  const children = catalog.chains.flatMap(childUnserved);
+  return [
+    ...gaps,
+    ...rounds,
+    ...children,
+    ...doubtsOf(catalog, { isWanted: (lane) => lane === (catalog.lane ?? lane) }),
+  ];
 }
 
 export const FIRST = number('heightFrom', 'FIRST');

@@ -40,6 +40,9 @@ export default class BackupRestore extends BackupCommand {
     'accept-missing-keys': Flags.boolean({
       description: 'restore although remembered keys may lie in blocks that the backup lacks',
     }),
+    'accept-missing-snapshots': Flags.boolean({
+      description: "pass over snapshots that are lost or damaged, even if a lane's child then has none",
+    }),
   };
   protected readonly kind = 'backup.restore';
 
@@ -60,6 +63,7 @@ export default class BackupRestore extends BackupCommand {
       toHeight: flags['to-height'],
       toTimeMs,
       acceptsMissingKeys: flags['accept-missing-keys'],
+      acceptsMissingSnapshots: flags['accept-missing-snapshots'],
       warn: (text) => this.warning(text),
       ...this.watcher('restored', 'blocks'),
     });

@@ -4,6 +4,13 @@ import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock, RegistryCopy } from './ports.js';
 import type { HistoryReader } from './state-history.js';
 
+/** A de-duplication window that was lowered at `untilMs`, or before. */
+export interface EarlierWindow {
+  untilMs: number;
+  dedupMs: number;
+  dedupItems: number;
+}
+
 export interface StoreReader {
   readonly cluster: string;
   readonly lane: string;
@@ -11,7 +18,8 @@ export interface StoreReader {
   readonly generation: number;
   /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
   readonly config: string | undefined;
-  /** Whether the sequencer that opened the lane last had a child. Undefined: it did not say. */
+  readonly earlierWindows?: EarlierWindow[] | undefined;
+  /** Whether a sequencer of the lane had a child when this store's last looked. Undefined: it does not know. */
   readonly hasChild?: boolean | undefined;
   /** What the lane's child made of its blocks. */
   readonly history: HistoryReader;

@@ -3,11 +3,13 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { entriesOf } from '../../fleet/entries.js';
+import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { formatNewer } from '../../format/newer.js';
 import { heightOfSnapshot } from '../../format/snapshot.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
 import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
-import { NO_CHAIN, mergeStates, type ChainState } from './chain-state.js';
+import { NO_CHAIN, isNewerNote, mergeStates, type ChainState } from './chain-state.js';
 import { backupNotFound, laneName, type Damage } from './errors.js';
 import {
   BACKUP_FORMAT,
@@ -25,7 +27,7 @@ import {
   type SegmentFile,
   type SnapshotPart,
 } from './files.js';
-import { absencesOf, headOf, type BackedChain, type ListedChain } from './holdings.js';
+import { absencesOf, headOf, isUnfinished, type BackedChain, type ListedChain } from './holdings.js';
 import {
   contentOfNote,
   decodeChainNote,
@@ -38,7 +40,8 @@ import { addRange } from './ranges.js';
 import { RoundListing, RoundLog } from './round-log.js';
 import { roundFileOf } from './rounds.js';
 import { listSegments, lowestStartFor } from './segments.js';
-import { holdsAny, type BackupTarget } from './target.js';
+import { SPARES_KEPT, isSpare, lastingPart, readSpares } from './spares.js';
+import { holdsAny, type BackupTarget, type ListedFile } from './target.js';
 
 /** A listing is no snapshot: beside a prune it may miss a file and its replacement. */
 const MOST_SURVEYS = 4;
@@ -53,6 +56,8 @@ export interface Catalog {
   /** In layout 2. */
   log: RoundLog | undefined;
   hasMarker: boolean;
+  /** The newest spare records. Without `log`, the chains are known from them. */
+  spares: ListedFile[];
   /** The target belongs to the first. One with blocks comes before one without, and then the earlier one. */
   clusters: { id: string; hasBlocks: boolean }[];
   /** Of notes and of the newest rounds. `isHarmless`: another file says the same. */
@@ -147,17 +152,25 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
       if (lane === undefined || chain.lane === lane)
         chains.set(folder, { ...chain, lost: surveyed.losses.get(folder) ?? chain.lost });
     }
-  const recorded = new Set(chains.keys());
   const prefixes = lane === undefined ? [`${ROOT}/`] : [`${REGISTRY_FOLDER}/`, lanePrefix(lane)];
   const listed = await listLanes(target, prefixes, chains);
   if (logs.size === 0 && survey.isWriter !== true) await listTails(target, [...chains.values()]);
+  const spares = await readSpares(target, logs.size === 0 || survey.readsAllNotes ? listed.spares : []);
+  const spared = logs.size === 0 ? spares.records : [];
+  for (const [folder, state] of spared.flatMap((record) => [...record.chains]))
+    if (lane === undefined || laneOfFolder(folder) === lane)
+      chains.set(folder, withSpare(chains.get(folder) ?? newChain(folder), state));
+  const recorded = new Set([...chains.values()].filter(({ note }) => note !== undefined).map(({ folder }) => folder));
   const hasRegistry = [...logs.values()].some(({ record }) => record.registry);
   const isNew = ({ folder, name }: NoteFile): boolean =>
     folder === REGISTRY_FOLDER ? !hasRegistry : timeOfNote(name) > chains.get(folder)!.notedAtMs;
   const notes = await readNotes(target, survey.readsAllNotes ? listed.notes : listed.notes.filter(isNew), cache.notes);
   for (const [folder, state] of notes.states) {
     const chain = chains.get(folder)!;
-    Object.assign(chain, mergeStates(state, chain));
+    // The notes of release 0.2.0 do not name the windows that they end.
+    const change = { from: chain.note?.config, to: state.note!.config, atMs: state.notedAtMs };
+    const ended = isNewerNote(state.note!, chain.note) ? windowsEndedBy(change) : [];
+    Object.assign(chain, mergeStates({ ...state, windows: mergeWindows(state.windows, ended) }, chain));
   }
   // A snapshot is saved only after its block, so in layout 1 it shows how far the blocks must go.
   for (const chain of chains.values()) {
@@ -171,7 +184,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
     [...log.record.chains.values()].some(({ note }) => clusterIdOf(note!.cluster) === id);
   const isAlone = clusters.length < 2 && logs.size < 2;
   const log = [...logs.values()].find((one) => isAlone || ofCluster(one, clusters[0]?.id));
-  const registries = [...(log?.record.registry ? [log.record.registry] : []), ...notes.registries];
+  const registries = [...(log ? [log.record] : spared).flatMap(({ registry }) => registry ?? []), ...notes.registries];
   const ownerId = [...clusters.map(({ id }) => id), ...registries.map(({ cluster }) => clusterIdOf(cluster))].find(
     (id) => registries.some(({ cluster }) => clusterIdOf(cluster) === id),
   );
@@ -188,6 +201,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
       .reduce<Catalog['registry']>(mergeRegistries, undefined),
     log,
     hasMarker: listed.hasMarker,
+    spares: listed.spares,
     clusters,
     damages: notes.damaged.map((file) => ({
       lane: file.folder === REGISTRY_FOLDER ? '' : laneOfFolder(file.folder),
@@ -203,11 +217,22 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
     files: [...logs.values()].reduce((sum, { surveyed }) => sum + surveyed.files, listed.files),
     cache: { notes: notes.read, logs },
   };
-  catalog.damages.push(...damagesOfWhole(catalog));
+  for (const damage of spares.damaged)
+    catalog.damages.push({ lane: DEFAULT_LANE, range: null, of: 'round', ...damage, isHarmless: true });
+  catalog.damages.push(...damagesOfRounds(catalog));
+  const namesSaved = log !== undefined || spared.length > 0 || own.some(({ saved }) => saved !== undefined);
+  for (const [lost, why] of lostLanes(catalog, { expectsListed: !namesSaved && survey.isWriter !== true }))
+    catalog.damages.push({ lane: lost, range: null, of: 'lane', file: null, why, isHarmless: false });
   return catalog;
 }
 
-function damagesOfWhole({ log, hasMarker, savedLanes, chains }: Catalog): Catalog['damages'] {
+function withSpare(chain: BackedChain, spare: ChainState): BackedChain {
+  const { from: first = 0, to: last = 0 } = chain.filed.history.at(-1) ?? {};
+  const history = { first, last, filedTo: last, revision: spare.history.revision };
+  return { ...chain, ...mergeStates({ ...lastingPart(spare), history }, chain) };
+}
+
+function damagesOfRounds({ log, hasMarker }: Catalog): Catalog['damages'] {
   const damages: Catalog['damages'] = [];
   const shared = { lane: '', range: null, of: 'round' } as const;
   for (const { file, why } of log?.unreadable ?? [])
@@ -216,11 +241,28 @@ function damagesOfWhole({ log, hasMarker, savedLanes, chains }: Catalog): Catalo
     const why = `the folder ${ROUNDS_ROOT} is missing, and with it the newest blocks`;
     damages.push({ ...shared, file: ROUNDS_MARKER, why, isHarmless: false });
   }
-  const held = new Set(chains.filter((chain) => headOf(chain) > 0).map(({ lane }) => lane));
-  for (const lane of savedLanes)
-    if (!held.has(lane))
-      damages.push({ lane, range: null, of: 'lane', file: null, why: 'none is left', isHarmless: false });
   return damages;
+}
+
+/**
+ * The lanes that should have blocks and have none, each with the reason. `expectsListed`: release 0.2.0 did not note
+ * which lanes it had saved, so a listed one that is missing may have been lost.
+ */
+function lostLanes(catalog: Catalog, { expectsListed }: { expectsListed: boolean }): Map<string, string> {
+  const { log, savedLanes, chains } = catalog;
+  const lost = new Map<string, string>();
+  // A backup of one lane was made with --lane.
+  for (const lane of expectsListed && chains.length > 1 && catalog.lane === undefined ? unsavedLanes(catalog) : [])
+    lost.set(lane, 'the list of lanes names it, and the backup has no file of it');
+  for (const chain of chains) {
+    const isKnownEmpty = isUnfinished(chain) || (log !== undefined && chain.firstHead !== undefined);
+    // Only a leader changes a configuration, and its term begins with a block.
+    const wasLed = (parseConfiguration(chain.note?.config ?? '')?.version.epoch ?? 0) > 0;
+    if (wasLed && !isKnownEmpty) lost.set(chain.lane, 'it has had a leader, and none of its blocks is there');
+  }
+  for (const lane of savedLanes) lost.set(lane, 'none is left');
+  for (const chain of chains) if (headOf(chain) > 0) lost.delete(chain.lane);
+  return lost;
 }
 
 /** Also refuses a later format. */
@@ -256,7 +298,7 @@ async function surveyRounds(target: BackupTarget, known: Map<string, RoundLog>):
 
 /** Adds what it finds to `chains`. */
 async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<string, BackedChain>) {
-  const found = { files: 0, hasMarker: false, notes: [] as NoteFile[] };
+  const found = { files: 0, hasMarker: false, notes: [] as NoteFile[], spares: [] as ListedFile[] };
   let snapshot: { folder: string; id: string; bytes: number } | undefined;
   /** The files of a snapshot are listed together, and its index comes last. */
   const addSnapshotPart = ({ snapshots }: BackedChain, { folder, id, bytes, isIndex }: SnapshotPart): void => {
@@ -270,6 +312,7 @@ async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<s
     for await (const listed of target.list(prefix)) {
       const file = fileOf(listed);
       if (listed.name === ROUNDS_MARKER) found.hasMarker = true;
+      else if (isSpare(listed.name)) found.spares = [...found.spares, listed].slice(-SPARES_KEPT);
       else if (file === undefined) continue;
       found.files++;
       if (file?.kind === 'note') found.notes.push(file);

@@ -1,5 +1,7 @@
 // What a backup should hold of one chain. Each round records it. In layout 1 it follows from the notes and the names of
 // the files. Writers work side by side, so two states can always be merged, and merging loses nothing. Pure.
+import type { EarlierWindow } from '../../base/store-folder.js';
+import { mergeWindows, widenedSince } from '../../format/earlier-windows.js';
 import { compareVersions, parseConfiguration } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChainNote } from './files.js';
@@ -55,6 +57,8 @@ export interface ChainState {
   skipped: Range[];
   begins: Beginning[];
   floor?: Floor | undefined;
+  /** The de-duplication windows that were wider than a later one. */
+  windows?: EarlierWindow[] | undefined;
   /** The newest. */
   snapshot?: RecordedSnapshot | undefined;
   /** 'yes' stays for good: the writer that has the child need not be the one that writes. */
@@ -108,9 +112,18 @@ export function mergeStates(older: ChainState, newer: ChainState): ChainState {
     skipped: within(union(older.skipped, newer.skipped), filedTo + 1, Infinity),
     begins: [...begins.values()].filter(({ first }) => first >= (floor?.first ?? 1)),
     floor,
+    windows: mergeWindows(older.windows, newer.windows),
     snapshot: higher(older.snapshot, newer.snapshot, ({ turn, id }) => [turn, Number.parseInt(id, 10)]),
     child: older.child === 'yes' ? 'yes' : (newer.child ?? older.child),
   };
+}
+
+/** The chain with a window that has every key that it remembered at that time. Its other settings are the newest. */
+export function withWindowOf<Chain extends ChainState>(chain: Chain, timeMs: number): Chain {
+  const { note, windows } = chain;
+  if (note?.config === undefined || windows === undefined) return chain;
+  const config = widenedSince(note.config, windows, timeMs);
+  return config === note.config ? chain : { ...chain, note: { ...note, config } };
 }
 
 export const floorOf = ({ floor }: Pick<ChainState, 'floor'>): Height => floor?.first ?? 1;

@@ -2,6 +2,7 @@
 // the target with `publish`: as one round in layout 2, and as notes in layout 1. After a failure the catalog says more
 // than the target, and must be dropped.
 import type { Clock, RegistryCopy } from '../../base/ports.js';
+import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { eachAhead, fewAtOnce } from './ahead.js';
 import { newChain, type Catalog } from './catalog.js';
@@ -12,6 +13,7 @@ import { beginningNote, encodeNote, floorNote, mergeRegistries } from './notes.j
 import { addRange, gapsIn, union } from './ranges.js';
 import { NO_RECORD, type RoundPart, type RoundRecord } from './rounds.js';
 import type { SourceChain } from './source.js';
+import { encodeSpare } from './spares.js';
 
 export interface DraftOptions {
   clock: Pick<Clock, 'wall'>;
@@ -28,6 +30,7 @@ export class Draft {
   private parts: RoundPart[] = [];
   private partBytes = 0;
   private isChanged = false;
+  private needsSpare = false;
   private keptFrom = 1;
 
   constructor(
@@ -56,12 +59,21 @@ export class Draft {
     this.isChanged = true;
   }
 
-  note({ note, head }: Pick<SourceChain, 'note' | 'head'>): void {
+  /** The next `publish` writes a round, and a spare of its record. */
+  renewSpare(): void {
+    this.isChanged = true;
+    this.needsSpare = true;
+  }
+
+  note({ note, head, earlierWindows }: Pick<SourceChain, 'note' | 'head' | 'earlierWindows'>): void {
     const chain = this.chain(chainFolder(note));
     if (!isNewerNote(note, chain.note)) return;
     const firstHead = chain.note === undefined ? head : undefined;
-    this.update(chain, { note, firstHead, begunAtMs: this.nowMs() });
-    this.notes.push({ folder: chain.folder, note: { ...note, firstHead } });
+    // Not every source has seen the change, or says when it has.
+    const ended = windowsEndedBy({ from: chain.note?.config, to: note.config, atMs: this.nowMs() });
+    const windows = mergeWindows(earlierWindows, ended);
+    this.update(chain, { note, firstHead, windows, begunAtMs: this.nowMs() });
+    this.notes.push({ folder: chain.folder, note: { ...note, firstHead, windows } });
   }
 
   begin(chain: BackedChain, beginning: Beginning): void {
@@ -89,9 +101,8 @@ export class Draft {
     if (registry === undefined || (registry === catalog.registry && added.length === 0)) return;
     for (const { lane } of added) catalog.savedLanes.add(lane);
     catalog.registry = registry;
-    this.isChanged = true;
-    if (!catalog.log)
-      this.notes.push({ folder: REGISTRY_FOLDER, note: { ...registry, saved: [...catalog.savedLanes] } });
+    if (catalog.log) this.renewSpare();
+    else this.notes.push({ folder: REGISTRY_FOLDER, note: { ...registry, saved: [...catalog.savedLanes] } });
   }
 
   /** `changes` go into the same round as the part. */
@@ -110,6 +121,8 @@ export class Draft {
   async publish(): Promise<void> {
     const { log, target, registry } = this.catalog;
     const { notes, parts, isChanged } = this;
+    const needsSpare = this.needsSpare || notes.length > 0;
+    this.needsSpare = false;
     this.notes = [];
     this.parts = [];
     this.partBytes = 0;
@@ -127,6 +140,7 @@ export class Draft {
       this.published = (await log.append(record, parts, this.options.write)).name;
       // The next round must not take a number that others have long passed.
       if (await log.refresh()) this.absorb(log.record);
+      if (needsSpare) await this.options.write(await encodeSpare(log.record, this.nowMs()));
     }
   }
 

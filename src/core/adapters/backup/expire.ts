@@ -1,12 +1,10 @@
 // Which blocks and snapshots does no restore to a time within an age need? The block at the beginning of that age must
 // be restored with its remembered keys, and a child must reach it from a snapshot. What is not known counts as needed.
 import { heightOfSnapshot } from '../../format/snapshot.js';
-import { parseConfiguration } from '../../protocol/configuration.js';
-import { AGREED_PRODUCERS } from '../../protocol/producers.js';
 import type { Height } from '../../protocol/types.js';
 import type { Catalog } from './catalog.js';
-import { floorOf, type Floor } from './chain-state.js';
-import { heldOf, type BackedChain } from './holdings.js';
+import { floorOf, withWindowOf, type Floor } from './chain-state.js';
+import { hasChild, heldOf, type BackedChain } from './holdings.js';
 import { damageOfSnapshot } from './prove-snapshots.js';
 import { gapsIn } from './ranges.js';
 import { heightsAt, keyWindows } from './search.js';
@@ -34,17 +32,12 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
     if (!mayHaveChild(chain) || chain.snapshots.some(({ height }) => height <= to)) ends.push({ chain, to });
     else plans.set(chain, { chain, keptFor: childOf(chain) });
   }
-  for (const [at, { from: keysFrom }] of (await keyWindows(catalog, ends)).entries()) {
+  const then = ends.map(({ chain, to }) => ({ chain: withWindowOf(chain, sinceMs), to }));
+  for (const [at, { from: keysFrom }] of (await keyWindows(catalog, then)).entries()) {
     const { chain, to } = ends[at]!;
     plans.set(chain, await expiryOf(catalog, chain, { to, keysFrom: keysFrom ?? floorOf(chain) }));
   }
   return [...plans.values()];
-}
-
-/** The sequencers that have the child need not be those that write the backup. */
-function hasChild({ child, snapshots, snapshot, note }: BackedChain): boolean {
-  const isProduced = parseConfiguration(note?.config ?? '')?.settings.producer === AGREED_PRODUCERS.exec;
-  return child === 'yes' || snapshots.length > 0 || snapshot !== undefined || isProduced;
 }
 
 const mayHaveChild = (chain: BackedChain): boolean => chain.child !== 'no' || hasChild(chain);

@@ -1,9 +1,11 @@
 // What a backup holds of one chain, held against what it should hold. Each height is held, pruned, never saved, or
 // missing. Only the last is damage. Pure.
 import { heightOfSnapshot } from '../../format/snapshot.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
+import { AGREED_PRODUCERS } from '../../protocol/producers.js';
 import type { Height } from '../../protocol/types.js';
 import { floorOf, type ChainState, type Track } from './chain-state.js';
-import type { Damage } from './errors.js';
+import { laneName, type Damage } from './errors.js';
 import type { ChainNote } from './files.js';
 import { gapsIn, rangeAt, union, within, without, type Range } from './ranges.js';
 
@@ -85,6 +87,23 @@ export function missingSnapshots({ snapshot, floor, snapshots }: BackedChain): s
   return [...missing];
 }
 
+/** The sequencers that have the child need not be those that write the backup. */
+export function hasChild({ child, snapshots, snapshot, note }: BackedChain): boolean {
+  const isProduced = parseConfiguration(note?.config ?? '')?.settings.producer === AGREED_PRODUCERS.exec;
+  return child === 'yes' || snapshots.length > 0 || snapshot !== undefined || isProduced;
+}
+
+/** A warning, where no restore could bring up the lane's child: it came after a prune, or the store was trimmed. */
+export function childUnserved(chain: BackedChain): string[] {
+  const first = firstOf(chain);
+  const newest = Math.max(chain.snapshots[0]?.height ?? 0, chain.snapshot ? heightOfSnapshot(chain.snapshot.id) : 0);
+  if (newest + 1 >= first || !hasChild(chain)) return [];
+  return [
+    `${laneName(chain.lane)} has a child, and begins at block ${first} without a snapshot: save a store that has a ` +
+      'snapshot, or begin a new backup from one that has block 1',
+  ];
+}
+
 export const notHeld = (lane: string, range: Range): Damage => ({ lane, range, file: null, why: NOT_HELD });
 
 export function noteMissing({ lane }: BackedChain): Damage {
@@ -92,7 +111,7 @@ export function noteMissing({ lane }: BackedChain): Damage {
 }
 
 export function snapshotMissing(lane: string, id: string): Damage {
-  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing' };
+  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing or cut short' };
 }
 
 /** All that a listing shows to be missing. */

@@ -136,7 +136,7 @@ function mustOwn({ target, clusters }: Catalog, own: readonly string[], { yields
 
 /** What no restore can do without is stored twice. */
 async function mendRecords(draft: Draft): Promise<void> {
-  const { target, log, loneNotes, hasMarker, chains } = draft.catalog;
+  const { target, log, loneNotes, hasMarker, chains, spares } = draft.catalog;
   if (log === undefined) {
     for (const name of loneNotes) {
       const bytes = await target.read(name);
@@ -153,4 +153,5 @@ async function mendRecords(draft: Draft): Promise<void> {
     (chain) => chain.note && headOf(chain) > (log.record.chains.get(chain.folder)?.blocks.last ?? headOf(chain)),
   );
   if (log.surveyed.files < 2 || log.unreadable.length > 0 || isBehind) draft.touch();
+  if (spares.length === 0) draft.renewSpare();
 }

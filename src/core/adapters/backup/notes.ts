@@ -7,8 +7,11 @@ import { generationOf } from '../../format/generation.js';
 import { NO_CHAIN, type Beginning, type ChainState, type Floor } from './chain-state.js';
 import { chainFolder, digestOf, digits, type ChainNote, type NewFile, type NoteFile } from './files.js';
 
-/** `saved`: the lanes of which the backup held blocks. A listed lane need not have been in any writer's store. */
-export type RegistryNote = RegistryCopy & { saved?: string[] };
+/**
+ * `saved`: the lanes of which the backup held blocks. A listed lane need not have been in any writer's store.
+ * Release 0.2.0 did not say.
+ */
+export type RegistryNote = RegistryCopy & { saved?: string[] | undefined };
 
 /** A note is stored twice, because no restore can do without it. */
 export async function encodeNote(folder: string, note: object, atMs: number): Promise<NewFile[]> {
@@ -43,7 +46,8 @@ export function decodeChainNote({ name, folder }: NoteFile, bytes: Buffer): Chai
   const note = { cluster, lane, generation, config: textOr(config) };
   if (chainFolder(note) !== folder) return undefined;
   const firstHead = numberOr(more['firstHead']);
-  const state = { ...NO_CHAIN, note, firstHead, begunAtMs: timeOfNote(name), notedAtMs: timeOfNote(name) };
+  const windows = Array.isArray(more['windows']) ? (more['windows'] as ChainState['windows']) : undefined;
+  const state = { ...NO_CHAIN, note, firstHead, windows, begunAtMs: timeOfNote(name), notedAtMs: timeOfNote(name) };
   if (typeof begins !== 'number') return state;
   const keysWholeAt = numberOr(more['keysWholeAt']);
   if (pruned === true && keysWholeAt !== undefined)
@@ -54,7 +58,7 @@ export function decodeChainNote({ name, folder }: NoteFile, bytes: Buffer): Chai
 export function decodeRegistryNote(bytes: Buffer): RegistryNote | undefined {
   const { cluster, entries, saved } = (parseObject(bytes) ?? {}) as Partial<RegistryNote>;
   if (typeof cluster !== 'string' || !Array.isArray(entries)) return undefined;
-  return { cluster, entries, saved: Array.isArray(saved) ? saved : [] };
+  return { cluster, entries, saved: Array.isArray(saved) ? saved : undefined };
 }
 
 /** Operators' clocks are trusted only for changes that lie further apart than this. */

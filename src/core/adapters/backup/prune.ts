@@ -15,6 +15,7 @@ import { isExpired, mergeOwnFiles, ownFiles } from './merge.js';
 import { Pruning, type PruneCounts } from './pruning.js';
 import { sizeOf, within } from './ranges.js';
 import { BLOCK_WEIGHT } from './segments.js';
+import { outdatedSpares } from './spares.js';
 import type { Watcher } from './target.js';
 
 interface PrunedLane {
@@ -82,6 +83,7 @@ export async function pruneBackup(
   await draft.publish();
   if (log) await foldRounds(draft, log, pruning);
   await mergeOwnFiles(catalog.chains, pruning);
+  if (log) await pruning.remove(await outdatedSpares(target));
   return { ...pruning.counts, damages: pruning.damages };
 }
 

@@ -1,20 +1,24 @@
 // Decides what a restore takes of each lane: its range of blocks, and its snapshot. Whatever a listing can show to be
 // missing is refused here, before a block is written.
 import type { RegistryCopy } from '../../base/ports.js';
+import { formatDuration } from '../../base/units.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
-import { heightOfSnapshot } from '../../format/snapshot.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
 import { unsavedLanes, type Catalog } from './catalog.js';
-import { floorOf } from './chain-state.js';
+import { floorOf, withWindowOf } from './chain-state.js';
 import { currentChains } from './current.js';
 import { backupNotFound, describeDamage, laneName, notBegun, type Damage } from './errors.js';
+import { ROUNDS_ROOT } from './files.js';
 import {
   firstOf,
+  hasChild,
   headOf,
   heldOf,
   isUnfinished,
   keysWholeAt,
+  missingHistoryOf,
   missingOf,
   missingSnapshots,
   neverSaved,
@@ -35,6 +39,8 @@ export interface RestoreWish {
   toTimeMs?: number | undefined;
   /** The store may begin here. It begins lower where its remembered keys or its snapshot need that. */
   fromHeight?: Height | undefined;
+  /** A lane is restored although its child can then reach no block of it. */
+  acceptsMissingSnapshots?: boolean;
 }
 
 export interface PlannedLane {
@@ -53,8 +59,12 @@ export interface RestorePlan {
   warnings: string[];
 }
 
-/** Throws BACKUP_NOT_FOUND (66) or BACKUP_FOREIGN (76). */
-export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<RestorePlan> {
+/** `spoilt`: snapshots that were found damaged. Throws BACKUP_NOT_FOUND (66) or BACKUP_FOREIGN (76). */
+export async function planRestore(
+  whole: Catalog,
+  wish: RestoreWish,
+  spoilt: readonly Damage[] = [],
+): Promise<RestorePlan> {
   const catalog = { ...whole, chains: whole.chains.filter(({ lane }) => wish.isWanted(lane)) };
   mustHaveBegun(catalog);
   const { toHeight, toTimeMs, fromHeight = 1 } = wish;
@@ -68,6 +78,7 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
   };
   if (atTime) plan.warnings.push(...endsEarlier(atTime, toTimeMs!));
   const ends: { chain: NotedChain; to: Height }[] = [];
+  const widened: NotedChain[] = [];
   for (const chain of await currentChains(catalog, timesMs)) {
     const to = atTime ? await heightOfTime(catalog, chain, atTime.get(chain)!) : (toHeight ?? headOf(chain));
     if (typeof to === 'number' && to > headOf(chain))
@@ -78,16 +89,37 @@ export async function planRestore(whole: Catalog, wish: RestoreWish): Promise<Re
         `block ${to} of ${laneName(chain.lane)}: it begins at ${firstOf(chain)}`,
       );
     if (chain.note === undefined) plan.damages.push(noteMissing(chain));
-    else if (typeof to === 'number') ends.push({ chain: chain as NotedChain, to });
-    else plan.damages.push(to);
+    else if (typeof to !== 'number') plan.damages.push(to);
+    else {
+      const then = withWindowOf(chain as NotedChain, toTimeMs ?? (await timeOfEnd(catalog, chain, toHeight)));
+      if (then !== chain) widened.push(then);
+      ends.push({ chain: then, to });
+    }
   }
+  plan.warnings.push(...describeWidened(widened));
   const searched = ends.filter(({ chain, to }) => {
     const first = firstOf(chain, to);
     return to > 0 && (fromHeight > first || to < keysWholeAt(chain, first));
   });
   const windows = new Map((await keyWindows(catalog, searched)).map((window, at) => [searched[at]!.chain, window]));
-  for (const { chain, to } of ends) planLane(plan, chain, { fromHeight, to, window: windows.get(chain) });
+  for (const { chain, to } of ends) planLane(plan, chain, { ...wish, to, window: windows.get(chain), spoilt });
   return plan;
+}
+
+/** The time whose window a restore takes. One that cannot be read counts as the earliest. */
+async function timeOfEnd(catalog: Catalog, chain: BackedChain, toHeight: Height | undefined): Promise<number> {
+  if (toHeight === undefined || chain.windows === undefined) return Infinity;
+  return (await headersAt(catalog, [{ chain, height: toHeight }]))[0]?.timestamp ?? 0;
+}
+
+function describeWidened([chain, ...others]: readonly NotedChain[]): string[] {
+  if (chain === undefined) return [];
+  const { dedupMs, dedupItems } = parseConfiguration(chain.note.config!)!.settings;
+  const more = others.length === 0 ? '' : `; the same holds for ${someOf(others.map(({ lane }) => laneName(lane)))}`;
+  return [
+    `${laneName(chain.lane)} gets the de-duplication window that it had before that was lowered: ` +
+      `${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
+  ];
 }
 
 /** Throws BACKUP_NOT_FOUND (66). Chains without a block must not pass for a backup of chains that had some. */
@@ -130,28 +162,33 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
 function planLane(
   plan: RestorePlan,
   chain: NotedChain,
-  { fromHeight, to, window }: { fromHeight: Height; to: Height; window: KeyWindow | undefined },
+  asked: RestoreWish & { to: Height; window: KeyWindow | undefined; spoilt: readonly Damage[] },
 ): void {
   const { lane } = chain;
+  const { fromHeight = 1, to, window } = asked;
   // A restore may begin above lost blocks only where it was asked to leave them out.
   const readable = Math.max(window?.lowest ?? 1, rangeAt(heldOf(chain), to)?.from ?? to + 1);
   const begins = to === 0 ? 1 : firstOf(chain, to);
   const lowest = readable <= Math.min(fromHeight, to) ? Math.max(readable, begins) : begins;
-  const lacking = missingSnapshots(chain).filter((id) => heightOfSnapshot(id) <= to);
-  const snapshot = chain.snapshots.find(
-    ({ id, height }) => height <= to && height + 1 >= lowest && !lacking.includes(id),
-  );
+  const missing = missingSnapshots(chain);
+  const spoilt = asked.spoilt.filter((damage) => damage.lane === lane);
+  const lacking = [...missing.map((id) => snapshotMissing(lane, id)), ...spoilt];
+  const isUsable = ({ id, height }: BackedSnapshot): boolean =>
+    !missing.includes(id) && !spoilt.some((damage) => damage.snapshot === height);
+  const snapshot = chain.snapshots.find((one) => one.height <= to && one.height + 1 >= lowest && isUsable(one));
   const first = Math.max(lowest, Math.min(fromHeight, window?.from ?? lowest, (snapshot?.height ?? to) + 1));
   const gaps = within(missingOf(chain), first, to).map((range) => notHeld(lane, range));
-  const lost = lacking.filter((id) => heightOfSnapshot(id) >= (snapshot?.height ?? 0));
-  const snapshotDamages = lost.map((id) => snapshotMissing(lane, id));
+  const lost = lacking.filter((damage) => damage.snapshot! <= to && damage.snapshot! >= (snapshot?.height ?? 0));
   const isStateLost = snapshot === undefined && first > 1;
-  if (gaps.length > 0 || (isStateLost && lost.length > 0)) {
-    plan.damages.push(...gaps, ...snapshotDamages);
-    return;
-  }
-  plan.warnings.push(...snapshotDamages.map(describeDamage));
-  if (isStateLost && (chain.child === 'yes' || chain.snapshots.length > 0))
+  const refused = [...gaps, ...(isStateLost && asked.acceptsMissingSnapshots !== true ? lost : [])];
+  plan.damages.push(...refused);
+  if (refused.length > 0) return;
+  const history = within(missingHistoryOf(chain), first, to);
+  plan.warnings.push(
+    ...lost.map(describeDamage),
+    ...history.map((range) => `${describeDamage({ ...notHeld(lane, range), of: 'history' })}, so it is left out`),
+  );
+  if (isStateLost && (hasChild(chain) || lost.length > 0))
     plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot: its child cannot replay it`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
   plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole });
@@ -163,7 +200,10 @@ const someOf = (names: readonly string[]): string =>
 /** What is no damage, and may still not be what the operator expects. */
 export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWanted'>): string[] {
   const doubts: string[] = [];
-  const unsaved = unsavedLanes(catalog).filter(isWanted);
+  const lost = new Set(catalog.damages.filter(({ of }) => of === 'lane').map(({ lane }) => lane));
+  if (catalog.log === undefined && catalog.spares.length > 0 && !catalog.hasMarker)
+    doubts.push(`the folder ${ROUNDS_ROOT} is missing: each lane ends with its own files, and may lack newer blocks`);
+  const unsaved = unsavedLanes(catalog).filter((lane) => isWanted(lane) && !lost.has(lane));
   if (unsaved.length > 0) {
     const why = catalog.log ? 'no writer has had them' : 'no writer has had them, or their files were removed';
     doubts.push(`the backup lacks lanes that its list of lanes names: ${someOf(unsaved)}; ${why}`);
@@ -173,7 +213,7 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     .map((chain) => `${laneName(chain.lane)} (up to block ${headOf(chain)} of ${chain.firstHead})`);
   if (unfinished.length > 0) doubts.push(`the first backup is not finished for ${someOf(unfinished)}`);
   const empty = catalog.chains
-    .filter((chain) => headOf(chain) === 0 && !isUnfinished(chain) && isWanted(chain.lane))
+    .filter((chain) => headOf(chain) === 0 && !isUnfinished(chain) && isWanted(chain.lane) && !lost.has(chain.lane))
     .map(({ lane }) => laneName(lane));
   if (empty.length > 0 && catalog.log === undefined && catalog.savedLanes.size === 0)
     doubts.push(`the backup has no block of ${someOf(empty)}: none was saved, or their files were removed`);

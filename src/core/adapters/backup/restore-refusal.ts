@@ -29,37 +29,49 @@ export function restoreRefused(
   const again = (changes: StepFlags): NextStep => seq('backup restore', name, flagsOf(asked), changes);
   const shared = damages.find(({ of }) => of === 'round');
   if (shared) {
+    // Nothing else says whose chains the files hold.
+    if (catalog.log === undefined && catalog.chains.every(({ note }) => note === undefined))
+      return backupDamaged(name, damages, [advice('copy the backup again: these files alone cannot be restored')]);
     const text = `without a whole copy, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
     return backupDamaged(name, damages, [advice(text)]);
   }
   const next: NextStep[] = [];
   const damaged = new Set(damages.map(({ lane }) => lane));
   const sound = planned.filter(({ chain }) => !damaged.has(chain.lane));
-  const above = heightAbove(catalog, asked, damages);
+  const ofBlocks = damages.filter(({ snapshot }) => snapshot === undefined);
+  const above = heightAbove(catalog, asked, ofBlocks);
   // The default lane alone is of little use where the others can be had from above their damage.
-  if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || above === undefined) && damaged.size <= MOST_LEFT_OUT)
-    next.push(again({ lanes: [asked.lanes ?? '*', ...[...damaged].map((lane) => `!${lane || 'default'}`)].join() }));
+  if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || (above === undefined && ofBlocks.length > 0)))
+    next.push(
+      damaged.size > MOST_LEFT_OUT
+        ? advice(`--lanes restores the sound lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`)
+        : again({ lanes: [asked.lanes ?? '*', ...[...damaged].map((lane) => `!${lane || 'default'}`)].join() }),
+    );
   if (above !== undefined)
     next.push(
       advice('the next command leaves out the damaged blocks and those below them, and keeps the newest'),
       again({ 'from-height': above }),
     );
-  const snapshot = damages.find((damage) => damage.snapshot !== undefined && damage.file !== null);
-  if (snapshot)
-    next.push(advice(`move the folder of ${snapshot.file} out of the target: a restore then takes an older snapshot`));
+  if (ofBlocks.length === 0)
+    next.push(
+      advice('the next command takes an older snapshot; where there is none, the child needs a state of its own'),
+      again({ 'accept-missing-snapshots': true }),
+    );
   if (damages.some(({ range }) => range !== null && range.from > 1))
     next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
   return backupDamaged(name, damages, next);
 }
 
-function flagsOf({ dir, lanes, fromHeight, toHeight, toTimeMs, acceptsMissingKeys }: AskedRestore): StepFlags {
+function flagsOf(asked: AskedRestore): StepFlags {
+  const { dir, lanes, fromHeight, toHeight, toTimeMs } = asked;
   return {
     store: dir,
     lanes,
     'from-height': fromHeight === Infinity ? 'head' : fromHeight,
     'to-height': toHeight,
     'to-time': toTimeMs === undefined ? undefined : new Date(toTimeMs).toISOString(),
-    'accept-missing-keys': acceptsMissingKeys,
+    'accept-missing-keys': asked.acceptsMissingKeys,
+    'accept-missing-snapshots': asked.acceptsMissingSnapshots,
   };
 }
 

@@ -69,7 +69,7 @@ export async function encodeRound(
 }
 
 /** The round, or what is wrong with its file. */
-export async function decodeRound(file: RoundFile, bytes: Buffer): Promise<Round | string> {
+export async function decodeRound(file: ListedFile, bytes: Buffer): Promise<Round | string> {
   const plain = await unpack(file.name, bytes);
   if (typeof plain === 'string') return plain;
   const recordAt = plain.indexOf('\n') + 1;

@@ -10,7 +10,7 @@ import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
 import { chainFolder } from './files.js';
-import { absencesOf, headOf, missingOf } from './holdings.js';
+import { absencesOf, childUnserved, headOf, missingOf } from './holdings.js';
 import { Lookout } from './lookout.js';
 import { sizeOf, within } from './ranges.js';
 import type { BackupSource } from './source.js';
@@ -221,7 +221,12 @@ class Round {
       lanes: this.sound().map((pair) => ({ lane: pair.chain.lane, height: savedTo(pair), ...this.added.get(pair)! })),
       snapshots: this.snapshots.toSorted((a, b) => a.lane.localeCompare(b.lane)),
       failures: [...this.failures].map(([{ chain }, error]) => ({ lane: chain.lane, error })),
-      warnings: this.warnings,
+      warnings: [
+        ...this.warnings,
+        ...this.sound()
+          .flatMap(({ chain }) => childUnserved(chain))
+          .slice(0, 1),
+      ],
       missing: [
         ...damages.filter(({ of, lane }) => of === 'lane' && !held.has(lane)),
         // Between two surveys the snapshots that others have added are not listed.

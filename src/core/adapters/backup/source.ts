@@ -3,6 +3,7 @@ import type { SeqError } from '../../base/errors.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
 import type { HistoryReader } from '../../base/state-history.js';
+import type { EarlierWindow } from '../../base/store-folder.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChainNote } from './files.js';
 
@@ -14,6 +15,7 @@ export interface SourceChain {
   keysWholeAt(first: Height): Height | Promise<Height>;
   /** Undefined: the source does not say. */
   hasChild?: boolean | undefined;
+  earlierWindows?: EarlierWindow[] | undefined;
   snapshots?: SnapshotSource;
   history?: HistoryReader;
   /** Why not even its range can be read. */

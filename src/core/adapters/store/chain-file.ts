@@ -89,7 +89,9 @@ export const META = {
   fleet: Buffer.from('fleet'),
   /** In the default lane, while the store has a journal (journal/checkpoint.ts). */
   journal: Buffer.from('journal'),
-  /** Whether the sequencer that opened the lane last had a child: `yes` or `no`. Earlier releases did not say. */
+  /** The de-duplication windows that were lowered (chain-notes.ts). */
+  earlierWindows: Buffer.from('earlier windows'),
+  /** Whether a sequencer of the lane has a child: `yes` or `no`. Absent: it is not known. */
   child: Buffer.from('child'),
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),

@@ -1,5 +1,8 @@
 // What a chain notes beside its blocks: its agreed settings, and who led each epoch. Nobody waits for these writes. A
 // disk that fails is reported by the next append.
+import { parseObject } from '../../base/http-answer.js';
+import type { EarlierWindow } from '../../base/store-folder.js';
+import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';
 import { configurationText, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import { isWorthKeeping } from '../../protocol/provenance.js';
 import type { Epoch, Height } from '../../protocol/types.js';
@@ -13,11 +16,25 @@ export interface NotedLeader {
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 
 /** False: the settings that the chain has already are as good. */
-export function noteSettings({ meta }: ChainFile, configuration: Configuration): boolean {
-  const kept = parseConfiguration(meta.get(META.config)?.toString() ?? '');
+export function noteSettings(file: ChainFile, configuration: Configuration): boolean {
+  const { meta } = file;
+  const from = meta.get(META.config)?.toString();
+  const kept = parseConfiguration(from ?? '');
   if (kept !== null && !isWorthKeeping(configuration, kept)) return false;
-  meta.put(META.config, Buffer.from(configurationText(configuration))).catch(commitReason);
+  const to = configurationText(configuration);
+  const ended = windowsEndedBy({ from, to, atMs: Date.now() });
+  if (ended.length > 0) {
+    const windows = mergeWindows(readEarlierWindows(file), ended);
+    meta.put(META.earlierWindows, Buffer.from(JSON.stringify({ windows }))).catch(commitReason);
+  }
+  meta.put(META.config, Buffer.from(to)).catch(commitReason);
   return true;
+}
+
+export function readEarlierWindows({ meta }: ChainFile): EarlierWindow[] | undefined {
+  const bytes = meta.get(META.earlierWindows);
+  const { windows } = (bytes && parseObject(bytes)) ?? {};
+  return Array.isArray(windows) ? (windows as EarlierWindow[]) : undefined;
 }
 
 export function noteLeader({ meta }: ChainFile, epoch: Epoch, { id, height }: NotedLeader): void {

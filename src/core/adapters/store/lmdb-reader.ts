@@ -22,6 +22,7 @@ import {
   type About,
   type ChainFile,
 } from './chain-file.js';
+import { readEarlierWindows } from './chain-notes.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
 import type { JournalEntry } from './journal/entries.js';
@@ -171,6 +172,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     lane: about.lane,
     generation: about.generation,
     config: file.meta.get(META.config)?.toString(),
+    earlierWindows: readEarlierWindows(file),
     hasChild: child === undefined ? undefined : child !== 'no',
     history: {
       get: (height) =>

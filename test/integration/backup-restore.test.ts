@@ -1,0 +1,237 @@
+// Restores of backups that have lost a part, and of lanes whose settings have changed since.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
+import { storeSource } from '../../src/cli/compose/backups.js';
+import { presentVerified } from '../../src/cli/present/backup.js';
+import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
+import { REGISTRY_FOLDER, ROUNDS_MARKER, chainFolder } from '../../src/core/adapters/backup/files.js';
+import { encodeNote } from '../../src/core/adapters/backup/notes.js';
+import { BackupWriter } from '../../src/core/adapters/backup/save.js';
+import type { BackupSource } from '../../src/core/adapters/backup/source.js';
+import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
+import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { configurationText, parseConfiguration } from '../../src/core/protocol/configuration.js';
+import { Lanes, configurationAt, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
+
+let base: string;
+beforeEach(() => void (base = mkdtempSync(join(tmpdir(), 'seq-backup-'))));
+afterEach(() => rmSync(base, { recursive: true, force: true }));
+
+const VERIFY = expect.stringContaining('backup verify');
+
+const save = (target: BackupTarget, source: BackupSource, atMs = Date.now()) =>
+  new BackupWriter({ wall: () => atMs }, { repeats: true }).save(target, source, watcher);
+
+async function restore(target: BackupTarget, more = {}) {
+  const dir = mkdtempSync(join(base, 'store-'));
+  const warnings: string[] = [];
+  const lanes = await restoreBackup({ target, dir, warn: (text) => warnings.push(text), ...watcher, ...more });
+  const ranges = lanes.map(({ chain, first, height }) => `${chain.lane} ${first}-${height}`);
+  return { dir, ranges, snapshots: lanes.map(({ snapshot }) => snapshot?.height), warnings };
+}
+
+/** The receipt of a key in a restored store, and the window with which a recovery would go on. */
+async function remembered(dir: string, key: string) {
+  const stores = await LaneStores.open(dir);
+  const store = await stores.lane({ cluster: 'c1', lane: 't-1' });
+  const found = [store.receipt(key), parseConfiguration(store.keptSettings())!.settings.dedupItems];
+  await stores.close();
+  return found;
+}
+
+function remove(target: ReturnType<typeof memoryTarget>, pattern: RegExp): void {
+  expect(target.names(pattern)).not.toEqual([]);
+  for (const name of target.names(pattern)) target.files.delete(name);
+}
+
+/** Sixty blocks in each lane, and in `t-1` the snapshots 25 and 45. */
+async function withSnapshots(lanes: Lanes) {
+  const target = memoryTarget();
+  const snapshots = snapshotFolder(join(base, 'source'), { cluster: 'c1', lane: 't-1' });
+  for (const height of [25, 45]) {
+    lanes.grow(30);
+    const draft = await snapshots.draft();
+    writeFileSync(join(draft.path, 'state'), String(height));
+    await draft.publish({ height, hash: lanes.blocks.get('t-1')![height - 1]!.hash, by: 'a' });
+    const source = lanes.source();
+    Object.assign(source.chains[0]!, { snapshots, hasChild: true });
+    await save(target, source);
+  }
+  return target;
+}
+
+/** The same store after a `seq cluster set --dedup-items`. */
+function withWindow(source: BackupSource, level: number, dedupItems: number): BackupSource {
+  const config = configurationText({ ...configurationAt(level, { dedupItems }), version: { epoch: 9, turn: 0 } });
+  return { ...source, chains: source.chains.map((chain) => ({ ...chain, note: { ...chain.note, config } })) };
+}
+
+describe.each([
+  ['layout 1', 2],
+  ['layout 2', 3],
+])('%s', (_name, level) => {
+  test('window: lowered later → a prune keeps the keys of the earlier one, and a restore to then has them', async () => {
+    const lanes = new Lanes(['t-1'], level);
+    lanes.settings = { dedupItems: 40 };
+    const target = await withSnapshots(lanes);
+    await save(target, withWindow(lanes.grow(10).source(), level, 2), 65_000);
+    expect((await prune(target, 50_500)).lanes).toMatchObject([{ heightFrom: 11, keptFor: 'keys' }]);
+    for (const end of [{ toTimeMs: 50_500 }, { toHeight: 50 }, { toHeight: 50, fromHeight: Infinity }]) {
+      const { dir, warnings } = await restore(target, end);
+      expect([await remembered(dir, 'k11'), warnings]).toMatchObject([
+        [{ height: 11 }, 40],
+        [expect.stringContaining('40 keys')],
+      ]);
+    }
+    for (const end of [{}, { toTimeMs: 66_000 }])
+      expect(await remembered((await restore(target, end)).dir, 'k60')).toEqual([undefined, 2]);
+    expect((await prune(target, 66_000)).lanes).toMatchObject([{ heightFrom: 45 }]);
+  });
+
+  test('snapshot: the only one of a pruned lane is lost → refused, with a command that restores its blocks', async () => {
+    const target = await withSnapshots(new Lanes(['t-1', 't-2'], level));
+    await prune(target, 50_500);
+    remove(target, /snapshots/);
+    await expect(restore(target)).rejects.toMatchObject({
+      code: 'BACKUP_DAMAGED',
+      next: expect.arrayContaining([expect.stringContaining('--accept-missing-snapshots')]),
+    });
+    const { dir, ranges, warnings } = await restore(target, { acceptsMissingSnapshots: true });
+    expect([ranges[0], await remembered(dir, 'k56')]).toMatchObject(['t-1 45-60', [{ height: 56 }, 5]]);
+    expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot: its child cannot replay it');
+  });
+
+  test('snapshot: changed, in a target that nobody may change → the flag takes the one before, or none', async () => {
+    const target = await withSnapshots(new Lanes(['t-1'], level));
+    for (const [height, taken] of [
+      [45, 25],
+      [25, undefined],
+    ]) {
+      const [name] = target.names(new RegExp(`snapshots/0+${height}-.*gz$`));
+      target.files.set(name!, Buffer.alloc(target.files.get(name!)!.length));
+      await expect(restore(target)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+      const { snapshots, warnings } = await restore(target, { acceptsMissingSnapshots: true });
+      expect([snapshots, warnings.join()]).toEqual([[taken], expect.stringContaining(name!)]);
+    }
+  });
+
+  test('lanes: a part of the pattern fits none → refused', async () => {
+    const target = memoryTarget();
+    await save(target, new Lanes(['', 't-1'], level).grow(3).source());
+    await expect(restore(target, { lanes: 't-1,t-9' })).rejects.toThrow('lacks a lane that fits t-9');
+    expect((await restore(target, { lanes: 'default,t-*,!t-9' })).ranges).toEqual([' 1-3', 't-1 1-3']);
+  });
+});
+
+test('window: lowered before the first backup → the store says what it was', async () => {
+  const stores = await LaneStores.open(join(base, 'source'));
+  const store = await stores.lane({ cluster: 'c1', lane: 't-1' });
+  store.keepSettings(configurationAt(3, { dedupItems: 40 }));
+  for (const block of new Lanes(['t-1']).grow(30).blocks.get('t-1')!) await store.append(block);
+  store.keepSettings({ ...configurationAt(3, { dedupItems: 2 }), version: { epoch: 9, turn: 0 } });
+  await stores.close();
+  const closers: (() => unknown)[] = [];
+  const target = memoryTarget();
+  await save(target, await storeSource(join(base, 'source'), (close) => closers.push(close)));
+  for (const close of closers) await close();
+  expect(await remembered((await restore(target, { toTimeMs: 20_000 })).dir, 'k1')).toMatchObject([{ height: 1 }, 40]);
+});
+
+test('child: it comes after a prune → writers and verify say that the backup cannot serve it', async () => {
+  const lanes = new Lanes(['t-1']).grow(30);
+  const target = memoryTarget();
+  await save(target, lanes.source());
+  await prune(target, 20_500);
+  const warnings = [expect.stringContaining('has a child, and begins at block 16 without a snapshot')];
+  expect(await save(target, lanes.source({ hasChild: true }))).toMatchObject({ warnings });
+  expect(presentVerified('memory', await requireCatalog(target), [])).toMatchObject({ warnings });
+});
+
+test('history: its files are lost → the restore says so', async () => {
+  const lanes = new Lanes(['t-1']).grow(10);
+  const target = memoryTarget();
+  const get = (height: number) => ({ height, hash: lanes.blocks.get('t-1')![height - 1]!.hash, digest: 'd' });
+  await save(target, lanes.source({ history: { mark: () => ({ agreed: 10, revision: 0, disputed: false }), get } }));
+  await prune(target);
+  remove(target, /history/);
+  expect((await restore(target)).warnings).toEqual([expect.stringContaining('the history of blocks 1 to 10')]);
+});
+
+describe('rounds: their folder is lost', () => {
+  async function withoutRounds() {
+    const lanes = new Lanes(['t-1', 't-2']);
+    const target = await withSnapshots(lanes);
+    await prune(target, 40_500);
+    await save(target, lanes.grow(5).source());
+    remove(target, /^seq-backup-2/);
+    return { lanes, target };
+  }
+
+  test("the printed step → a restore of the lanes' own files, with a warning", async () => {
+    const { target } = await withoutRounds();
+    await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining(ROUNDS_MARKER)] });
+    target.files.delete(ROUNDS_MARKER);
+    expect(await restore(target)).toMatchObject({
+      ranges: ['t-1 25-60', 't-2 36-60'],
+      snapshots: [45, undefined],
+      warnings: [expect.stringContaining('may lack newer blocks')],
+    });
+  });
+
+  test('a writer goes on → what was pruned is no damage', async () => {
+    const { lanes, target } = await withoutRounds();
+    await save(target, lanes.source({ first: 50 }));
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['25-65', '36-65']]);
+  });
+
+  test('and the spare records → no step is promised', async () => {
+    const { target } = await withoutRounds();
+    remove(target, /record-/);
+    await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining('copy the backup')] });
+  });
+});
+
+describe('a backup of release 0.2.0', () => {
+  /** Its notes name neither a first head nor the saved lanes. */
+  async function earlier(lanes: Lanes) {
+    const target = memoryTarget();
+    const source = lanes.source();
+    await save(target, source);
+    remove(target, /note-/);
+    const notes = source.chains.map(({ note }) => encodeNote(chainFolder(note), note, 1));
+    if (source.registry) notes.push(encodeNote(REGISTRY_FOLDER, source.registry, 1));
+    for (const { name, bytes } of (await Promise.all(notes)).flat()) target.files.set(name, bytes);
+    return target;
+  }
+
+  test.each([
+    ['its segments', /t-2.*gz$/],
+    ['its folder', /t-2/],
+  ])('a lane has lost %s → named, refused, and the others are restored', async (_name, lost) => {
+    const target = await earlier(new Lanes(['', 't-1', 't-2'], 2).grow(3));
+    expect(await damagesIn(target)).toEqual([]);
+    remove(target, lost);
+    await prune(target);
+    expect(await damagesIn(target)).toMatchObject([{ lane: 't-2', of: 'lane' }]);
+    await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining(`'*,!t-2'`)] });
+    expect((await restore(target, { lanes: '*,!t-2' })).ranges).toEqual([' 1-3', 't-1 1-3']);
+  });
+
+  test('its only lane has lost its segments → refused', async () => {
+    const target = await earlier(new Lanes([''], 2).grow(3));
+    remove(target, /gz$/);
+    await expect(restore(target)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  });
+
+  test('its window was lowered → a restore to an earlier time has the earlier one', async () => {
+    const lanes = new Lanes(['t-1'], 2).grow(20);
+    const target = await earlier(lanes);
+    const { note } = withWindow(lanes.source(), 2, 2).chains[0]!;
+    for (const { name, bytes } of await encodeNote(chainFolder(note), note, 15_000)) target.files.set(name, bytes);
+    expect(await remembered((await restore(target, { toTimeMs: 10_000 })).dir, 'k6')).toMatchObject([{ height: 6 }, 5]);
+  });
+});
