@@ -1,9 +1,10 @@
 // Bundles the rehearsal (test/rehearsal/run.ts) with every command of src/commands, and runs it in one process.
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { FAULTS } from '../test/rehearsal/faults.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 /** These need a terminal, or real processes of their own. */
@@ -19,6 +20,25 @@ const contents = [
   `process.exit(await rehearse(process.argv.slice(2), { ${ids.map((id, at) => `'${id}': command${at}`).join()} }));`,
 ].join('\n');
 
+const args = process.argv.slice(2);
+const fault = args.includes('--fault') ? (args.splice(args.indexOf('--fault'), 2)[1] ?? '') : undefined;
+const edits = fault === undefined ? [] : FAULTS[fault];
+if (edits === undefined) {
+  console.error(`--fault takes one of ${Object.keys(FAULTS).join(', ')}`);
+  process.exit(64);
+}
+/** @type {import('esbuild').Plugin} */
+const putBack = {
+  name: 'fault',
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const own = edits.filter(([file = '']) => path === join(root, 'src/core', file));
+      if (own.length === 0) return undefined;
+      const edited = own.reduce((text, [, from = '', to = '']) => text.replace(from, to), readFileSync(path, 'utf8'));
+      return { contents: edited, loader: 'ts' };
+    }),
+};
+
 // Below the project, so that the bundle finds the packages.
 mkdirSync(join(root, '.cache'), { recursive: true });
 const dir = mkdtempSync(join(root, '.cache', 'rehearsal-'));
@@ -32,12 +52,13 @@ await build({
   format: 'esm',
   target: 'node20',
   logLevel: 'error',
+  plugins: [putBack],
 });
 // Nearly everything that a story makes is garbage at its end: a large young generation saves copying it.
 const flags = ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'];
 // Settings of the shell must not reach the commands of a story.
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^SEQ_(?!REDIS_SERVER)/.test(name)));
-const child = spawn(process.execPath, [...flags, ...process.execArgv, outfile, ...process.argv.slice(2)], {
+const child = spawn(process.execPath, [...flags, ...process.execArgv, outfile, ...args], {
   stdio: 'inherit',
   env,
 });

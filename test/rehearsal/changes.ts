@@ -40,7 +40,7 @@ export class Changes {
       forfeit();
       const without = site.services.filter(({ state }) => state !== 'enabled');
       for (const { dir } of without) ledger.givenUp.add(dir);
-      if (site.clockBackMs > 0 && without.length > 0) ledger.forgetFences();
+      if (site.wereClocksBack && without.length > 0) ledger.forgetFences();
     }
     return answer;
   }

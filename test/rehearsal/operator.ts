@@ -119,17 +119,28 @@ export class Operator {
     const { services } = site;
     const named = (id: string | undefined) => services.filter((service) => service.id === id);
     const [, started] = /^(?:start|seq run --id) (\S+)/.exec(text) ?? [];
+    // It knows which of its disks are lost.
+    if (text.includes('or run this command there') && !named(started).some((one) => this.hasStore(one)))
+      return undefined;
     if (named(started).length > 0) return this.starting(named(started), repairs);
     if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) {
       const start = this.starting(services, repairs);
       if (start !== undefined || !text.includes('give their stores')) return start;
+    }
+    const [, there] = /^run this command on \S+, with --store (\S+):/.exec(text) ?? [];
+    const recovery = this.commands.findLast((line) => line.startsWith('cluster recover'));
+    if (there !== undefined && recovery !== undefined && !recovery.includes(there)) {
+      const words = recovery.replace(/ --(confirm \S+|dry-run|accept-possible-loss)/g, '').split(' ');
+      return () => this.type([...words, '--store', there, '--dry-run']);
     }
     if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
       const [, lane] = /cluster recover --lane (\S+) --store DIR/.exec(text) ?? [];
       const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
       const stored = services.filter(has);
       const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
-      if (dirs.length === 0) return this.starting(stored, repairs);
+      const away = stored.filter(({ state }) => state === 'away');
+      if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
+        return this.starting(stored, repairs);
       const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1];
       const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given).filter((one) => one !== '--dry-run');
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
@@ -160,8 +171,15 @@ export class Operator {
         site.window = undefined;
         return this.start([refused]);
       };
+    const [, members] = /^name (.*) only, or some of them/.exec(text) ?? [];
+    if (refused !== undefined && members !== undefined)
+      return async () => {
+        site.listed = new Map([...site.listed].filter(([id]) => members.split(', ').includes(id)));
+        return this.start([refused]);
+      };
     if (refused !== undefined && /with an empty one/.test(text))
       return async () => {
+        site.hasStoreAside = true;
         refused.dir = site.newDir(refused.id);
         return this.start([refused]);
       };
@@ -183,6 +201,10 @@ export class Operator {
   private async start(services: readonly Service[]): Promise<Answer | undefined> {
     for (const service of services) this.site.start(service);
     await this.site.stage.sleep(2 * READING_MS * this.site.stage.slowness);
+    // A plan may be another one now.
+    if (services.every(({ running }) => running))
+      for (const key of this.taken)
+        if (/cluster recover.* --dry-run|run this command on/.test(key)) this.taken.delete(key);
     return services.find(({ running, last }) => running === undefined && last !== undefined)?.last;
   }
 

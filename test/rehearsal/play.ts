@@ -50,6 +50,7 @@ export class Play {
     const { nodes, persistence, maxmemory, autoRecover, lanes, ownLanes, initFlags, sequencers } = site.deployment;
     for (let at = 1; at <= nodes; at++) site.listed.set(`r${at}`, await site.startServer(`r${at}`));
     site.note(`# ${nodes} nodes; persistence: ${persistence}${maxmemory ? `; room for ${maxmemory} bytes` : ''}`);
+    if (site.deployment.isSpread) site.note('# each sequencer has a host of its own');
     site.window = site.deployment.namesWindow ? '24h' : undefined;
     changes.autoRecover = autoRecover;
     const commands = [
@@ -171,7 +172,7 @@ export class Play {
     if (is === 'away') return;
     site.stage.removeStore(service.dir);
     this.needsPerson = true;
-    if (site.clockBackMs > 0) this.ledger.forgetFences();
+    if (site.wereClocksBack) this.ledger.forgetFences();
   }
 
   /** Only where another sequencer has the same lanes. */
@@ -271,7 +272,7 @@ export class Play {
     }
     // A store that a recovery did without is not back: it may hold an abandoned chain.
     const isBack = ({ state, dir }: Service) => state === 'enabled' && !ledger.givenUp.has(dir);
-    const isAllBack = site.services.every(isBack) && !this.needsPerson;
+    const isAllBack = site.services.every(isBack) && !this.needsPerson && !site.hasStoreAside;
     const isDue = this.changes.autoRecover === true && isAllBack;
     if (isDue || (isPromised && !casualty)) {
       // Automatic recovery is a setting of a cluster, and a lane of `cluster init --lane` is not part of that.

@@ -1,10 +1,17 @@
 // Stories of the obedient operator (docs/PROOF.md), on fixed seeds.
+import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';
+import { FAULTS } from './faults.mjs';
 
 test('rehearsal: stories in virtual time → none fails', async () => {
   expect(await rehearse('--from', '6', '--seeds', '8')).toMatch(/^8 passed, 0 failed\n$/m);
 }, 300_000);
+
+test.each(Object.entries(FAULTS))('the fault %s → each of its edits fits the source once', (_, edits) => {
+  for (const [file, from] of edits)
+    expect(readFileSync(new URL(`../../src/core/${file}`, import.meta.url), 'utf8').split(from!)).toHaveLength(2);
+});
 
 const MENDED = [
   ['a store returns to a generation that it has given up', 36],
@@ -22,6 +29,14 @@ const MENDED = [
   ['a duplicate id shows after its store has joined', 489],
   ['a fleet that has never held the default lane, beside a lane of cluster init --lane', 1085],
   ['the dumps are older than the generation of sequencers that still run', 2297],
+  ['the dumps are older than the generation of a sequencer on another host', 3106],
+  ['a sequencer names a window that was changed while it ran', 3447],
+  ['a new store needs the blocks of a default lane that only a fleet has', 4008],
+  ['a recovery has done without the only store that knows a lane', 1383],
+  ['the clocks of the nodes are set back in a cluster without a roster', 3161],
+  ['no store that runs is a member of the roster', 3480],
+  ['the only store at hand is that of a lane of cluster init --lane', 2275],
+  ['dumps and stores know an earlier generation than the roster', 1395],
 ] as const;
 
 describe('rehearsal', () => {

@@ -10,8 +10,10 @@ import { Failure, Site } from './site.js';
 import type { Stage } from './stage.js';
 import { drawStory, type Story } from './story.js';
 
-const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [--real] [--whole] [--trace]
+const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
   --minutes  begins no story after this time
+  --fault    puts a fault of test/rehearsal/faults.mjs back, in virtual time
+  --first    stops at the first story that fails
   --real     the short form of the stories, on real processes (after npm run build)
   --whole    does not shorten a story that fails
   --trace    prints a story that fails with the logs of the sequencers; with --whole or --real, each as it happens`;
@@ -55,7 +57,7 @@ function optionsOf(args: string[]) {
   const text = { type: 'string' } as const;
   const on = { type: 'boolean', default: false } as const;
   try {
-    const options = { from: text, seeds: text, only: text, minutes: text, real: on, whole: on, trace: on };
+    const options = { from: text, seeds: text, only: text, minutes: text, real: on, whole: on, trace: on, first: on };
     const { from = '1', seeds, only, minutes, ...switches } = parseArgs({ args, options }).values;
     const listed = only?.split(',');
     if (![from, seeds ?? '1', minutes ?? '1', ...(listed ?? [])].every((value) => /^\d{1,15}$/.test(value)))
@@ -97,7 +99,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   const kinds = new Map<string, number[]>();
   const counts = { passed: 0, failed: 0, early: 0 };
   for (const seed of options.seeds) {
-    if (process.uptime() > 60 * options.minutes) break;
+    if (process.uptime() > 60 * options.minutes || (options.first && counts.failed > 0)) break;
     const story = drawStory(seed, options.real);
     const outcome = await perform(story, stageOf, options.trace && isWhole);
     const { failure } = outcome;
@@ -107,7 +109,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     const kind = `${failure.condition}: ${failure.kind}`;
     kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);
     say(`seed ${seed} fails condition ${failure.message}`);
-    if ((kinds.get(kind)!.length > 1 && !options.trace) || (options.trace && isWhole)) continue;
+    if (isWhole ? options.trace : kinds.get(kind)!.length > 1 && !options.trace) continue;
     const failsAlike = async (shorter: Story) => (await perform(shorter, stageOf)).failure?.kind === failure.kind;
     const shown = isWhole ? outcome : await perform(await shorten(story, failsAlike), stageOf, options.trace);
     if (options.trace) continue;

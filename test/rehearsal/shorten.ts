@@ -27,6 +27,7 @@ function simpler(story: Story): Story[] {
     { nodes: 3 },
     { persistence: 'none' },
     { namesWindow: false },
+    { isSpread: false },
     { initFlags: [], runFlags: ['--eager', '--rest'], itemBytes: 8, maxmemory: undefined },
   ];
   return [

@@ -52,6 +52,10 @@ export class Site {
   /** The de-duplication window that the sequencers of the default lane name. */
   window: string | undefined;
   clockBackMs = 0;
+  /** Fences keep the lead over the clocks that they got then, and only stores remember it. */
+  wereClocksBack = false;
+  /** A sequencer was given an empty store, and its former one does not run any more. */
+  hasStoreAside = false;
   /** A sequencer ended with this bug. */
   bug: Answer | undefined;
   /** When a sequencer was last killed. */
@@ -112,6 +116,7 @@ export class Site {
 
   setClocksBack(ms: number): void {
     this.clockBackMs = ms;
+    this.wereClocksBack ||= ms > 0;
     this.stage.setClocksBack(ms);
   }
 

@@ -21,6 +21,8 @@ export interface Deployment {
   namesWindow: boolean;
   /** How long a fleet serves alone, before the first sequencer of a single lane is added. */
   fleetAloneMs: number;
+  /** Each sequencer has a host of its own, so a command reads no store unless it is given. */
+  isSpread: boolean;
   itemBytes: number;
   /** Of payloads. */
   maxmemory?: number;
@@ -125,7 +127,7 @@ const WEIGHTS: Record<Event['is'], number> = {
 export function drawStory(seed: number, isShort = false): Story {
   const random = new Prng(seed, 'story');
   const habits = new Prng(seed, 'habits');
-  const deployment = drawDeployment(random, habits);
+  const deployment = { ...drawDeployment(random, habits), isSpread: new Prng(seed, 'hosts').chance(0.6) };
   const kinds = (Object.keys(WEIGHTS) as Event['is'][])
     .filter((kind) => kind === 'items' || kind === 'power cut' || random.chance(0.4))
     .filter((kind) => !isShort || kind !== 'wait')
@@ -140,7 +142,7 @@ export function drawStory(seed: number, isShort = false): Story {
   return { seed, deployment, events };
 }
 
-function drawDeployment(random: Prng, habits: Prng): Deployment {
+function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'> {
   const shape = random.pick(['lone', 'lone', 'fleet', 'fleet', 'mixed', 'mixed'] as const);
   const lanes = shape === 'lone' ? [] : ['x', 'y'].slice(0, random.int(1, 2));
   const ownLanes = random.chance(0.15) ? ['own'] : [];

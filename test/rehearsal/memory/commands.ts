@@ -19,6 +19,8 @@ export interface Process {
   machine: RunMachine;
   life: Life;
   log: SeqLog;
+  /** A sequencer runs on another host than the commands and the other sequencers. */
+  isSpread: boolean;
   /** Aborted by SIGTERM. */
   signal: AbortSignal;
 }
@@ -42,9 +44,10 @@ class RunInMemory extends Run {
   process!: Process;
 
   protected override async perform(): Promise<null> {
-    const { machine, log, signal } = this.process;
+    const { machine, log, signal, isSpread } = this.process;
     const around = await this.surroundings();
     const settings = await runSettings(around.sources, around.clusterSettings(), [], null, CONFIG.version);
+    if (isSpread) settings.hostname = `host-${settings.id}`;
     await runHost(around, settings, log, signal, machine);
     return null;
   }

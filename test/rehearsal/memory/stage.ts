@@ -70,7 +70,8 @@ export class MemoryStage implements Stage {
   seq(words: readonly string[], nodes: string): Running {
     const life = new Life(this.time);
     const stop = new AbortController();
-    const own = { life, machine: this.machineOf(life), log: this.logOf(words, life), signal: stop.signal };
+    const { isSpread } = this.story.deployment;
+    const own = { life, isSpread, machine: this.machineOf(life), log: this.logOf(words, life), signal: stop.signal };
     process.env['SEQ_NODE'] = nodes;
     this.lives.add(life);
     return {

@@ -1,0 +1,42 @@
+// Faults that a release has had, as edits of today's source. `npm run rehearse -- --fault NAME` puts one back, and the
+// rehearsal must find it (docs/PROOF.md). An edit is a file below src/core, a text that it has once, and another text.
+
+const UNLINKED = [
+  'change/recovery/judge-chains.ts',
+  'head.height === 0 || store.isLinked || isMerelyBehind(own, yardstick)',
+  'head.height === 0 || store.isLinked',
+];
+
+/** @type {Record<string, string[][]>} */
+export const FAULTS = {
+  // A store that was away beyond --keep holds the recovery up, and the plan does not see the stores that run.
+  'unseen-stores': [
+    UNLINKED,
+    ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
+    ['change/recovery/recovery.ts', '[...request.peers, ...running.map(', '[...request.peers, ...[].map('],
+  ],
+  'longest-chain-wins': [
+    ['protocol/provenance.ts', 'export function isEarlier(', 'export const isEarlier = () => false;\nfunction unused('],
+    ['change/recovery/choose-chain.ts', '.filter((one) => !isAbandoned(one, all))', ''],
+  ],
+  'store-behind-stalls': [UNLINKED],
+  'nodes-overfilled': [['change/recovery/plan.ts', 'retained(whole, scene.ours, scene.retention)', 'whole']],
+  'refused-start-joins': [
+    ['host/recovery/roster-keeper.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
+  ],
+  'anew-given-up': [
+    ['change/members/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
+    ['change/members/add-lanes.ts', 'await forgetPredecessors(piece, options);', ''],
+  ],
+  'dump-refuses-start': [
+    ['host/start/preflight.ts', 'const agreed = hasLostQuorum(cluster, replies)', 'const agreed = false'],
+  ],
+  'fence-follows-clocks': [
+    ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
+  ],
+  'fleet-never-added': [
+    ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
+    ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],
+    ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
+  ],
+};
