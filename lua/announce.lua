@@ -5,9 +5,10 @@
 -- ARGV 1 cluster · 2 node · 3 ttl_ms · 4 id · 5 …pairs
 -- accepted: incarnation · used_memory · maxmemory · time_ms
 -- refused: WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
--- A presence record says nothing about leadership. The script works on a node that is not admitted. The reply has the
--- server's memory use (0 = no limit, or not known), so that a leader can shrink the retained range in time. It also has
--- the server's clock, so that a leader's block time follows the nodes' clocks. docs/PROTOCOL.md sections 2 and 6.
+-- A presence record says nothing about leadership. The script works on a node that is not admitted, and on one of an
+-- earlier generation. The reply has the server's memory use (0 = no limit, or not known), so that a leader can shrink
+-- the retained range in time. It also has the server's clock, so that a leader's block time follows the nodes' clocks.
+-- docs/PROTOCOL.md sections 2 and 6.
 local admission_key, sequencers_key, sequencer_key = KEYS[1], KEYS[2], KEYS[3]
 local cluster, node_id, ttl_ms, id = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
@@ -22,6 +23,14 @@ local ttl = whole(ttl_ms)
 if not ttl or ttl == 0 then return bad('ttl_ms') end
 if id == '' then return bad('id') end
 if #ARGV < 6 or #ARGV % 2 ~= 0 or #ARGV > 256 then return bad('pairs') end
+
+-- A node that came back from a dump may be of an earlier generation. A recovery must still find this sequencer there.
+local named = redis.pcall('HGET', admission_key, 'cluster')
+if type(named) == 'string' and named ~= cluster then
+  local family, generation = string.match(cluster, '^(.*)%.(%d+)$')
+  local its_family, its_generation = string.match(named, '^(.*)%.(%d+)$')
+  if family and its_family == family and tonumber(its_generation) < tonumber(generation) then cluster = named end
+end
 
 -- include common/identity.lua
 

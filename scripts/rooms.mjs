@@ -17,9 +17,9 @@ export const ARROWS = {
 
   // nodes < view < read < report: ask nodes, judge one cluster, read its stream, report on it.
   'core/nodes': '',
-  'core/inspect/view': 'core/nodes',
-  'core/read': 'core/inspect/view core/nodes',
   'core/fleet': 'core/nodes',
+  'core/inspect/view': 'core/fleet core/nodes',
+  'core/read': 'core/inspect/view core/nodes',
   'core/inspect': 'core/fleet core/inspect/view core/nodes core/read',
 
   // lead < follow < lane < host: a leader knows nothing of followers, and a lane nothing of its neighbours.

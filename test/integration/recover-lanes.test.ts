@@ -1,5 +1,6 @@
 // One recovery for all lanes, on real servers and processes (docs/PROTOCOL.md section 8). The operator in these tests
 // does what `next` says. A key must keep its receipt, or its lane must be known to be another chain.
+import { cpSync, renameSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   ALL,
@@ -173,6 +174,47 @@ test(
     const there = await recover(nodes, '--store', ahead.store, ...peers);
     expect(states(there)).toMatchObject({ 't-1': 'changed', late: 'changed' });
     expect([await behind.submit('t-1', 'k2'), await behind.submit('late', 'k2')]).toEqual(kept);
+  },
+  LONG_MS,
+);
+
+test(
+  'a lane that was made and never listed → status passes it over, and the same lane add lists it',
+  async () => {
+    const nodes = await cluster(['t-1', 'half']);
+    await Promise.all(Object.values(nodes).map((server) => client(server).hdel('seq:lanes', 'half')));
+    await (await run(nodes, ALL)).submit('t-1', 'k1');
+    expect(Object.keys(states(await seq(nodes, 'status', ...ALL)))).toEqual(['t-1']);
+    const added = await done(nodes, 'lane', 'add', 't-1', 'half');
+    expect(added.data!.lanes).toEqual([
+      { name: 't-1', how: 'listed' },
+      { name: 'half', how: 'found' },
+    ]);
+  },
+  LONG_MS,
+);
+
+test(
+  'a store was copied to a new disk at its old path → the recovery from it does not say to delete that path',
+  async () => {
+    const nodes = await cluster(['t-1'], ['--auto-recover']);
+    const first = await run(nodes, ALL);
+    const height = await first.submit('t-1', 'k1');
+    await first.kill();
+    await wipe(nodes);
+    renameSync(first.store, `${first.store}.old`);
+    cpSync(`${first.store}.old`, first.store, { recursive: true });
+    const second = await run(nodes, ALL, first.store);
+    await until('the copy has posted', async () => {
+      const { error } = await seq(nodes, 'store', 'forget', second.id, '--dry-run');
+      return error?.code === 'STORE_LOCKED' || undefined;
+    });
+    const { error, warnings = [] } = await recover(nodes, '--store', first.store, ...GONE);
+    expect(error).toBeNull();
+    expect(warnings.filter((line) => line.includes('is off the roster'))).toEqual([
+      expect.stringContaining('another store has its path: keep that one'),
+    ]);
+    expect(await second.submit('t-1', 'k1')).toBe(height);
   },
   LONG_MS,
 );

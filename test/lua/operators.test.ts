@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
 import type { RedisNode } from '../../src/core/adapters/redis/node.js';
 import type { Expectation, NodeCall, Presence } from '../../src/core/protocol/types.js';
-import { A, bootstrap, lead, must, picture, refusedUnchanged, TTL, withOneServer } from './fixture.js';
+import { A, bootstrap, lead, LIMIT, must, nodeOf, picture, refusedUnchanged, TTL, withOneServer } from './fixture.js';
 
 let node: RedisNode;
 let redis: Redis;
@@ -95,6 +95,20 @@ describe('presence', () => {
     expect(sequencers[1]).toMatchObject({ ...presence('seq-b'), extra: { host: 'h', ttlMs: '3000' } });
     await redis.del('seq:sequencer:seq-a');
     expect((await view()).sequencers.map((one) => one.id)).toEqual(['seq-b']);
+  });
+  test.each([
+    ['an earlier generation', 'test.1', 'accepted'],
+    ['a later generation', 'test.11', 'refused'],
+    ['another cluster', 'other.1', 'refused'],
+    ['a retired server', 'retired:test.1', 'refused'],
+  ])('a sequencer of generation 2, on a node of %s → %s is %s', async (_, cluster, outcome) => {
+    await bootstrap(node);
+    await redis.hset('seq:node:admission', 'cluster', cluster);
+    const later = nodeOf({ url: node.url, identity: { cluster: 'test.2', lane: '' } });
+    const reply = await later.call({ script: 'announce', presence: presence('seq-a'), ttlMs: TTL }, LIMIT);
+    await later.close();
+    expect(reply.outcome).toBe(outcome);
+    expect(await redis.exists('seq:sequencer:seq-a')).toBe(outcome === 'accepted' ? 1 : 0);
   });
   test('the index forgets ids of yesterday and keeps the newest 64', async () => {
     await redis.zadd('seq:sequencers', Date.now() - 86_400_001 - 1000, 'old', Date.now() - 3600_000, 'recent');

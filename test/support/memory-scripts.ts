@@ -113,7 +113,7 @@ function run(
   if (call.script === 'recover_node') return recoverNode(s, call, identity, nodeId);
   if (call.script === 'post_roster') return postRoster(s, call, now);
   if (call.script === 'forget_lane') return forgetLane(s, identity, nodeId);
-  const foreign = wrongCluster(s, identity, nodeId);
+  const foreign = wrongCluster(s, call.script === 'announce' ? orEarlier(s, identity) : identity, nodeId);
   if (foreign !== null) return foreign;
   switch (call.script) {
     case 'release_lock':
@@ -246,6 +246,13 @@ function lockUntil(s: MemoryNodeState, owner: Owner, ttlMs: number, now: number)
 
 function pttl(expiresAtMs: number | null, now: number): number {
   return expiresAtMs === null ? -1 : Math.ceil(expiresAtMs - now);
+}
+
+function orEarlier({ record }: MemoryNodeState, identity: MemoryIdentity): MemoryIdentity {
+  const [, family, generation] = /^(.*)\.(\d+)$/.exec(identity.cluster) ?? [];
+  const [, itsFamily, itsGeneration] = /^(.*)\.(\d+)$/.exec(record?.cluster ?? '') ?? [];
+  const isEarlier = family === itsFamily && Number(itsGeneration) < Number(generation);
+  return isEarlier ? { ...identity, cluster: record!.cluster } : identity;
 }
 
 function wrongCluster(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string): Refused | null {

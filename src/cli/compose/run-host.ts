@@ -113,7 +113,8 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
     limitMs,
     openNode: (member) => cluster.openMember(member),
     openOwnNode: cluster.openOwnNode,
-    agreedIn: (lane, views) => agreedBy(settings.agreed, views, settings.adoptProducer || lane === DEFAULT_LANE),
+    agreedIn: (lane, views, chosen) =>
+      agreedBy(settings.agreed, views, settings.adoptProducer || lane === DEFAULT_LANE, chosen),
   };
 }
 

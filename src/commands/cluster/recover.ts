@@ -16,7 +16,7 @@ import { requireFinished } from '../../core/change/members/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
-import { insteadOfRecovery, stepsToApply } from '../../core/change/recovery/next-steps.js';
+import { insteadOfRecovery, oneByOne, stepsToApply } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
 export default class ClusterRecover extends ChangeCommand {
@@ -89,6 +89,7 @@ export default class ClusterRecover extends ChangeCommand {
       ...(await recoveryOf(found, stores, { host: options.operator.host, onClose: (close) => this.onClose(close) })),
       wanted: flags.lanes === undefined ? () => !leavesLanes : lanePattern(flags.lanes),
       leavesLanes,
+      isFleet: flags.lanes !== undefined,
       fenceAbove,
       oldGone: chosen(found.nodes, gone).map(({ id }) => id),
       peers: [...new Set([...(flags.peer ?? []), ...found.settings.sequencers])],
@@ -98,7 +99,7 @@ export default class ClusterRecover extends ChangeCommand {
     };
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
-    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(plan.lanes, command);
+    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(oneByOne(plan.lanes, command), command);
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);

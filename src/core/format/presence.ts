@@ -90,6 +90,8 @@ const SEQUENCER = {
   retainBytes: number,
   /** Present when its process runs many lanes. */
   lanes: oneOf('many'),
+  /** Where its blocks can be read, in a lane that it only holds. Its `url` is empty then, as it takes no items. */
+  feed: text,
   /** Whether it could lead, and what stands in its way. */
   ready: yesOrNo,
   why: text,
@@ -181,6 +183,11 @@ export function presenceRecord({
 /** The id of an operator's order begins with `!`, as no sequencer's does. */
 export function isOrder({ id }: Pick<Presence, 'id'>): boolean {
   return id.startsWith('!');
+}
+
+/** The address at which a sequencer gives its blocks to peers; '' when it has none. */
+export function feedOf(record: Pick<Presence, 'url' | 'extra'>): string {
+  return record.url || (factOf(record, 'feed') ?? '');
 }
 
 /** Whether a process of a fleet wrote this record of a lane. */

@@ -21,9 +21,10 @@ export class DefaultLaneHold {
   isToBeHeld(views: readonly NodeView[]): boolean {
     const running = views.flatMap(({ sequencers }) => sequencers.filter(({ role }) => role !== 'stopping'));
     const others = running.filter((record) => !runsManyLanes(record));
-    if (others.length > 0) this.unattended = 0;
+    // One that is below the retained range needs the blocks that this store may have.
+    if (others.some((record) => factOf(record, 'margin') !== 'outside')) this.unattended = 0;
     // Another process of the fleet has waited already. Until this one joins, `seq status` would miss it.
-    else if (running.length > 0) this.unattended = UNATTENDED_READINGS;
+    else if (running.length > others.length) this.unattended = UNATTENDED_READINGS;
     else if (views.length > 0) this.unattended++;
     if (this.unattended >= UNATTENDED_READINGS) this.held = hasNoOtherProducer(views);
     // It is left only to a sequencer that could lead.

@@ -15,6 +15,7 @@ import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
 import { fatalError } from '../lane/fatal-error.js';
+import type { ChosenSettings } from '../protocol/open-settings.js';
 import { HOST_TIMES } from '../base/times.js';
 import { DefaultLaneHold } from './default-lane-hold.js';
 import { Drain } from './drain.js';
@@ -85,14 +86,14 @@ export class FleetLanes implements LaneSource {
   }
 
   /** A lane's members, generation and settings come from its own records on the nodes. */
-  async seat(lane: string): Promise<LaneSeat> {
+  async seat(lane: string, chosen: ChosenSettings): Promise<LaneSeat> {
     const { cluster } = this.host.ports;
     const found = await findLane(this.home.now, lane);
     requireMade(found, cluster.identity.cluster);
     const identity = { cluster: found.cluster, lane };
     return {
       identity,
-      agreed: cluster.agreedIn(lane, memberViews(found)),
+      agreed: cluster.agreedIn(lane, memberViews(found), chosen),
       nodes: await openFound(cluster, found),
       openNode: (member) => cluster.openLaneNode(identity, member),
       schedule: this.process.share(lane),
@@ -118,7 +119,7 @@ export class FleetLanes implements LaneSource {
       const known = this.listed ?? new Map();
       const read = await keepAndTell(this.home.now, known, ports.log, 'warn');
       // An entry is never taken back. What is missing was deleted by hand, and is written again.
-      this.take(read === null ? known : mergeLanes([known, read.lanes]), hold.isToBeHeld(views));
+      this.take(read === null ? known : mergeLanes([known, copy.withLost(read.lanes)]), hold.isToBeHeld(views));
       // A list that could not be read is not an empty one.
       this.knowsLanes = read !== null || (this.knowsLanes && lanes.size > 0);
       if (read !== null) {

@@ -35,6 +35,8 @@ export class Host {
   /** Aborted with the first SeqError that ends the host. */
   private readonly failed = new AbortController();
   private readonly roster: RosterKeeper | undefined;
+  /** Lanes that have agreed on the settings that the flags name. An operator may have changed those since. */
+  private readonly confirmed = new Set<string>();
   /** The newest lane of a host without --lanes. It answers for that lane while the next one is opened. */
   private only: HostedLane | undefined;
   private server: HostServer | undefined;
@@ -168,15 +170,17 @@ export class Host {
   }
 
   private async openLane(name: string): Promise<HostedLane> {
-    const { settings, ports, instance, roster } = this;
-    const seat = await this.source.seat(name);
+    const { ports, instance, roster } = this;
+    const settings = this.confirmed.has(name) ? { ...this.settings, chosen: {} } : this.settings;
+    const chosenConfirmed = (): void => void this.confirmed.add(name);
+    const seat = await this.source.seat(name, settings.chosen);
     const emit: EmitEvent = (event) => this.emit(name, event);
     let store: ChainStore | undefined;
     let lane: HostedLane;
     try {
       store = await ports.openStore(seat.identity, seat.agreed);
       await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
-      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit });
+      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit, chosenConfirmed });
     } catch (error) {
       // A host of one lane ends with the error. It leaves a last word only where no other start would help.
       if (error instanceof SeqError && (this.source.only === undefined || error.code === 'CHAIN_MISMATCH'))

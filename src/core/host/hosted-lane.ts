@@ -6,6 +6,7 @@ import type { EmitEvent, StopCode } from '../base/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
 import { largestItem } from '../format/items.js';
 import type { SequencerFacts } from '../format/presence.js';
+import { HELD_LANE } from '../format/process-lane.js';
 import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
@@ -20,6 +21,8 @@ const INBOX_ITEMS = 200_000;
 const INBOX_BYTES = 64 * MIB;
 /** An item whose block was proposed is answered as unknown when nothing has decided it within this many leases. */
 const UNKNOWN_AFTER_LEASES = 4;
+
+const HELD_PATH = `/lanes/${HELD_LANE}`;
 
 /** Where a lane is, and how this host runs it. */
 export interface LaneSeat {
@@ -45,6 +48,7 @@ export interface HostedLaneOptions {
   emit: EmitEvent;
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
+  chosenConfirmed?: () => void;
   roster?:
     | { whyBarred(lane: string, generation: number, settings: AgreedSettings, members: readonly NodePort[]): string }
     | undefined;
@@ -92,6 +96,8 @@ export class HostedLane implements RunningLane {
     const { seat, settings, ports } = this.options;
     const { ttlMs } = settings.timing;
     this.parts.url = hostUrl === '' || seat.path === null ? '' : below(hostUrl, seat.path);
+    if (hostUrl !== '' && seat.path === null)
+      this.parts.facts = { ...this.parts.facts, feed: below(hostUrl, HELD_PATH) };
     this.started = true;
     this.sequencer.start();
     // Over a slow link, a later takeover would otherwise spend several round trips on opening connections. In a
@@ -126,7 +132,8 @@ export class HostedLane implements RunningLane {
   }
 }
 
-function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOptions): SequencerOptions {
+function partsOf(options: HostedLaneOptions): SequencerOptions {
+  const { settings, ports, seat, store, emit, instance, chosenConfirmed } = options;
   const { id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, adoptNodes, chosen } = settings;
   const { clock, random, peerToken, peerTls, catchUp } = ports;
   const { identity, nodes, openNode, schedule, path } = seat;
@@ -149,6 +156,7 @@ function partsOf({ settings, ports, seat, store, emit, instance }: HostedLaneOpt
     seeksNodes,
     adoptNodes,
     chosen,
+    chosenConfirmed,
     identity,
     nodes,
     openNode,

@@ -7,13 +7,14 @@ import type { LaneDirectory } from './directory.js';
 import type { HostedLane, LaneSeat } from './hosted-lane.js';
 import type { LaneSet } from './lane-set.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
+import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { RegistryTurns } from './registry-turns.js';
 
 export interface LaneSource extends Pick<LaneDirectory, 'isListed' | 'isClosed' | 'draining'> {
   /** The lane that is known from the start. It is opened before the host listens. */
   readonly only?: string;
   /** Finds the lane on the nodes. Throws when it cannot be started now. */
-  seat(lane: string): Promise<LaneSeat>;
+  seat(lane: string, chosen: ChosenSettings): Promise<LaneSeat>;
   /** Whether this failure of one lane ends the process. Otherwise the lane is started again. */
   endsHost(error: SeqError): boolean;
   log(lane: string, event: SeqEvent): void;

@@ -8,6 +8,7 @@ import { findLane, memberViews } from '../nodes/find-lane.js';
 import { continues, generationOf } from '../format/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
+import type { ChosenSettings } from '../protocol/open-settings.js';
 import { HOST_TIMES } from '../base/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
@@ -33,10 +34,10 @@ export class OneLane implements LaneSource {
     this.only = host.ports.cluster.identity.lane;
   }
 
-  async seat(): Promise<LaneSeat> {
+  async seat(_lane: string, chosen: ChosenSettings): Promise<LaneSeat> {
     const { id, priority, timing } = this.host.settings;
     const { clock } = this.host.ports;
-    if (this.wasSeated) this.now = await this.reopened();
+    if (this.wasSeated) this.now = await this.reopened(chosen);
     this.wasSeated = true;
     const { identity, agreed, nodes, openNode } = this.now;
     return { identity, agreed, nodes, openNode, path: '', schedule: loneSchedule({ id, priority, clock, timing }) };
@@ -66,14 +67,16 @@ export class OneLane implements LaneSource {
       }
       // A cluster without lanes has nothing to say about them, so a failure is a debug line.
       const leads = this.status()?.role === 'leader';
-      const read = leads ? await keepAndTell(at, new Map(), ports.log, 'debug') : null;
+      let read = leads ? await keepAndTell(at, new Map(), ports.log, 'debug') : null;
+      const all = read && copy.withLost(read.lanes);
+      if (all && all !== read?.lanes) read = await keepAndTell(at, all, ports.log, 'debug');
       if (read !== null) copy.keep(read.lanes);
       await turns.next(HOST_TIMES.registryKeepMs, !leads || read?.whole === true, over);
     }
   }
 
   /** Throws CLUSTER_RECOVERED after a recovery that may have lost blocks. */
-  private async reopened(): Promise<OwnLane> {
+  private async reopened(chosen: ChosenSettings): Promise<OwnLane> {
     const { clock, cluster } = this.host.ports;
     const { openLaneNode, limitMs, openOwnNode = openLaneNode } = cluster;
     const { nodes, identity: before } = this.now;
@@ -88,7 +91,7 @@ export class OneLane implements LaneSource {
     }
     const identity = isLater ? { ...before, cluster: found.cluster } : before;
     const openNode: OwnLane['openNode'] = (member) => openOwnNode(identity, member);
-    const agreed = isLater ? cluster.agreedIn(this.only, memberViews(found)) : this.now.agreed;
+    const agreed = isLater ? cluster.agreedIn(this.only, memberViews(found), chosen) : this.now.agreed;
     return { identity, agreed, openNode, nodes: await Promise.all(found.members.map(openNode)) };
   }
 

@@ -66,7 +66,7 @@ export interface HostCluster extends Pick<LaneAccess, 'openLaneNode' | 'limitMs'
   /** Opens a member of that lane on connections of its own, after a recovery. Absent: `openLaneNode` does. */
   openOwnNode?: LaneAccess['openLaneNode'];
   /** The settings by which a lane runs whose nodes show these views. Throws SETTINGS_DIFFER. */
-  agreedIn(lane: string, views: readonly NodeView[]): AgreedSettings;
+  agreedIn(lane: string, views: readonly NodeView[], chosen: ChosenSettings): AgreedSettings;
 }
 
 export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls'> {

@@ -1,7 +1,9 @@
 // When a host reads the lane registry, and what it logs of it. Each reading also gives the nodes the entries that they
 // lack (fleet/keep-registry.ts).
 import type { SeqError } from '../base/errors.js';
-import { entryText, type Lanes } from '../fleet/entries.js';
+import { entriesOf, entryText, mergeLanes, type Lanes } from '../fleet/entries.js';
+import { clusterIdOf } from '../format/generation.js';
+import { LIST_WAS_LOST } from '../format/process-lane.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { keepLocks } from '../nodes/keep-locks.js';
@@ -39,7 +41,18 @@ export class RegistryTurns {
 export class RegistryCopier {
   private kept: Lanes | null = null;
 
-  constructor(private readonly ports: Pick<HostPorts, 'cluster' | 'keepRegistry'>) {}
+  constructor(private readonly ports: Pick<HostPorts, 'cluster' | 'keepRegistry' | 'roster'>) {}
+
+  /**
+   * Adds the entries of the store's copy to a list that was lost once. The recovery may have done without this store,
+   * and its lanes would look as if they had never been added.
+   */
+  withLost(listed: Lanes): Lanes {
+    if (!listed.has(LIST_WAS_LOST) || this.kept?.has(LIST_WAS_LOST)) return listed;
+    const { cluster = '', entries = [] } = this.ports.roster?.folder().registry ?? {};
+    const isOurs = clusterIdOf(cluster) === clusterIdOf(this.ports.cluster.identity.cluster);
+    return mergeLanes([entriesOf(isOurs ? entries.filter(({ name }) => !listed.has(name)) : []), listed]);
+  }
 
   keep(lanes: Lanes): void {
     if (lanes === this.kept || lanes.size === 0) return;

@@ -31,6 +31,8 @@ export interface SequencerOptions {
   agreedProducer?: { own: string; adopts: boolean };
   /** The agreed settings that its operator named. They count where nobody has chosen a value. */
   chosen?: ChosenSettings;
+  /** Called when the lane has agreed on all of them. */
+  chosenConfirmed?: (() => void) | undefined;
   /** Why its store must not lead or follow with these settings; '' when it may. Every configuration is passed. */
   whyBarred?: ((settings: AgreedSettings) => string) | undefined;
   /** The agreed setting of this name, as it was at the start. */

@@ -260,6 +260,7 @@ function makeLaneSettings(options: SequencerOptions, membership: Membership): La
   return new LaneSettings({
     producer: agreedProducer ? new LaneProducer({ ...agreedProducer, store, configuration }) : null,
     chosen,
+    confirmed: options.chosenConfirmed,
     configuration,
     recordLevel: () => membership.recordLevel,
   });

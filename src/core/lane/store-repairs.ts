@@ -3,7 +3,7 @@
 // store checks them against the hashes that it has, so no source has to be trusted.
 import type { ClientTls } from '../base/http-call.js';
 import type { EmitEvent } from '../base/events.js';
-import type { SequencerFacts } from '../format/presence.js';
+import { feedOf, type SequencerFacts } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
 import { fetchFromPeer } from '../nodes/peer-feed.js';
 import type { ProbeResult } from '../nodes/probe.js';
@@ -141,7 +141,7 @@ export class StoreRepairs {
     const tls = peerTls?.();
     const seen = await this.probeNodes();
     const shown = seen.replies.flatMap((reply) =>
-      reply?.outcome === 'accepted' ? reply.value.sequencers.map((one) => one.url) : [],
+      reply?.outcome === 'accepted' ? reply.value.sequencers.map(feedOf) : [],
     );
     for (const peer of new Set([...peers, ...shown])) {
       if (peer === '' || peer === url) continue;

@@ -33,7 +33,7 @@ export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, 
       },
     ],
     items: lanes,
-    next: [dryRun ? around.command : seq('lane ls')],
+    next: [dryRun ? around.command : seq(around.command.words.includes('--anew') ? 'status' : 'lane ls')],
   };
 }
 

@@ -65,6 +65,8 @@ export interface RosterEvidence {
   least: { generation: number; height: Height } | undefined;
   /** The configuration of the default lane, as the stores have kept it. */
   home: string;
+  /** The generation of that configuration. */
+  homeGeneration?: number;
   /** A fence that a lock could have got lately. */
   fence?: string;
   /** Every member of the roster is away. Nodes that fell back to a dump know nothing of the recoveries since. */
@@ -92,6 +94,8 @@ export interface Evidence {
   retention?: Retention | undefined;
   /** The operator says that fences up to this one may have been given out. */
   fenceAbove?: bigint | undefined;
+  /** By the clock of the process that plans. */
+  nowMs?: number | undefined;
   /** When the newest of the given stores that come from a backup was restored. */
   restoredAtMs?: number;
   /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */

@@ -9,13 +9,24 @@ import {
   type Configuration,
   type Member,
 } from '../../protocol/configuration.js';
-import { advancedBase, baseOf, highest, LEAST_ADVANCE, nextBase, type FenceBase } from '../../protocol/fence.js';
+import {
+  advancedBase,
+  baseOf,
+  highest,
+  LEAST_ADVANCE,
+  medianTime,
+  nextBase,
+  type FenceBase,
+} from '../../protocol/fence.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
 import { beganText, latestConfiguration } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
 import { hasOnlyDumps } from './unseen-blocks.js';
+
+/** A base keeps its lead over the nodes' clocks, so one clock that is far ahead must not give it a large one. */
+const MOST_AHEAD_MS = 86_400_000;
 
 /** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
 export function lastGeneration({ cluster, newest, stores }: Scene): number {
@@ -76,9 +87,10 @@ function configurationsIn({ ours, stores }: Scene): string[] {
 
 /**
  * The new epoch is above every known one, so a base that is not below any known base is above every known fence. The
- * nodes' clocks may have been set back. Then the stores know a later time, and terms that no node remembers need room.
+ * nodes' clocks may have been set back. Then the stores or this machine know a later time, and terms that no node
+ * remembers need room.
  */
-function nextFenceBase({ ours, stores, roster, fenceAbove = 0n }: Scene): FenceBase {
+function nextFenceBase({ ours, stores, roster, fenceAbove = 0n, nowMs = 0 }: Scene): FenceBase {
   const known = [
     ...ours.map(({ view }) => view.config),
     ...stores.map(({ config }) => config ?? ''),
@@ -86,8 +98,9 @@ function nextFenceBase({ ours, stores, roster, fenceAbove = 0n }: Scene): FenceB
   ];
   const bases = known.map((text) => parseConfiguration(text)?.settings.fence);
   const blockMs = Math.max(0, ...stores.map(({ timeMs = 0 }) => timeMs));
-  const floors = bases.flatMap((base) => [baseOf(base) + LEAST_ADVANCE, advancedBase(base, blockMs)]);
   const timesMs = ours.map(({ view }) => view.timeMs);
+  const latestMs = Math.max(blockMs, Math.min(nowMs, Math.max(blockMs, medianTime(timesMs)) + MOST_AHEAD_MS));
+  const floors = bases.flatMap((base) => [baseOf(base) + LEAST_ADVANCE, advancedBase(base, latestMs)]);
   return nextBase(bases, timesMs, highest([fenceAbove, BigInt(roster?.fence ?? 0), ...floors]));
 }
 

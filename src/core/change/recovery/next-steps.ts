@@ -3,16 +3,22 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
-import { withFlags } from '../../base/given-step.js';
+import { asDryRun, withFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
 import type { ProbeOptions } from './probe.js';
 import type { RecoveryDecision } from './plan.js';
+import type { KnownRoster } from './roster-evidence.js';
 
 /** Of a thousand lanes, most have the same remedy. */
 const MOST_REMEDIES = 5;
 /** Lanes on one command line. The next recovery names the rest. */
 const MOST_NAMED = 100;
+
+const START_SEQUENCERS = advice('start the sequencers, or give their stores');
+/** Whoever asks for a recovery has had a chain, which new nodes would never take again. */
+const ONLY_IF_NEW = advice('only if the cluster is new, or every store and backup is lost: seq cluster init');
 
 interface Planned {
   lanes: readonly LaneOutcome[];
@@ -39,6 +45,18 @@ export function stepsToApply(plan: Planned, command: GivenStep, acceptsLoss: boo
   return distinct([...remedies, ...later.filter((step) => !isSeq(step, 'lane add')), apply]);
 }
 
+/** Nothing shows the default lane, and the other lanes may be clusters of their own: each is recovered by its name. */
+export function oneByOne<Result>(lanes: readonly LaneOutcome<Result>[], command: GivenStep): LaneOutcome<Result>[] {
+  const home = lanes.at(-1)!;
+  const planned = lanes.filter(({ state }) => state === 'planned').slice(0, MOST_REMEDIES);
+  if (home.error?.code !== 'NOT_INITIALISED' || planned.length === 0) return [...lanes];
+  const next = [
+    ...planned.map(({ lane }) => asDryRun(withFlags(command, { lane }))),
+    advice("if that lane is of seq lane add, and no store has the default lane, add --lanes '*' instead"),
+  ];
+  return [...lanes.slice(0, -1), { ...home, error: amended(home.error, { next: [...next, ...home.error.steps] }) }];
+}
+
 /** When a lane cannot be recovered. */
 export function insteadOfRecovery(
   why: Parameters<ProbeOptions['insteadOf']>[0],
@@ -47,16 +65,22 @@ export function insteadOfRecovery(
 ): NextStep[] {
   if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
   const give = withFlags(command, { store: blank('DIR') });
-  if (why === 'NOT_INITIALISED') return [give, seq('cluster init')];
+  if (why === 'NOT_INITIALISED') return [START_SEQUENCERS, give, ONLY_IF_NEW];
   if (lane === DEFAULT_LANE) return [give, seq('status')];
   return [give, seq('lane add', lane, { anew: true, 'dry-run': true })];
 }
 
-/** Lanes that nothing shows are given up in one step. While a store of the roster is away, that step is no command. */
+/**
+ * Lanes that nothing shows are given up in one step. While a store of the roster is away, that step is no command. A
+ * roster that no store has left names every store, so there is no other one to give.
+ */
 export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],
-  isStoreAway: boolean,
+  roster: KnownRoster | undefined,
 ): LaneOutcome<Result>[] {
+  const isStoreAway = roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
+  const isEveryStoreNamed = roster !== undefined && isOn(roster) && roster.gone.size === 0;
+  const isNeedless = (step: NextStep): boolean => isEveryStoreNamed && step.kind === 'given';
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
   const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
@@ -68,6 +92,6 @@ export function lostTogether<Result>(
         { ...anew, flags: { anew: true, 'dry-run': true } },
       ];
   const told = (error: SeqError): SeqError =>
-    amended(error, { next: error.steps.flatMap((step) => (isAnew(step) ? givingUp : step)) });
+    amended(error, { next: error.steps.flatMap((step) => (isAnew(step) ? givingUp : isNeedless(step) ? [] : step)) });
   return lanes.map((one) => (lost.includes(one) ? { ...one, error: told(one.error!) } : one));
 }

@@ -96,7 +96,7 @@ export async function withProbe<T>(
     const { now, evidence } = remembered === undefined ? first : await read();
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered };
-    const decision = decideRecovery({ ...evidence, ...told }, now);
+    const decision = decideRecovery({ ...evidence, ...told, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

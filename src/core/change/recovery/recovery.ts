@@ -48,6 +48,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   listed: readonly NodeAt[];
   /** Sequencers to ask, besides those in presence records. */
   peers: readonly string[];
+  /** The operator has named lanes by a pattern, so they are those of a fleet. */
+  isFleet?: boolean;
   /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
   roster?: KnownRoster | undefined;
   random: Random;
@@ -127,8 +129,11 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
 }
 
 function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { roster, command }: RecoveryRequest): void {
-  const isStoreAway = roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
-  requireFinished(lostTogether(lanes, isStoreAway), asDryRun(command));
+  // The same command would be refused in the same way.
+  const isFutile = lanes.every(
+    ({ state, error }) => state !== 'left' && (error?.code ?? 'NOTHING_TO_RECOVER_FROM') === 'NOTHING_TO_RECOVER_FROM',
+  );
+  requireFinished(lostTogether(lanes, roster), isFutile ? seq('status') : asDryRun(command));
 }
 
 /**
@@ -252,23 +257,39 @@ function wasRemoved(found: FoundLane, knownLanes: KnownLanes, { cluster }: Recov
 function emptyChainOf(
   found: FoundLane,
   others: readonly LaneOutcome<LaneDecision>[],
-  { stores, cluster: named, vouched, roster }: RecoveryRequest,
+  request: RecoveryRequest,
   knownLanes: KnownLanes,
 ): Evidence['emptyChain'] {
+  const { cluster: named, vouched, roster } = request;
   if (vouched) return neverWritten(found, named, vouched.birth, roster?.home.config ?? '');
   const sequencers = memberViews(found).flatMap((view) => view.sequencers);
   if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
-  // A lane that `cluster init --lane` made has a cluster of its own, and needs no default lane.
-  const isListed = (lane: string): boolean => knownLanes.registry(named).has(lane);
-  const isOfFleet = others.some(({ lane, result }) => result && isListed(lane))
-    ? isListed
-    : (lane: string): boolean => knownLanes.announcedOn.length > 0 || stores.some((one) => one.lanes.includes(lane));
-  const clusters = others.flatMap(({ lane, result }) => (result && isOfFleet(lane) ? clusterAfter(result) : []));
+  const clusters = clustersOfFleet(others, request, knownLanes);
   const [id, ...more] = new Set(clusters.map(clusterIdOf));
   if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
   const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
   const settings = parseConfiguration(roster?.home.config ?? '')?.settings ?? commonSettings(others);
   return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings };
+}
+
+/**
+ * The clusters of those lanes that are known to have a default lane. One that `cluster init --lane` made has a cluster
+ * of its own. A default lane that began in that cluster would make the stores of the true one foreign.
+ */
+function clustersOfFleet(
+  others: readonly LaneOutcome<LaneDecision>[],
+  { stores, cluster: named, isFleet }: RecoveryRequest,
+  knownLanes: KnownLanes,
+): string[] {
+  const lanes = others.flatMap(({ lane, result }) => (result ? { lane, result, cluster: clusterAfter(result) } : []));
+  const listed = lanes.filter(({ lane }) => knownLanes.registry(named).has(lane));
+  const ids = lanes.map(({ cluster }) => clusterIdOf(cluster));
+  const isOfFleet = ({ lane, result }: (typeof lanes)[number], at: number): boolean =>
+    ids.indexOf(ids[at]!) !== ids.lastIndexOf(ids[at]!) ||
+    (result.outcome === 'plan' && result.plan.configuration.settings.autoRecover === true) ||
+    stores.some((one) => one.lanes.includes(lane) && (isFleet || one.lanes.length > 1)) ||
+    [...knownLanes.processes.values(), ...knownLanes.stored.values()].some((names) => names.has(lane));
+  return (listed.length > 0 ? listed : lanes.filter(isOfFleet)).map(({ cluster }) => cluster);
 }
 
 /**

@@ -24,6 +24,7 @@ export function evidenceOf(
     givenUp: givenUp.get(lane),
     least: least.get(lane),
     home: home.config,
+    homeGeneration: home.generation,
     fence,
     isUnwitnessed,
     isOtherLane: lane !== DEFAULT_LANE,
@@ -32,7 +33,11 @@ export function evidenceOf(
 
 /** The generation after the one that was given up belongs to the round that gave it up. A person takes the next. */
 export function firstFreeGeneration(roster: RosterEvidence | undefined): number {
-  return roster?.givenUp === undefined ? 0 : roster.givenUp + (roster.isVouched ? 1 : 2);
+  const free = roster?.givenUp === undefined ? 0 : roster.givenUp + (roster.isVouched ? 1 : 2);
+  // A store knows the generation of the default lane also where it has no chain of it, and the nodes have forgotten it.
+  return roster === undefined || roster.isVouched || roster.isOtherLane
+    ? free
+    : Math.max(free, (roster.homeGeneration ?? 0) + 1);
 }
 
 /** More than a cluster recovers between two rounds of its backup, and the number of different leaps. */

@@ -46,15 +46,15 @@ export function firstSettings(given: AgreedGiven): AgreedSettings {
 
 /**
  * The settings by which a sequencer starts on these nodes. Throws SETTINGS_DIFFER when the cluster has agreed on
- * another value than one that is given here. `adoptProducer`: the lane takes the producer of this sequencer.
+ * another value than a chosen one. `adoptProducer`: the lane takes the producer of this sequencer.
  */
 export function agreedBy(
   given: AgreedGiven,
   views: readonly Pick<NodeView, 'config'>[],
   adoptProducer: boolean,
+  chosen: ChosenSettings = chosenSettings(given),
 ): AgreedSettings {
   const agreed = newest(...views.map(({ config }) => config))?.settings ?? null;
-  const chosen = chosenSettings(given);
   const working = workingSettings(agreed, chosen);
   const differing = COUNTS.filter(({ name }) => (chosen[name] ?? working[name]) !== working[name]);
   if (differing.length > 0)

@@ -74,7 +74,9 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
     const agreed = configurationAmong(lane.probes)?.settings;
-    if (row.state === 'open' && lane.view.cluster !== '' && !agreed?.autoRecover) manual.push(row.name);
+    // A listed lane that the nodes have lost has its settings in the stores.
+    const isManual = !lane.isListed || (lane.view.cluster !== '' && !agreed?.autoRecover);
+    if (row.state === 'open' && isManual) manual.push(row.name);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
   });

@@ -43,6 +43,8 @@ export interface LaneList extends Pick<Survey<unknown>, 'silent' | 'doubt'> {
 
 export interface ListedLane extends ReadLane {
   entry: LaneEntry;
+  /** False: `cluster init --lane` has made it. */
+  isListed: boolean;
 }
 
 /** Two batches: the servers answer one while the other is judged. */
@@ -195,7 +197,7 @@ export class LaneReader {
       nodes,
     });
     for (const judged of [view, ...view.findings]) judged.next = this.stepsOf(entry.name, judged.next);
-    return { name: entry.name, entry, nodes, view, probes };
+    return { name: entry.name, entry, isListed, nodes, view, probes };
   }
 
   /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */

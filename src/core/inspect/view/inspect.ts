@@ -14,6 +14,7 @@ import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/cluster-name.js';
 import { membershipOf } from '../../nodes/membership.js';
+import { fittingProcesses } from './fitting-processes.js';
 import { otherAtHead, summarize } from './model.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
@@ -44,7 +45,9 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
   const first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
   const options = { ...given, lane: given.nodes[0]?.lane ?? DEFAULT_LANE, roster: await postsBeside(first, given) };
-  const view = summarize(first, options);
+  let view = summarize(first, options);
+  options.fitting = await fittingProcesses(view, options);
+  if (options.fitting.length > 0) view = summarize(first, options);
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;

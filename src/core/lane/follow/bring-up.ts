@@ -6,6 +6,7 @@ import { SeqError } from '../../base/errors.js';
 import type { EmitEvent } from '../../base/events.js';
 import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
 import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
+import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
 import { catchUpFromPeers, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
@@ -117,9 +118,7 @@ export class BringUp {
     const views = admittedViews(seen).filter((view) => view.head > store.head().height);
     const target = views.sort((a, b) => a.floor - b.floor)[0];
     if (!target) return undefined;
-    const shown = views.flatMap((view) =>
-      view.sequencers.filter((one) => one.height >= target.floor).map((one) => one.url),
-    );
+    const shown = views.flatMap((view) => view.sequencers.filter((one) => one.height >= target.floor).map(feedOf));
     return { target, others: [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url) };
   }
 

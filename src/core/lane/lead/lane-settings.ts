@@ -16,6 +16,8 @@ export interface LaneSettingsOptions {
   /** Null: this sequencer only holds the lane, and its producer does not concern it. */
   producer: LaneProducer | null;
   chosen: ChosenSettings;
+  /** Called when the lane has agreed on all chosen values. */
+  confirmed?: (() => void) | undefined;
   configuration(): Configuration | null;
   /** The highest format level that a record of a node has shown. */
   recordLevel(): number;
@@ -34,6 +36,7 @@ export class LaneSettings {
     const { producer, chosen, configuration } = this.options;
     const settings = configuration()?.settings ?? null;
     this.unconfirmed = this.unconfirmed.filter((name) => isOpen(settings, name) || settings![name] !== chosen[name]);
+    if (this.unconfirmed.length === 0) this.options.confirmed?.();
     const name = this.unconfirmed.find((one) => !isOpen(settings, one));
     if (name === undefined) {
       const why = producer?.conflict(atHead);

@@ -1,6 +1,6 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { blank, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import { beforeStart, canLead, helpUnready, holdsOtherChain, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
@@ -87,10 +87,16 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
       ...steps,
       seq('wait', { for: 'leader', timeout: '1m' }),
     ]);
-  return noLeader(
-    `no sequencer announces itself${told}`,
-    steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options)),
-  );
+  const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
+  // One that has failed in this lane has said why.
+  const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
+  if (opening.length === 0) return noLeader(`no sequencer announces itself${told}`, start);
+  const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
+  return noLeader(`${list(opening)} ${have} not opened this lane${told}`, [
+    seq('wait', { for: 'leader', timeout: '15s' }),
+    advice(`if nobody leads then, the log of ${opening[0]} says why`),
+    ...start,
+  ]);
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
@@ -124,9 +130,10 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const late = leader.renewedMs !== null && isLate(leader.renewedMs, timing);
   const left = `${inWords(leader.ttlMs)} are left`;
   const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
-  const next = canFollow
-    ? [seq('status', { watch: true })]
-    : known(options.startSequencers?.(), ...restartSteps(facts, leader.id));
+  const next =
+    canFollow || options.fitting?.includes(leader.id)
+      ? [seq('status', { watch: true })]
+      : known(options.startSequencers?.(), ...restartSteps(facts, leader.id));
   if (own?.alive !== true) {
     const gone = absent.find((one) => one.id === leader.id);
     const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;

@@ -4,7 +4,7 @@ import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { quorumOf } from '../../../protocol/quorum.js';
-import { isOn, type Seat } from '../../../protocol/roster.js';
+import { isMember, isOn, type Seat } from '../../../protocol/roster.js';
 import type { Finding, SummarizeOptions } from '../cluster-view.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
@@ -29,7 +29,8 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
-  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost))) return finding;
+  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
+    return withNewcomers(finding, seen, options);
   const lost = isGivenUp
     ? 'the nodes are in a generation that the stores have given up'
     : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
@@ -54,6 +55,25 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   ]);
 }
 
+/** Only a member of the roster leads. While none runs, the stores that do cannot join. */
+function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions): Finding {
+  const running = seen.posts.filter(({ isLive, hasStopped }) => isLive && !hasStopped);
+  const isUnled = finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK';
+  if (!isUnled || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return finding;
+  const absent = absentStores(seen);
+  const withoutThem =
+    absent.length > 0
+      ? seq('store forget', ...absent.map(({ id }) => id), { 'dry-run': true })
+      : seq('cluster set', { 'auto-recover': 'on' });
+  if (absent.length === 0 && seen.founding) return finding;
+  const steps = [
+    ...absent.flatMap((seat) => bringBack(seat, seen, options)),
+    advice('only if no store of the roster is left, the stores that run form a new one'),
+    { ...withoutThem, lane: DEFAULT_LANE },
+  ];
+  return { ...finding, next: [...steps, ...finding.next] };
+}
+
 /** Automatic recovery is on, and would not recover a power cut for longer than a restart takes. */
 export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   const { roster: seen } = options;
@@ -65,10 +85,18 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
     return [warning('STORE_ABSENT', reason, [], runStep(facts, { id: options.newId ?? 'seq-a' }))];
   }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
-  return absentStores(seen)
-    .filter((seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen))
+  const missed = absentStores(seen).filter(
+    (seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen),
+  );
+  const replaced = missed.filter((seat) => isReplaced(seat, seen)).map(({ id }) => id);
+  return missed
+    .sort((a, b) => Number(replaced.includes(a.id)) - Number(replaced.includes(b.id)))
     .map((seat) => {
-      const forget = { ...seq('store forget', seat.id, { 'dry-run': true }), lane: DEFAULT_LANE };
+      // A store that was replaced cannot come back, so one command takes all of those with it.
+      const forget = {
+        ...seq('store forget', ...new Set([seat.id, ...replaced]), { 'dry-run': true }),
+        lane: DEFAULT_LANE,
+      };
       const waits = 'a recovery would wait for it';
       if (isReplaced(seat, seen))
         return warning('STORE_ABSENT', `${seatText(seat)} was replaced: ${waits}`, [], forget);
