@@ -18,13 +18,16 @@ import {
 } from './records.js';
 import { firstFileGone, foreign, lmdbSays, newerFormat, twoChains, unreadable, writeFailed } from './store-errors.js';
 
+/** A text stands for its bytes in UTF-8. */
+export type TableKey = Buffer | string;
+
 /** One table of one chain. It is a part of a table of the file (environment.ts). */
 export interface Table {
-  get(key: Buffer): Buffer | undefined;
-  put(key: Buffer, value: Buffer): Promise<boolean>;
-  remove(key: Buffer): Promise<boolean>;
+  get(key: TableKey): Buffer | undefined;
+  put(key: TableKey, value: Buffer): Promise<boolean>;
+  remove(key: TableKey): Promise<boolean>;
   /** Other threads bring these into memory. */
-  prefetch(keys: Buffer[]): Promise<void>;
+  prefetch(keys: TableKey[]): Promise<void>;
   /** Removes every key. */
   clearAsync(): Promise<void>;
   firstKey(): Buffer | undefined;

@@ -144,10 +144,11 @@ export class Commits implements JournalTail {
   /** These blocks are synced in the journal. */
   private keep(blocks: readonly Appended[], journal: JournalWriter): void {
     addByLane(this.journaled, blocks);
-    for (const { keys } of blocks) this.records += 2 + keys.receipts.size;
+    for (const { keys } of blocks) this.records += 2 + keys.names.length;
     // A transaction that fails is reported by the next append.
     const flush = (): void => void this.flush().catch(() => {});
-    if (this.records >= STORE_AT_RECORDS || journal.isDue) flush();
+    // The receipts of these blocks leave first: handing the records to LMDB takes the main loop many milliseconds.
+    if (this.records >= STORE_AT_RECORDS || journal.isDue) void setImmediate().then(flush);
     else this.timer ??= setTimeout(flush, STORE_AFTER_MS).unref();
   }
 

@@ -5,7 +5,7 @@ import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
-import { syncDirectory, type ChainFile, type FileOnDisk, type Table } from './chain-file.js';
+import { syncDirectory, type ChainFile, type FileOnDisk, type Table, type TableKey } from './chain-file.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { PageReader } from './page-reader.js';
@@ -159,7 +159,9 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
 }
 
 function tableUnder(table: () => Plain, prefix: Buffer): Table {
-  const within = (key: Buffer): Buffer => Buffer.concat([prefix, key]);
+  const prefixText = prefix.toString();
+  const within = (key: TableKey): Buffer =>
+    typeof key === 'string' ? Buffer.from(prefixText + key) : Buffer.concat([prefix, key]);
   const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
   const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
   const downwards = { ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }), reverse: true };

@@ -5,7 +5,8 @@ import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { META, readBlock, readHeader, readRetained, type ChainFile } from './chain-file.js';
 import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
-import { decodeReceipt, encodeReceipt, type KeyWindow, type StoredHeader, type StoredReceipt } from './records.js';
+import { RECEIPT_BYTES, decodeReceipt, encodeReceipt, writeReceipt } from './records.js';
+import type { KeyWindow, StoredHeader } from './records.js';
 
 /** The window ends at the limit that is reached first. It holds whole blocks. Its time is the time of the blocks. */
 export interface KeyLimits {
@@ -13,10 +14,17 @@ export interface KeyLimits {
   dedupMs: number;
 }
 
-/** What one block adds to the index. */
+/**
+ * What one block adds to the index. It waits for LMDB long enough to reach the old generation of the heap, so it has no
+ * object for each key: collecting those would cost more than the journal saves.
+ */
 export interface AddedKeys {
-  height: Height;
-  receipts: Map<string, StoredReceipt>;
+  block: CommittedBlock;
+  /** The keys whose first receipt is in this block, and their records side by side. */
+  names: string[];
+  records: Buffer;
+  /** Made when one of the keys comes again. */
+  own?: KeysOfBlock;
   /** The window once this block is the head. */
   window: Omit<KeyWindow, 'prunedTo'>;
 }
@@ -57,7 +65,7 @@ export class KeyIndex {
   /** While the table is rebuilt, a missing key may still be a duplicate. */
   isRebuilding = false;
   private window: AddedKeys['window'];
-  private readonly unstored = new Map<string, StoredReceipt>();
+  private readonly unstored = new Map<string, AddedKeys>();
   /** The header at which the window began at its last check. */
   private oldest: StoredHeader | undefined;
 
@@ -82,38 +90,43 @@ export class KeyIndex {
   }
 
   /** Takes the keys of the chain's next block. */
-  add(head: StoredHeader, keyed: ReturnType<typeof keysOf>): AddedKeys {
+  add(block: CommittedBlock, head: StoredHeader, keyed: ReturnType<typeof keysOf>): AddedKeys {
     const { height, epoch } = head;
-    const receipts = new Map<string, StoredReceipt>();
+    const records = Buffer.allocUnsafe(keyed.length * RECEIPT_BYTES);
+    const added: AddedKeys = { block, names: [], records, window: this.window };
     for (const { key, digest, index } of keyed) {
       // The first receipt is valid as long as it is in the window, even when a later block has the same key.
-      if (receipts.has(key) || this.remembered(key) !== undefined) continue;
-      receipts.set(key, { height, index, epoch, digest });
+      if (this.remembered(key) !== undefined) continue;
+      writeReceipt(records, added.names.length * RECEIPT_BYTES, { height, index, epoch, digest });
+      added.names.push(key);
+      this.unstored.set(key, added);
     }
     this.window = this.slide(head);
-    for (const [key, receipt] of receipts) this.unstored.set(key, receipt);
-    return { height, receipts, window: this.window };
+    added.window = this.window;
+    return added;
   }
 
   /** Moves the keys of the next blocks into the table, and removes those that have left the window. */
   writesOf(blocks: readonly AddedKeys[]): Writes {
     const { keys, meta } = this.chain.file;
     const { window } = blocks.at(-1)!;
-    const inside = blocks.filter(({ height }) => height >= window.from);
-    const added = inside.reduce((sum, { receipts }) => sum + receipts.size, 0);
+    const inside = blocks.filter(({ block }) => block.height >= window.from);
+    const added = inside.reduce((sum, { names }) => sum + names.length, 0);
     const gone = this.expired(window.from, 2 * added + PRUNE_KEYS);
     return {
       put() {
         // Removals go first: a key that left the window may come again in this very batch.
         for (const key of gone.keys) void keys.remove(key);
-        for (const { receipts } of inside)
-          for (const [key, receipt] of receipts) void keys.put(Buffer.from(key), encodeReceipt(receipt));
+        for (const { names, records } of inside)
+          names.forEach(
+            (key, at) => void keys.put(key, records.subarray(at * RECEIPT_BYTES, (at + 1) * RECEIPT_BYTES)),
+          );
         void meta.put(META.window, Buffer.from(JSON.stringify({ ...window, prunedTo: gone.to })));
       },
       done: () => {
         this.prunedTo = gone.to;
-        for (const { receipts } of blocks)
-          for (const [key, receipt] of receipts) if (this.unstored.get(key) === receipt) this.unstored.delete(key);
+        for (const added of blocks)
+          for (const key of added.names) if (this.unstored.get(key) === added) this.unstored.delete(key);
       },
     };
   }
@@ -154,7 +167,7 @@ export class KeyIndex {
       for (let from = 0; from < names.length; from += REBUILT_AT_ONCE) {
         const missing = names.slice(from, from + REBUILT_AT_ONCE).filter((name) => this.isLater(name, at));
         await root.batch(() => {
-          for (const name of missing) void keys.put(Buffer.from(name), encodeReceipt(own.receipt(name)!));
+          for (const name of missing) void keys.put(name, encodeReceipt(own.receipt(name)!));
         });
       }
     }
@@ -164,23 +177,24 @@ export class KeyIndex {
   }
 
   private remembered(key: string): Remembered {
-    const found = this.unstored.get(key) ?? this.storedReceipt(key);
+    const added = this.unstored.get(key);
+    const found = added ? (added.own ??= new KeysOfBlock(added.block)).receipt(key) : this.storedReceipt(key);
     return found === undefined || found === 'unproven' || found.height >= this.from ? found : undefined;
   }
 
   private storedReceipt(key: string): Remembered {
-    const bytes = this.chain.file.keys.get(Buffer.from(key));
+    const bytes = this.chain.file.keys.get(key);
     return bytes && this.proven.prove(key, decodeReceipt(bytes) ?? null, this.from);
   }
 
   /** There is no record of this key, or one of a later block. */
   private isLater(name: string, height: Height): boolean {
-    const bytes = this.chain.file.keys.get(Buffer.from(name));
+    const bytes = this.chain.file.keys.get(name);
     return bytes === undefined || (decodeReceipt(bytes)?.height ?? Infinity) > height;
   }
 
   /** Whether the record of this key leaves the table with the block at this height. */
-  private leavesWith(key: Buffer, height: Height): boolean {
+  private leavesWith(key: string, height: Height): boolean {
     const bytes = this.chain.file.keys.get(key);
     if (bytes === undefined) return false;
     const record = decodeReceipt(bytes);
@@ -207,8 +221,8 @@ export class KeyIndex {
   }
 
   /** Keys in the table of blocks below the window, up to about `limit` of them. */
-  private expired(windowFrom: Height, limit: number): { keys: Buffer[]; to: Height } {
-    const gone: Buffer[] = [];
+  private expired(windowFrom: Height, limit: number): { keys: string[]; to: Height } {
+    const gone: string[] = [];
     let to = this.prunedTo;
     const { file } = this.chain;
     const furthest = Math.min(windowFrom - 1, to + PRUNE_BLOCKS);
@@ -216,10 +230,8 @@ export class KeyIndex {
       to++;
       // A block of this very transaction gives no keys, and neither does one whose records are damaged.
       if (!readHeader(file, to)?.keyed) continue;
-      for (const key of keyNamesOf(readBlock(file, to)?.data ?? new Uint8Array(0))) {
-        const name = Buffer.from(key);
-        if (this.leavesWith(name, to)) gone.push(name);
-      }
+      for (const key of keyNamesOf(readBlock(file, to)?.data ?? new Uint8Array(0)))
+        if (this.leavesWith(key, to)) gone.push(key);
     }
     return { keys: gone, to };
   }

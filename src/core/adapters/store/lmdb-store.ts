@@ -221,7 +221,7 @@ export class LmdbStore implements ChainStore {
     mustFollow(this.head(), block);
     const keyed = keysOf(block.data);
     const header = headerOf(block, keyed.length);
-    const keys = this.keys.add(header, keyed);
+    const keys = this.keys.add(block, header, keyed);
     this.top = header;
     return this.tail.append({ lane: this.lane, block, header, keys });
   }

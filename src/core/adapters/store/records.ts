@@ -35,7 +35,7 @@ export interface KeyWindow {
 }
 
 export const HEADER_BYTES = 88;
-const RECEIPT_BYTES = 52;
+export const RECEIPT_BYTES = 52;
 
 export function headerOf(
   { height, hash, parent, timestamp, epoch, data }: CommittedBlock,
@@ -81,11 +81,15 @@ export function decodeHeader(height: Height, bytes: Buffer): StoredHeader | unde
 
 export function encodeReceipt(receipt: StoredReceipt): Buffer {
   const out = Buffer.allocUnsafe(RECEIPT_BYTES);
-  writeWhole(out, receipt.height, 0);
-  writeWhole(out, receipt.epoch, 8);
-  out.writeUInt32BE(receipt.index, 16);
-  out.write(receipt.digest, 20, 32, 'hex');
+  writeReceipt(out, 0, receipt);
   return out;
+}
+
+export function writeReceipt(out: Buffer, at: number, receipt: StoredReceipt): void {
+  writeWhole(out, receipt.height, at);
+  writeWhole(out, receipt.epoch, at + 8);
+  out.writeUInt32BE(receipt.index, at + 16);
+  out.write(receipt.digest, at + 20, 32, 'hex');
 }
 
 /** The eight bytes of `writeBigUInt64BE`. It runs for every item, and a BigInt would double the cost of a receipt. */

@@ -112,9 +112,9 @@ export class Scrub {
     let count = 0;
     for (let from = 0; from < names.length; from += STEP_KEYS) {
       const some = names.slice(from, from + STEP_KEYS);
-      await file.keys.prefetch(some.map((name) => Buffer.from(name)));
+      await file.keys.prefetch(some);
       if (closed()) return true;
-      if (some.some((name) => file.keys.get(Buffer.from(name)) === undefined)) return false;
+      if (some.some((name) => file.keys.get(name) === undefined)) return false;
       const wrong = some.flatMap((name) => {
         const right = own.receipt(name)!;
         return this.isRight(name, right) ? [] : [[name, right] as const];
@@ -129,7 +129,7 @@ export class Scrub {
 
   private isRight(name: string, right: StoredReceipt): boolean {
     const { file, keys, windowFrom } = this.options;
-    const bytes = file.keys.get(Buffer.from(name));
+    const bytes = file.keys.get(name);
     const record = bytes && decodeReceipt(bytes);
     if (record === undefined) return false;
     if (record.height === right.height)
@@ -144,7 +144,7 @@ export class Scrub {
     const { file } = this.options;
     return written(
       file.root.batch(() => {
-        for (const [name, right] of wrong) void file.keys.put(Buffer.from(name), encodeReceipt(right));
+        for (const [name, right] of wrong) void file.keys.put(name, encodeReceipt(right));
       }),
     );
   }
