@@ -20,8 +20,8 @@ const QUIET = '#9da7b3';
 const OURS = '#58a6ff';
 const THEIRS = '#6e7681';
 
-const { machine, outcomes } = JSON.parse(readFileSync(join(root, 'bench/latest.json'), 'utf8'));
-/** @type {{ tables: Table[], at: string, form: string, loadBefore: number } | undefined} */
+const { outcomes } = JSON.parse(readFileSync(join(root, 'bench/latest.json'), 'utf8'));
+/** @type {{ tables: Table[], at: string, form: string, measuredOn: string, loadBefore: number } | undefined} */
 const outcome = outcomes.find((/** @type {{ name: string }} */ { name }) => name === 'client');
 if (outcome === undefined) throw new Error('bench/latest.json has no result: run npm run bench -- client --write');
 
@@ -60,7 +60,7 @@ for (let at = 0; at < outcome.tables.length; at += COLUMNS) {
 const conditions = [
   '200 B items, three replicas, each product through its own client for Node. Items/s: more is better. Delay: less is better.',
   "seq (--eager) syncs the leader's disk before every receipt. JetStream and Redis Streams sync nothing before they answer.",
-  `${machine.processors} for all processes, load ${outcome.loadBefore.toFixed(1)} before the run, ` +
+  `${outcome.measuredOn} for all processes, load ${outcome.loadBefore.toFixed(1)} before the run, ` +
     `${outcome.form} form, ${outcome.at.slice(0, 10)}.`,
 ];
 parts.push(...conditions.map((line, at) => text(MARGIN, y + at * 17, line, `fill="${QUIET}" font-size="12"`)));

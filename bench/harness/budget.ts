@@ -7,7 +7,8 @@ export interface Baseline {
   /** The machine on which the baseline was written. Ratios can be compared between machines well, but not perfectly. */
   machine: string;
   at: string;
-  ratios: Record<string, { value: number; tolerance: number; goal: string; fullOnly?: true }>;
+  /** `why`: the reason for which the value was renewed. */
+  ratios: Record<string, { value: number; tolerance: number; goal: string; fullOnly?: true; why?: string }>;
 }
 
 export type Verdict = 'ok' | 'worse' | 'new' | 'gone';
@@ -74,7 +75,10 @@ export function exitOf(outcomes: readonly Outcome[], judgements: readonly Judgem
   return judgements.some(({ verdict }) => verdict === 'worse' || verdict === 'gone') ? 1 : 0;
 }
 
-/** Returns the baseline with these outcomes' ratios in place of the old ratios of the same benches. */
+/**
+ * Returns the baseline with these outcomes' new ratios, and without those that their benches no longer have. A value
+ * that it holds stays: otherwise every run that writes the page would accept what has got worse.
+ */
 export function renew(baseline: Baseline | null, outcomes: readonly Outcome[], machine: string, at: string): Baseline {
   const whole = outcomes.filter(({ failure }) => failure === null);
   const kept = Object.entries(baseline?.ratios ?? {}).filter(
@@ -88,7 +92,7 @@ export function renew(baseline: Baseline | null, outcomes: readonly Outcome[], m
       (ratio: Ratio) =>
         [
           ratio.id,
-          {
+          baseline?.ratios[ratio.id] ?? {
             value: Number(ratio.value.toPrecision(3)),
             tolerance: ratio.tolerance,
             goal: goalText(ratio.goal),
@@ -97,8 +101,8 @@ export function renew(baseline: Baseline | null, outcomes: readonly Outcome[], m
         ] as const,
     );
   return {
-    machine,
-    at,
+    machine: baseline?.machine ?? machine,
+    at: baseline?.at ?? at,
     ratios: Object.fromEntries([...new Map([...kept, ...fresh])].sort(([a], [b]) => (a < b ? -1 : 1))),
   };
 }

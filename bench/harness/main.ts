@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
 import { machineOf } from './machine.js';
-import { markdownOf, summaryText } from './report.js';
+import { markdownOf, sectionsOf, summaryText } from './report.js';
 import type { Bench, Outcome } from './words.js';
 
 /** What a program sees comes first, then the cheap benches. The report has the same order. */
@@ -43,7 +43,7 @@ const ORDER = [
   'fleet',
   'rent',
 ];
-const CHECK_LIMIT_S = 900;
+const CHECK_LIMIT_S = 1500;
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const REPORT = 'docs/BENCHMARKS.md';
@@ -54,7 +54,8 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --short   the short form without the verdict
   --only    only cases with TEXT in their name, e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
-  --write   puts the results into ${REPORT}, ${LATEST} and ${BASELINE} (benches that did not run keep theirs)
+  --write   puts the results into ${REPORT} and ${LATEST} (benches that did not run keep theirs),
+            and ratios that it lacks into ${BASELINE}
   npm run bench -- watch live|soak [N]   what the live screen costs
 `;
 
@@ -214,7 +215,9 @@ if (values['write'] && !interrupted) write();
 process.exitCode = exit;
 
 function write(): void {
-  const whole = outcomes.filter(({ failure }) => failure === null);
+  const whole = outcomes
+    .filter(({ failure }) => failure === null)
+    .map((outcome) => ({ ...outcome, measuredOn: `Release ${version} on ${machine['processors']}` }));
   const before = read<{ machine: Record<string, string>; outcomes: Outcome[] }>(LATEST)?.outcomes ?? [];
   const merged = ORDER.flatMap(
     (name) => whole.find((one) => one.name === name) ?? before.find((one) => one.name === name) ?? [],
@@ -225,7 +228,9 @@ function write(): void {
   writeFileSync(BASELINE, `${JSON.stringify(renew(baseline, whole, measuredOn, at), null, 2)}\n`);
   const page = existsSync(REPORT) ? readFileSync(REPORT, 'utf8') : '';
   const head = page.includes(MARKER) ? page.slice(0, page.indexOf(MARKER)) : `${page.trimEnd()}\n\n`;
-  writeFileSync(REPORT, `${head}${MARKER}\n\n${markdownOf(merged, machine)}`);
+  const kept = sectionsOf(page.slice(head.length));
+  for (const { name } of whole) kept.delete(name);
+  writeFileSync(REPORT, `${head}${MARKER}\n\n${markdownOf(merged, machine, kept)}`);
   if (whole.some(({ name }) => name === 'client')) execFileSync(process.execPath, ['scripts/peers-chart.mjs']);
   say(`written: ${REPORT}, ${LATEST}, ${BASELINE} (${whole.map(({ name }) => name).join(', ') || 'nothing new'})\n`);
 }

@@ -93,7 +93,7 @@ const markdown = (cells: string[][]): string => {
 };
 
 /** The benches whose own times a user meets. Of the others the page has the ratios and figures alone. */
-const WITH_TABLES = new Set(['client', 'failover']);
+const WITH_TABLES = new Set(['client', 'journal', 'failover']);
 
 /** The page has the median, the tail and the rate. The other columns are in bench/latest.json. */
 function pageCells({ unit, rows }: Table): string[][] {
@@ -115,8 +115,42 @@ function missedGoals({ name, ratios, figures }: Outcome): string[] {
   return names.length === 0 ? [] : [`- ${name}: ${names.join('; ')}`];
 }
 
-/** Everything below the marker of docs/BENCHMARKS.md. */
-export function markdownOf(outcomes: readonly Outcome[], machine: Machine): string {
+/** The sections of benches in a page, by name. */
+export function sectionsOf(page: string): Map<string, string> {
+  const sections = new Map<string, string>();
+  for (const section of page.split(/^(?=## )/m)) {
+    const name = /^## ([a-z-]+): /.exec(section)?.[1];
+    if (name !== undefined) sections.set(name, section.trimEnd());
+  }
+  return sections;
+}
+
+function sectionOf(outcome: Outcome): string {
+  const { name, title, form, at, seconds, loadBefore, loadAfter, measuredOn } = outcome;
+  const conditions = [
+    ...(measuredOn === undefined ? [] : [measuredOn]),
+    `${form} form`,
+    `${at.slice(0, 16).replace('T', ' ')} UTC`,
+    ...(seconds > 0 ? [`${Math.round(seconds)} s`] : []),
+    `load ${loadBefore.toFixed(1)} before and ${loadAfter.toFixed(1)} after`,
+  ];
+  const parts = [`## ${name}: ${title}`, '', `${conditions.join(', ')}.`, ''];
+  if (outcome.ratios.length > 0) parts.push(markdown(ratioCells(outcome.ratios, null)), '');
+  if (outcome.figures.length > 0) parts.push(markdown(figureCells(outcome.figures)), '');
+  for (const table of WITH_TABLES.has(name) ? outcome.tables : [])
+    parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
+  for (const note of outcome.notes) parts.push(`- ${note}`);
+  for (const why of outcome.skipped) parts.push(`- Not measured: ${why}`);
+  if (outcome.failure !== null) parts.push(`- The bench broke: ${outcome.failure.split('\n')[0]}`);
+  return parts.join('\n').trimEnd();
+}
+
+/** Everything below the marker of docs/BENCHMARKS.md. The sections of `kept` stay as they are, also without an outcome. */
+export function markdownOf(
+  outcomes: readonly Outcome[],
+  machine: Machine,
+  kept: ReadonlyMap<string, string> = new Map(),
+): string {
   const missed = outcomes.flatMap(missedGoals);
   const parts = [
     '## Machine',
@@ -128,23 +162,7 @@ export function markdownOf(outcomes: readonly Outcome[], machine: Machine): stri
     ...(missed.length > 0 ? missed : ['None.']),
     '',
   ];
-  for (const outcome of outcomes) {
-    const { name, title, form, at, seconds, loadBefore, loadAfter } = outcome;
-    parts.push(
-      `## ${name}: ${title}`,
-      '',
-      `${form} form, ${at.slice(0, 16).replace('T', ' ')} UTC, ${Math.round(seconds)} s, load ` +
-        `${loadBefore.toFixed(1)} before and ${loadAfter.toFixed(1)} after.`,
-      '',
-    );
-    if (outcome.ratios.length > 0) parts.push(markdown(ratioCells(outcome.ratios, null)), '');
-    if (outcome.figures.length > 0) parts.push(markdown(figureCells(outcome.figures)), '');
-    for (const table of WITH_TABLES.has(name) ? outcome.tables : [])
-      parts.push(`**${table.title}**`, '', markdown(pageCells(table)), '');
-    for (const note of outcome.notes) parts.push(`- ${note}`);
-    for (const why of outcome.skipped) parts.push(`- Not measured: ${why}`);
-    if (outcome.failure !== null) parts.push(`- The bench broke: ${outcome.failure.split('\n')[0]}`);
-    if (outcome.notes.length + outcome.skipped.length > 0 || outcome.failure !== null) parts.push('');
-  }
-  return `${parts.join('\n').trimEnd()}\n`;
+  const sections = new Map(outcomes.map((outcome) => [outcome.name, sectionOf(outcome)]));
+  for (const [name, section] of kept) sections.set(name, section);
+  return `${parts.join('\n')}\n${[...sections.values()].join('\n\n')}\n`;
 }

@@ -59,6 +59,8 @@ export interface Outcome {
   seconds: number;
   loadBefore: number;
   loadAfter: number;
+  /** The release and the processors. `--write` adds it, because the benches of one page may be of several runs. */
+  measuredOn?: string;
   tables: Table[];
   ratios: Ratio[];
   figures: Figure[];

@@ -2,7 +2,7 @@
 // runs here.
 import { describe, expect, test } from 'vitest';
 import { exitOf, judge, meets, renew, type Baseline } from '../../bench/harness/budget.js';
-import { digits, markdownOf, summaryText } from '../../bench/harness/report.js';
+import { digits, markdownOf, sectionsOf, summaryText } from '../../bench/harness/report.js';
 import { interleave } from '../../bench/harness/rounds.js';
 import { quantile, ratioOfRounds, ratioOfTails, rowOf } from '../../bench/harness/statistics.js';
 import { atLeast, atMost, type Goal, type Outcome } from '../../bench/harness/words.js';
@@ -173,6 +173,12 @@ describe('bench budgets', () => {
     expect(renewed.ratios['x.new']).toEqual({ value: 1.23, tolerance: 0.5, goal: '≤ 2' });
     expect(meets(2, atMost(2)) && meets(2, atLeast(2))).toBe(true);
   });
+
+  test('bench: a worse ratio is written → the baseline keeps its value and its reason', () => {
+    const baseline = baselineOf({ 'x.a': 1 });
+    baseline.ratios['x.a']!.why = 'another disk';
+    expect(renew(baseline, [outcome('x', [['x.a', 3, atMost(2)]])], 'elsewhere', 'later')).toEqual(baseline);
+  });
 });
 
 describe('bench report', () => {
@@ -203,5 +209,18 @@ describe('bench report', () => {
       expect(page).toContain(part);
     const text = summaryText(outcomes, judge(outcomes, baselineOf({ 'x.a': 1 })));
     for (const part of ['worse', 'skipped  x: no etcd here', 'BROKEN   y: boom']) expect(text).toContain(part);
+  });
+
+  test('bench: one bench is written anew → what was added to the page about the others stays', () => {
+    const before = [outcome('x', [['x.a', 1, null]]), outcome('y-z', [['y-z.a', 2, null]])];
+    const added = '- A remark.\n\n## w: only on the page\n\nIts figure.\n';
+    const kept = sectionsOf(`${markdownOf(before, {})}\n${added}`);
+    expect([...kept.keys()]).toEqual(['x', 'y-z', 'w']);
+    kept.delete('x');
+    const after = [outcome('x', [['x.a', 5, null]], { measuredOn: 'Release 9 on a toaster' }), before[1]!];
+    const page = markdownOf(after, {}, kept);
+    expect(page).toBe(`${markdownOf(after, {})}\n${added}`);
+    expect(page).toContain('## x: x\n\nRelease 9 on a toaster, short form, ');
+    expect(page).toContain('| x.a: x.a | 5.00 |');
   });
 });
