@@ -15,12 +15,14 @@ import { markFleet } from './fleet-mark.js';
 import { settleJournal } from './journal/settle.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
+import { RecentRecords } from './recent-records.js';
 import { readProof, writeProof } from './proof-record.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
 import { cannotBeMade, closed as storeClosed, readFailed } from './store-errors.js';
+import { settleRecords } from './stored-history.js';
 import { takeWriterLock } from './writer-lock.js';
 
 interface StoreWatcher extends MoveWatcher {
@@ -44,6 +46,7 @@ export class LaneStores {
   private readonly open = new Set<LmdbStore>();
   private readonly opening = new Set<Promise<unknown>>();
   private readonly commits: Commits;
+  private readonly recent: RecentRecords;
   private journal: Promise<boolean> | undefined;
   private isClosed = false;
 
@@ -56,6 +59,7 @@ export class LaneStores {
     private readonly options: StoreOpening = { journal: false },
   ) {
     this.commits = new Commits(environment, dir);
+    this.recent = new RecentRecords(dir);
   }
 
   /**
@@ -77,6 +81,7 @@ export class LaneStores {
       const settled = existsSync(lanesPath(dir)) ? await settleJournal(opened(), dir) : 'none';
       if (settled === 'lossAccepted') watcher.lossAccepted?.();
       await migrate(dir, opened, { ...watcher, afterCrash });
+      await settleRecords(opened(), dir);
       const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
       return new LaneStores(dir, opened(), stopWatching, () => lock.release(), watcher);
     } catch (error) {
@@ -108,7 +113,7 @@ export class LaneStores {
         this.open.delete(store);
         return closed();
       };
-      const store = new LmdbStore(file, this.commits, forget, { ...options, dir: this.dir }, head);
+      const store = new LmdbStore(file, this.commits, forget, { ...options, dir: this.dir, recent: this.recent }, head);
       store.proof = proof;
       this.open.add(store);
       if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);
@@ -238,6 +243,7 @@ export class LaneStores {
     await Promise.all([closeLanes(), Promise.allSettled(this.opening)]);
     await closeLanes();
     await this.commits.close();
+    this.recent.close(this.commits.failure === undefined);
     await this.environment.root.close();
     this.unlock();
   }

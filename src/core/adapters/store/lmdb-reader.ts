@@ -28,9 +28,10 @@ import { openFirstChain } from './first-layout.js';
 import type { JournalEntry } from './journal/entries.js';
 import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
 import { readProof } from './proof-record.js';
+import { readRecentRecords } from './recent-records.js';
 import { readRosterRecord } from './roster-record.js';
 import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
-import { readMark, readRecord } from './stored-history.js';
+import { readMark, readRecord, type BlockAt } from './stored-history.js';
 
 export type { StoreFolder, StoreReader };
 
@@ -166,6 +167,10 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       return { height, hash: header.hash };
     });
   const first = (): Height => fresh(() => readFirst(file));
+  const blockAt: BlockAt = (height) => either(height, () => readHeader(file, height));
+  let recent: ReturnType<typeof readRecentRecords> | undefined;
+  const recentAt = (height: Height): Buffer | undefined =>
+    (recent ??= readRecentRecords(dir)).get(about.lane)?.get(height);
   const child = file.meta.get(META.child)?.toString();
   return {
     cluster: about.cluster,
@@ -175,8 +180,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     earlierWindows: readEarlierWindows(file),
     hasChild: child === undefined ? undefined : child !== 'no',
     history: {
-      get: (height) =>
-        fresh(() => readRecord(file, height, readMark(file), () => either(height, () => readHeader(file, height)))),
+      get: (height) => fresh(() => readRecord(file, height, readMark(file), blockAt, recentAt)),
       mark: () => fresh(() => readMark(file)),
     },
     provenance: () =>

@@ -14,6 +14,7 @@ import { ChainTail, mustFollow } from './chain-tail.js';
 import type { Commits } from './commits.js';
 import { FirstBlock } from './first-block.js';
 import { KeyIndex, type KeyLimits } from './key-index.js';
+import type { RecentRecords } from './recent-records.js';
 import { headerOf, type StoredHeader } from './records.js';
 import { closed, writeFailed } from './store-errors.js';
 import { ProvenBlocks } from './proven.js';
@@ -32,6 +33,8 @@ export interface StoreOptions {
   /** The limits of the de-duplication window (key-index.ts). */
   keepItems?: number;
   keepMs?: number;
+  /** Absent: a kill loses the newest history records. */
+  recent?: RecentRecords;
 }
 
 const KEEP_ITEMS = 1_000_000;
@@ -63,7 +66,11 @@ export class LmdbStore implements ChainStore {
     private readonly options: StoreOptions,
     private top: StoredHeader | undefined,
   ) {
-    this.history = new StoredHistory(file, (height) => this.tail.at(height)?.header ?? readHeader(file, height));
+    this.history = new StoredHistory(
+      file,
+      (height) => this.tail.at(height)?.header ?? readHeader(file, height),
+      options,
+    );
     this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const stored = (height: Height): CommittedBlock | undefined =>

@@ -1,11 +1,13 @@
 // The history records of one chain. They lie in its table `meta`, under keys that no earlier release reads, so the
 // store's format stays as it is. They go to disk in the next transaction of blocks: no commit waits for a sync of
-// theirs.
+// theirs. Until then recent-records.ts holds them.
 import { parseObject } from '../../base/http-answer.js';
 import type { StateHistory, HistoryMark, HistoryRecord } from '../../base/state-history.js';
 import { decodeHistoryRecord, encodeHistoryRecord, readHistoryMark } from '../../format/state-history.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { META, commitReason, readFirst, type ChainFile } from './chain-file.js';
+import { META, commitReason, readAbout, readFirst, written, type ChainFile } from './chain-file.js';
+import { laneFile, type Environment } from './environment.js';
+import { readRecentRecords, removeRecentRecords, type RecentRecords } from './recent-records.js';
 import { heightKey, heightOfKey } from './records.js';
 
 /** It sorts behind every other key of the table, so that new records fill their pages. */
@@ -24,16 +26,31 @@ export function readMark({ meta }: ChainFile): HistoryMark {
 /** The block at a height of the chain. A record may reach LMDB before its block does. */
 export type BlockAt = (height: Height) => { height: Height; hash: Hash } | undefined;
 
+/** `recent`: for a reader in another process, the record that LMDB may not have yet. */
 export function readRecord(
   file: ChainFile,
   height: Height,
   mark: HistoryMark,
   blockAt: BlockAt,
+  recent?: (height: Height) => Buffer | undefined,
 ): HistoryRecord | undefined {
   if (!Number.isSafeInteger(height) || height < 1 || isDisputed(height, mark)) return undefined;
-  const bytes = file.meta.get(keyOf(height));
+  const bytes = file.meta.get(keyOf(height)) ?? (height > mark.agreed ? recent?.(height) : undefined);
   const block = bytes && height >= readFirst(file) ? blockAt(height) : undefined;
   return bytes && block && decodeHistoryRecord(block, bytes);
+}
+
+/** Gives LMDB the records that a killed writer has left behind. Throws STORE_WRITE_FAILED. */
+export async function settleRecords(environment: Environment, dir: string): Promise<void> {
+  const left = [...readRecentRecords(dir)].flatMap(([lane, records]) => {
+    const file = laneFile(environment, lane);
+    const above = readAbout(file, dir) === undefined ? Infinity : readMark(file).agreed;
+    const lacking = [...records].filter(([height]) => height > above && file.meta.get(keyOf(height)) === undefined);
+    return lacking.map(([height, bytes]) => ({ file, height, bytes }));
+  });
+  const put = (): void => left.forEach(({ file, height, bytes }) => void file.meta.put(keyOf(height), bytes));
+  if (left.length > 0) await written(dir, environment.root.batch(put));
+  removeRecentRecords(dir);
 }
 
 /** The keys of the lowest records above one height and below another. */
@@ -49,7 +66,7 @@ const isDisputed = (height: Height, { disputed, agreed }: HistoryMark): boolean 
 export class StoredHistory implements StateHistory {
   private current: HistoryMark;
   private synced: HistoryMark;
-  private readonly unsynced = new Map<Height, HistoryRecord>();
+  private readonly unsynced = new Map<Height, { record: HistoryRecord; bytes: Buffer }>();
   /** The records on disk above this height are being removed. Nothing is written until they are gone. */
   private voidAbove = Infinity;
   private flushing: Promise<void> = Promise.resolve();
@@ -60,6 +77,7 @@ export class StoredHistory implements StateHistory {
   constructor(
     private readonly file: ChainFile,
     private readonly blockAt: BlockAt,
+    private readonly options: { lane: string; recent?: RecentRecords | undefined },
   ) {
     this.current = readMark(file);
     this.synced = this.current;
@@ -67,7 +85,7 @@ export class StoredHistory implements StateHistory {
 
   get(height: Height): HistoryRecord | undefined {
     if (this.isClosed || isDisputed(height, this.current)) return undefined;
-    const unsynced = this.unsynced.get(height);
+    const unsynced = this.unsynced.get(height)?.record;
     return (
       unsynced ?? (height > this.voidAbove ? undefined : readRecord(this.file, height, this.current, this.blockAt))
     );
@@ -78,7 +96,10 @@ export class StoredHistory implements StateHistory {
   }
 
   keep(record: HistoryRecord): void {
-    this.unsynced.set(record.height, record);
+    if (this.isClosed) return;
+    const bytes = encodeHistoryRecord(record);
+    this.options.recent?.keep(this.options.lane, record.height, bytes);
+    this.unsynced.set(record.height, { record, bytes });
     if (this.unsynced.size >= AT_ONCE) void this.flush();
     else this.flushWhenQuiet();
   }
@@ -90,6 +111,7 @@ export class StoredHistory implements StateHistory {
 
   forgetAbove(height: Height): void {
     for (const at of this.unsynced.keys()) if (at > height) this.unsynced.delete(at);
+    this.options.recent?.forgetAbove(this.options.lane, height);
     this.voidAbove = Math.min(this.voidAbove, height);
     void this.flush();
   }
@@ -105,16 +127,15 @@ export class StoredHistory implements StateHistory {
   join(): () => void {
     if (this.voidAbove !== Infinity || !this.hasChanges) return () => {};
     const { meta } = this.file;
-    const records = [...this.unsynced.values()];
+    const records = [...this.unsynced];
     const mark = this.current;
     clearTimeout(this.quiet);
     this.quiet = undefined;
-    for (const record of records) void meta.put(keyOf(record.height), encodeHistoryRecord(record));
+    for (const [height, { bytes }] of records) void meta.put(keyOf(height), bytes);
     if (mark !== this.synced) void meta.put(META.history, Buffer.from(JSON.stringify(mark)));
     return () => {
       this.synced = mark;
-      for (const record of records)
-        if (this.unsynced.get(record.height) === record) this.unsynced.delete(record.height);
+      for (const [height, entry] of records) if (this.unsynced.get(height) === entry) this.unsynced.delete(height);
     };
   }
 
