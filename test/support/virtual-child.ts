@@ -3,7 +3,7 @@
 import type { ChildEvents, ChildOptions } from '../../src/core/adapters/produce/child-process.js';
 import { atOnce } from '../../src/core/base/interruptible.js';
 
-/** A sum. An item `timer MS` sets a timer. */
+/** A sum. An item `timer MS` sets a timer, and the item `hang` is an endless loop. */
 export interface Build {
   version?: string | undefined;
   digests?: boolean;
@@ -22,6 +22,7 @@ export class Child {
   private due: number | null = null;
   private freeAt = 0;
   private isGone = false;
+  private hangs = false;
   private readonly build: Build;
 
   constructor(
@@ -38,6 +39,7 @@ export class Child {
     if (type === 'open') this.say(0, { type: 'opened', lane, height: 0 });
     if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
     if (type !== 'committed') return true;
+    this.hangs ||= items.some(({ data }: { data: string }) => atob(data) === 'hang');
     if (this.due !== null && timestamp >= this.due) this.due = null;
     const results = items.map(({ data }: { data: string }) => {
       const text = atob(data);
@@ -61,6 +63,7 @@ export class Child {
   }
 
   private say(afterMs: number, message: object): void {
+    if (this.hangs) return;
     const { clock } = this.options;
     this.freeAt = Math.max(this.freeAt, clock.now()) + afterMs;
     clock.after(this.freeAt - clock.now(), () => this.isGone || atOnce(this.events.line(JSON.stringify(message))));

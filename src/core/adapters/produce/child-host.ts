@@ -7,6 +7,7 @@ import { lineOf, NEWEST_PROTOCOL, parseLongLine, readChildLine, RESULTS_BYTES } 
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
 import { Child, type ChildOptions } from './child-process.js';
 import { ChildWarnings } from './child-warnings.js';
+import { HangingLanes } from './hanging-lanes.js';
 import { OwedReplies } from './owed-replies.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
@@ -26,8 +27,8 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
   warn?: (text: string) => void;
 }
 
-/** `hung`: at a query. `killed`: from outside, so nothing that the child was asked is to blame. */
-export type FailureKind = 'failed' | 'hung' | 'killed';
+/** `hung`: at a query. `late`: with a block. `killed`: from outside, so nothing that it was asked is to blame. */
+export type FailureKind = 'failed' | 'hung' | 'late' | 'killed';
 
 /** One lane as the host knows it. */
 export interface Session {
@@ -65,7 +66,7 @@ interface Run {
 
 /** Space in a line for everything except the base64 of the block's data. */
 const LINE_MARGIN_BYTES = 64 * 1024;
-/** A child that misses the deadline of a query, and has been silent this long, hangs for all its lanes. */
+/** A child that misses a deadline, and has been silent this long, hangs for all its lanes. */
 const HUNG_MS = 1000;
 /** Each lane has its own back-off. Together they start a child at most this often. */
 const LEAST_LIFE_MS = 1000;
@@ -80,13 +81,16 @@ export class ChildHost {
   /** As in the last hello. */
   version: string | undefined;
   readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
+  readonly hanging: HangingLanes;
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
   private notBefore = -Infinity;
   private cancelStart = (): void => {};
 
-  constructor(private readonly options: HostOptions) {}
+  constructor(private readonly options: HostOptions) {
+    this.hanging = new HangingLanes(options.clock);
+  }
 
   /** The former session of the lane must have ended. A session whose snapshot was declined is opened once more. */
   open(session: Session): void {
@@ -100,15 +104,23 @@ export class ChildHost {
   }
 
   /**
-   * Of a lane that is failing now. `isElsewhere`: the child has failed as a whole, at a message of another lane. A lane
-   * gets the last words only when they cannot be about another one.
+   * Of a lane that is failing now. `elsewhere`: the child has ended or hangs at a message of that other lane. `isStuck`:
+   * it is still at a block of this lane's former session. A lane gets the last words only when they cannot be about
+   * another one.
    */
-  circumstances({ lane }: Session): { isElsewhere: boolean; lastWords?: string | undefined } {
+  circumstances({ lane }: Session): {
+    elsewhere?: string | undefined;
+    isStuck?: boolean;
+    lastWords?: string | undefined;
+  } {
     const { run } = this;
-    if (run?.sessions.has(lane) !== true) return { isElsewhere: false };
-    const isOwn = (run.owed.oldestLane ?? lane) === lane;
+    if (run?.sessions.has(lane) !== true) return {};
+    const { oldest } = run.owed;
+    const isOwn = (oldest?.lane ?? lane) === lane;
     const lastWords = run.sessions.size === 1 || (run.ending && isOwn) ? run.child.lastWords : undefined;
-    return { isElsewhere: run.ending && !isOwn, lastWords };
+    const elsewhere = !isOwn && (run.ending || this.isSilent(run)) ? oldest?.lane : undefined;
+    const isStuck = isOwn && oldest?.request === 'committed' && run.opening.get(lane) === true;
+    return { elsewhere, isStuck, lastWords };
   }
 
   /** False when the pipe is full: wait for `drained`. */
@@ -153,15 +165,30 @@ export class ChildHost {
       return session.ended();
     }
     if (run?.sessions.get(lane) !== session) return;
+    const isMute = how === 'failed' && (run.protocol === null || run.unheard.has(lane));
+    const hungAt = isMute || how === 'late' ? this.laneOfHang(run, lane) : undefined;
+    if (hungAt !== undefined) this.hanging.hung(hungAt);
     if (run.sessions.size === 1) run.ending = true;
-    if (how === 'failed' && (run.protocol === null || run.unheard.has(lane)))
-      this.fail(run, 'it says nothing any more');
-    if (how === 'hung' && this.options.clock.now() - run.heardAt >= HUNG_MS)
-      this.fail(run, `it hangs at a query of lane ${lane}`);
+    if (isMute || hungAt !== undefined) this.fail(run, 'it says nothing any more');
+    if (how === 'hung' && this.isSilent(run)) this.fail(run, `it hangs at a query of lane ${lane}`);
     if (run.ending) return run.child.end();
     this.send(session, { type: 'close' });
     run.sessions.delete(lane);
     session.ended();
+  }
+
+  private isSilent({ heardAt }: Run): boolean {
+    return this.options.clock.now() - heardAt >= HUNG_MS;
+  }
+
+  /**
+   * The lane at whose block the child hangs as a whole, when `lane` has missed a deadline. A lane's own late block does
+   * not show that: the child may serve the others meanwhile. A message that has waited in vain behind that block does.
+   */
+  private laneOfHang(run: Run, lane: string): string | undefined {
+    const { oldest } = run.owed;
+    if (run.ending || oldest?.request !== 'committed' || !this.isSilent(run)) return undefined;
+    return oldest.lane !== lane || (run.unheard.has(lane) && run.sessions.size > 1) ? oldest.lane : undefined;
   }
 
   /** The next child starts only when the last one is gone, because two would write to one state. */

@@ -102,7 +102,7 @@ export class ChildMachine implements StateMachine {
         this.wasUnheard = true;
         this.fail(why);
       },
-      unacknowledged: (why) => this.missed(why),
+      unacknowledged: (why) => this.missed(why, 'late'),
     });
     this.queries = new Queries({
       clock,
@@ -273,8 +273,8 @@ export class ChildMachine implements StateMachine {
    * The child has missed a deadline. One that is writing a snapshot loses only its leadership: were it ended, a large
    * state would never get a snapshot. The snapshot has a deadline of its own.
    */
-  missed(why: string): void {
-    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why);
+  missed(why: string, kind?: FailureKind): void {
+    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why, kind);
     this.watchSilence();
     if (this.isAbsent) return;
     this.isAbsent = true;
@@ -326,8 +326,10 @@ export class ChildMachine implements StateMachine {
   private explain(cause: string): ChildFailure {
     const { host, replay } = this.options;
     const { offered } = this.replica;
-    const { isElsewhere, lastWords } = host.circumstances(this.session);
-    const work: Work = isElsewhere ? { at: 'other lane' } : this.work();
+    const { elsewhere, isStuck, lastWords } = host.circumstances(this.session);
+    if (isStuck === true && this.failure !== undefined) return this.failure;
+    const isElsewhere = elsewhere !== undefined;
+    const work: Work = isElsewhere ? { at: 'other lane', lane: elsewhere } : this.work();
     const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
     const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
     const gotNowhere = work.at === 'open' || (this.isOpen && !isElsewhere && offered === undefined && this.acked === 0);
@@ -441,6 +443,7 @@ export class ChildMachine implements StateMachine {
     if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isAbsent) {
       // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
+      this.options.host.hanging.forgive(this.session.lane);
       this.failure &&= { ...this.failure, isOver: true };
       if (this.restarts.hasRestarted) this.options.onRestarted?.();
       this.replica.changed('readiness');
@@ -475,6 +478,14 @@ export class ChildMachine implements StateMachine {
     if (this.state.phase !== 'down') return;
     const { coolDown } = this.restarts;
     if (coolDown !== undefined) this.state = { phase: 'down', why: `${this.state.why} (${coolDown})` };
-    this.restarts.later(() => this.start());
+    this.restarts.later(() => this.startUnlessHanging());
+  }
+
+  private startUnlessHanging(): void {
+    const leftMs = this.options.host.hanging.leftMs(this.session.lane);
+    if (leftMs === 0) return this.start();
+    const pause = `it has held up all lanes, so this one stays closed for ${Math.ceil(leftMs / 1000)} s`;
+    this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
+    this.restarts.later(() => this.start(), leftMs);
   }
 }

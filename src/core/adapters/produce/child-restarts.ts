@@ -45,10 +45,10 @@ export class ChildRestarts {
     this.failures = 0;
   }
 
-  later(start: () => void): void {
+  later(start: () => void, afterMs?: number): void {
     const { clock, restartMs = RESTART_MS } = this.times;
     const pauseMs = backoffMs({ firstMs: restartMs, mostMs: LONGEST_RESTART_MS }, this.failures);
-    this.cancelTimer = clock.after(this.failures < MAX_FAILURES ? pauseMs : this.coolDownMs, () => {
+    this.cancelTimer = clock.after(afterMs ?? (this.failures < MAX_FAILURES ? pauseMs : this.coolDownMs), () => {
       this.hasRestarted = true;
       start();
     });

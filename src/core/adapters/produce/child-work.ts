@@ -3,7 +3,8 @@ import type { Height } from '../../protocol/types.js';
 
 export type Work =
   | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }
-  | { at: 'open' | 'query' | 'other lane' | 'nothing' };
+  | { at: 'other lane'; lane: string }
+  | { at: 'open' | 'query' | 'nothing' };
 
 /** What the child owed one lane. */
 export interface Debts {
@@ -48,7 +49,7 @@ function doingOf(work: Work): string | undefined {
     case 'query':
       return 'answering a query';
     case 'other lane':
-      return 'serving another lane';
+      return `serving another lane, ${work.lane}`;
     case 'nothing':
       return undefined;
   }

@@ -49,10 +49,10 @@ export class OwedReplies {
     return false;
   }
 
-  /** The lane that a child is working for, if it reads one line at a time. */
-  get oldestLane(): string | undefined {
+  /** What a child is working at, if it reads one line at a time. */
+  get oldest(): Readonly<Owed> | undefined {
     const [oldest] = this.all;
-    return oldest?.lane;
+    return oldest;
   }
 
   private find(lane: string, request: Request, id: number | undefined): Owed | undefined {

@@ -1,0 +1,51 @@
+// One child serves two lanes, and an item of one of them is an endless loop (docs/EXEC.md, "Version 2"). Virtual time.
+import { expect, test, vi } from 'vitest';
+import { applyProducer } from '../../src/core/adapters/produce/apply.js';
+import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { ChainMaker, text } from '../support/blocks.js';
+import { ManualClock } from '../support/manual-clock.js';
+import { MemoryStore } from '../support/memory-store.js';
+import { builds } from '../support/virtual-child.js';
+
+vi.mock('../../src/core/adapters/produce/child-process.js', () => import('../support/virtual-child.js'));
+
+test.each([
+  ['has items', true],
+  ['rests', false],
+])(
+  'the sound lane %s → none of its blocks is blamed, and the other is opened ever more rarely',
+  async (_, hasItems) => {
+    const clock = new ManualClock();
+    builds.set('child', {});
+    const shared = { clock, maxBlockBytes: 4096 };
+    const host = new ChildHost({ ...shared, id: 'a', command: 'child', args: [], manyLanes: true, log() {} });
+    const open = (lane: string) => {
+      const chain = new MemoryStore({ cluster: 'c1', lane, clock });
+      const maker = new ChainMaker('c1', lane);
+      const producer = applyProducer({ ...shared, host, chain, identity: { cluster: 'c1.1', lane } });
+      const failures: string[] = [];
+      producer.onFailure((why) => failures.push(why));
+      const add = (item: string) => {
+        const block = maker.block([{ data: text(item) }]);
+        void chain.append(block).then(() => producer.committed(block));
+      };
+      return { producer, failures, add };
+    };
+    const sound = open('sound');
+    const hanging = open('hanging');
+    await clock.advance(100);
+    hanging.add('hang');
+    for (let second = 0; second < 600; second++) {
+      await clock.advance(1000);
+      if (hasItems) sound.add('1');
+    }
+    // At once, and after pauses of 30 s and 2 minutes. The next pause is 8 minutes.
+    expect(sound.failures).toEqual(Array(3).fill(expect.stringMatching(/it was serving another lane, hanging$/)));
+    expect(new Set(hanging.failures).size).toBeLessThanOrEqual(2);
+    for (const why of hanging.failures) expect(why).toContain('it was applying block 1');
+    expect([sound.producer.ready(), hanging.producer.ready()]).toEqual([
+      { ready: true },
+      { ready: false, why: expect.stringMatching(/applying block 1 .*stays closed for 4\d\d s/) },
+    ]);
+  },
+);
