@@ -29,6 +29,8 @@ export interface ChildReport {
   failure?: ChildFailure | undefined;
   /** How far it is behind its sequencer's store, while that matters. */
   behind?: string | undefined;
+  /** Blocks wait for it, and it is not known yet whether it keeps up. */
+  busy?: true | undefined;
   /** Mistakes that do not end it. */
   warnings?: readonly string[] | undefined;
   /** Why its snapshots are of no use, while that lasts. */

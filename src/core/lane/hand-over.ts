@@ -23,7 +23,7 @@ export interface HandOverOrder {
   /** The first of these that could lead gets the lane. */
   candidates: readonly string[];
   reason: string;
-  /** True: not while a node is being admitted or the members change. */
+  /** True: not while a node is being admitted or the members change, and not to a busy child. */
   patient: boolean;
 }
 
@@ -39,7 +39,8 @@ export async function handOver(
   if (patient && (driver.state.change || driver.state.nodes.some(({ admission }) => admission)))
     return kept('its nodes are being changed');
   if (views.some(({ hold }) => hold)) return kept('it is on hold, so nobody could take over');
-  const to = candidates.find((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  const ready = candidates.filter((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  const to = ready.find((id) => !views.some((view) => showsBusy(view, id))) ?? (patient ? undefined : ready[0]);
   if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} could not lead it now`);
   leadership.handOver(driver, to, `handed to ${to}: ${reason}`, times.handOverMs);
   const next = await nextWriter(members, driver.state, role.stopping);
@@ -57,6 +58,10 @@ function showsReady({ sequencers }: NodeView, id: string): boolean {
   return sequencers.some(
     (one) => one.id === id && one.role === 'follower' && factOf(one, 'ready') && !factOf(one, 'draining'),
   );
+}
+
+function showsBusy({ sequencers }: NodeView, id: string): boolean {
+  return sequencers.some((one) => one.id === id && factOf(one, 'child')?.busy === true);
 }
 
 /** Who is seen to commit above the old term's head within a lease. Every term begins with a block. */

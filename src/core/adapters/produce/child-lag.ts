@@ -9,6 +9,10 @@ export const APPLY_LAG_BLOCKS = 8;
 const MANY_WAIT_MS = 1000;
 /** Or when any block has waited this long. */
 const ANY_WAITS_MS = 5000;
+/** A child is busy from the first block that has waited this long. */
+const BUSY_WAIT_MS = 250;
+/** A child that has been busy for this long without falling behind keeps up. */
+const MOST_BUSY_MS = 2 * ANY_WAITS_MS;
 
 export interface LagOptions {
   clock: Clock;
@@ -19,6 +23,9 @@ export interface LagOptions {
 
 export class ChildLag {
   isBehind = false;
+  /** It is not known yet whether it keeps up. A hand-over that is not urgent waits for that. */
+  isBusy = false;
+  private slowSince: number | undefined;
   /** The head of the store at some moment, until the child has applied it. */
   private goal: { height: Height; since: number } | undefined;
   private cancelCheck: (() => void) | undefined;
@@ -34,9 +41,13 @@ export class ChildLag {
     const hasArrived = this.goal === undefined || applied() >= this.goal.height;
     // A child that reached its goal late stays behind until it has reached one in time.
     const isBehind = isLate || (this.isBehind && !hasArrived);
+    if (blocks > 0 && waitedMs >= BUSY_WAIT_MS) this.slowSince ??= clock.now();
+    else if (hasArrived) this.slowSince = undefined;
+    const isBusy = this.slowSince !== undefined && clock.now() - this.slowSince < MOST_BUSY_MS;
     if (hasArrived) this.goal = blocks > 0 ? { height: head(), since: clock.now() } : undefined;
-    if (this.goal !== undefined) this.cancelCheck ??= clock.after(MANY_WAIT_MS / 4, () => this.check());
-    if (isBehind === this.isBehind) return;
+    if (this.goal !== undefined) this.cancelCheck ??= clock.after(BUSY_WAIT_MS, () => this.check());
+    if (isBehind === this.isBehind && isBusy === this.isBusy) return;
+    this.isBusy = isBusy;
     this.isBehind = isBehind;
     changed();
   }
@@ -47,6 +58,8 @@ export class ChildLag {
     this.cancelCheck = undefined;
     this.goal = undefined;
     this.isBehind = false;
+    this.isBusy = false;
+    this.slowSince = undefined;
   }
 
   private check(): void {

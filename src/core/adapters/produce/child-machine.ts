@@ -132,6 +132,7 @@ export class ChildMachine implements StateMachine {
       rests: options.rests === true,
       isAtHead: () => this.acked >= head(),
       behind: () => (this.lag.isBehind ? `the producer has applied block ${this.acked} of ${head()}` : undefined),
+      isBusy: () => this.lag.isBusy,
       failure: () => this.failure,
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),

@@ -20,6 +20,7 @@ export interface ReplicaOptions {
   /** Whether the child has applied every block of the store. */
   isAtHead(): boolean;
   behind(): string | undefined;
+  isBusy(): boolean;
   failure(): ChildFailure | undefined;
   /** The lane makes no empty blocks by itself. */
   rests: boolean;
@@ -67,8 +68,9 @@ export class ChildReplica implements ChildState {
   }
 
   report(): ChildReport {
-    const { host, failure } = this.options;
-    return { version: this.version, failure: failure(), behind: this.behind, warnings: host.warnings.all };
+    const { host, failure, isBusy } = this.options;
+    const busy = isBusy() || undefined;
+    return { version: this.version, failure: failure(), behind: this.behind, busy, warnings: host.warnings.all };
   }
 
   watch(watcher: ChildWatcher): void {

@@ -66,7 +66,10 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
   else requireCandidate(to, candidates, leader);
   const readiest = candidates
     .filter((one) => one.ready)
-    .sort((a, b) => b.height - a.height || (a.id < b.id ? -1 : 1))[0];
+    .sort(
+      (a, b) =>
+        Number(isBusy(view, a.id)) - Number(isBusy(view, b.id)) || b.height - a.height || (a.id < b.id ? -1 : 1),
+    )[0];
   return {
     leader,
     to: to === '' ? (readiest?.id ?? '') : to,
@@ -79,6 +82,11 @@ export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wi
     watchMs: leaderWatchMs(leader.id, view.sequencers),
     margin: view.margin,
   };
+}
+
+/** Blocks wait for this sequencer's child, and it is not known yet whether it keeps up. */
+export function isBusy({ sequencers }: ClusterView, id: string): boolean {
+  return sequencers.some((one) => one.id === id && one.child?.busy === true);
 }
 
 /** The leader that the operator means. */

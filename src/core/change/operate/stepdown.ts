@@ -12,8 +12,8 @@ import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { requireTimeToWatch } from './free-locks.js';
 import { callAll, leaveRequest, notTaken, unlessRefused, withdrawRequest, type Replies } from './ask-leader.js';
-import type { AwaitedChange } from './operator-change.js';
-import { planStepdown, type StepdownPlan, type StepdownWish } from './stepdown-plan.js';
+import { refused, type AwaitedChange } from './operator-change.js';
+import { isBusy, planStepdown, type StepdownPlan, type StepdownWish } from './stepdown-plan.js';
 import { watchChain, type Succession } from './stepdown-watch.js';
 
 export interface StepdownOptions extends StepdownWish, AwaitedChange {
@@ -43,13 +43,12 @@ const STALE_MS = 1000;
  * How long the chosen one alone may promote after a revoke; a leader that hands over by itself keeps one ttl for it.
  */
 const HANDOVER_MS = 2000;
+const BUSY_POLL_MS = 100;
 
 export async function stepDown(options: StepdownOptions): Promise<StepdownDone> {
   const { nodes, limitMs, clock } = options;
   options.step('asking every node who leads');
-  const { view, probes } = await probe(options);
-  refuseNoAnswer(view);
-  const plan = planStepdown(view, probes, options);
+  const plan = await settledPlan(options);
   if (options.revoke) await refuseAliveLeader(options, plan);
   if (options.dryRun) return { plan, done: null, warnings: [] };
   const askedAt = clock.now();
@@ -82,6 +81,28 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   } finally {
     watch.stop();
   }
+}
+
+/** A successor whose child is busy either catches up or falls behind within seconds. A revoke does not wait for that. */
+async function settledPlan(options: StepdownOptions): Promise<StepdownPlan> {
+  const { clock, timeoutMs, revoke, dryRun } = options;
+  let awaited: string | undefined;
+  const settled = await poll(options, { everyMs: BUSY_POLL_MS, endAt: clock.now() + timeoutMs }, async () => {
+    const { view, probes } = await probe(options);
+    refuseNoAnswer(view);
+    const plan = planStepdown(view, probes, options);
+    if (revoke || dryRun || !isBusy(view, plan.to)) return plan;
+    if (awaited !== plan.to) options.step(`waiting for the child of ${plan.to} to catch up`);
+    awaited = plan.to;
+    return undefined;
+  });
+  if (settled !== undefined) return settled;
+  throw refused(
+    'CANDIDATE_NOT_READY',
+    `${awaited} cannot take over: its child has not caught up within ${Math.round(timeoutMs)} ms`,
+    'receipts would wait for that child',
+    [seq('status', { o: 'wide' })],
+  );
 }
 
 /** A revoke makes no request, so its id is ''. The owner token names one term: the lock of any other term stays. */
