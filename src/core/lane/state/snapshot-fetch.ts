@@ -3,11 +3,20 @@
 import { SeqError } from '../../base/errors.js';
 import type { SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
 import { TIMES } from '../../base/times.js';
-import { heightOfSnapshot } from '../../format/snapshot.js';
+import { decodeManifest, heightOfSnapshot } from '../../format/snapshot.js';
 import { pause } from '../../nodes/pause.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
+
+/** So many manifests are read in the search for a version. */
+const MOST_MANIFESTS = 16;
+
+interface Offered {
+  source: SnapshotSource;
+  id: string;
+  height: Height;
+}
 
 export class SnapshotFetch {
   private height: Height = 0;
@@ -72,12 +81,16 @@ export class SnapshotFetch {
     this.decided.abort();
   }
 
-  /** Installs the newest snapshot that can be had, if it is newer than the own ones. It logs what went wrong. */
-  async newest(ended: AbortSignal): Promise<void> {
+  /**
+   * Installs the newest snapshot that can be had, if it is newer than the own ones. One of the child's `version` comes
+   * first: an empty store begins behind the snapshot, and cannot go back when the child declines it. It logs what went
+   * wrong.
+   */
+  async newest(version: string | undefined, ended: AbortSignal): Promise<void> {
     const { store, emit } = this.options;
     const { folder, turns } = this.ports;
     await this.probe(ended);
-    for await (const { source, id, height } of this.offered(store.first() - 1, ended, true)) {
+    for await (const { source, id, height } of this.offered(store.first() - 1, ended, true, version)) {
       try {
         emit({ type: 'snapshot', state: 'fetching', height, why: `from ${source.name}` });
         return await turns.disk(() => folder.install(source, id));
@@ -99,11 +112,7 @@ export class SnapshotFetch {
   }
 
   /** Those of the peers, the newest first. The backup is listed only when none of them has served. */
-  private async *offered(
-    lowest: Height,
-    ended: AbortSignal,
-    logs: boolean,
-  ): AsyncGenerator<{ source: SnapshotSource; id: string; height: Height }> {
+  private async *offered(lowest: Height, ended: AbortSignal, logs: boolean, version?: string): AsyncGenerator<Offered> {
     const { peers, url } = this.options;
     const { peer, backup, folder } = this.ports;
     if (this.cluster === null || this.cluster.head === 0) return;
@@ -115,8 +124,11 @@ export class SnapshotFetch {
         .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id) && !this.isUnusable(id));
     const urls = [...new Set([...peers, ...this.cluster.peers])].filter((one) => one !== '' && one !== url);
     const ofPeers = await Promise.all(urls.map((one) => listed(peer(one, ended))));
-    yield* ofPeers.flat().sort((a, b) => b.height - a.height);
-    if (!ended.aborted) yield* await listed(await backup?.().catch(failed('the backup')));
+    yield* await ownFirst(
+      ofPeers.flat().sort((a, b) => b.height - a.height),
+      version,
+    );
+    if (!ended.aborted) yield* await ownFirst(await listed(await backup?.().catch(failed('the backup'))), version);
   }
 
   private warn(source: string, error: unknown): undefined {
@@ -124,4 +136,19 @@ export class SnapshotFetch {
     const reason = `no snapshot came from ${source}: ${(error as Error).message}${known ? `: ${known.why}` : ''}`;
     this.options.emit({ type: 'alarm', code: known?.code ?? 'SNAPSHOT_FAILED', reason });
   }
+}
+
+/** Moves the newest snapshot of this version to the front. What is wrong with a manifest is told when it is fetched. */
+async function ownFirst(offered: Offered[], version: string | undefined): Promise<Offered[]> {
+  if (version === undefined || offered.length < 2) return offered;
+  const failed = new Set<SnapshotSource>();
+  for (const one of offered.slice(0, MOST_MANIFESTS)) {
+    if (failed.has(one.source)) continue;
+    const manifest = await one.source
+      .manifest(one.id)
+      .then((bytes) => decodeManifest(one.id, bytes))
+      .catch(() => void failed.add(one.source));
+    if (manifest?.version === version) return [one, ...offered.filter((other) => other !== one)];
+  }
+  return offered;
 }

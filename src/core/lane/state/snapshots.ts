@@ -92,7 +92,9 @@ export class Snapshots implements SnapshotApi {
   async list(): Promise<string[]> {
     await this.parts.states.stored();
     const ids = await this.ports.folder.list();
-    return ids.filter((id) => this.heights.includes(heightOfSnapshot(id)));
+    // A peer that is rolled back on an empty store needs the last one of the version before.
+    const heights = [...this.heights, ...(this.canSpare(this.wayBack?.height ?? -1) ? [this.wayBack?.height] : [])];
+    return ids.filter((id) => heights.includes(heightOfSnapshot(id)));
   }
 
   manifest(id: string): Promise<Buffer> {
@@ -134,11 +136,11 @@ export class Snapshots implements SnapshotApi {
       await this.ports.folder.clearDrafts().catch((error: unknown) => this.warn(error));
       await this.dropDoubted();
       await this.findWayBack();
-      if (this.fetch.isWanted) await this.fetch.newest(ended);
+      if (this.fetch.isWanted) await this.fetch.newest(version, ended);
       const own = await this.newestSound(ended);
       // Without a snapshot the child needs blocks that this store no longer has.
       if (own !== undefined || ended.aborted || this.options.store.first() === 1) return own;
-      await this.fetch.newest(ended);
+      await this.fetch.newest(version, ended);
       return this.newestSound(ended);
     });
   }
@@ -154,7 +156,7 @@ export class Snapshots implements SnapshotApi {
       return;
     }
     if (this.unusable.first !== undefined && store.first() > 1)
-      this.stranded = `${this.unusable.first}, no other one serves, and the blocks below ${store.first()} are trimmed`;
+      this.stranded = `${this.unusable.first}, no other one here serves, and the blocks below ${store.first()} are trimmed`;
     // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
     this.unusable.forget();
   }
