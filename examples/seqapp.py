@@ -50,13 +50,18 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
         at = wake_at(state)
         return f',"wakeAt":{max(0, math.ceil(at)) if at is not None and math.isfinite(at) else "null"}'
 
+    def digest_now(state):
+        """Of a state of any size, so that seq can compare what is loaded with what was saved."""
+        return digest(state) if digest else _Digests().at(0, state)
+
     def open_lane(lane, snapshot):
         lanes.pop(lane, None)
         state = _read_snapshot(snapshot, load) if snapshot else initial(lane)
         if state is None:
             return _say("opened", lane=lane, height=0, declined=True)
         lanes[lane] = (state, _Digests())
-        _say("opened", wish(state), lane=lane, height=snapshot["height"] if snapshot else 0)
+        hashed = digest_now(state) if snapshot else None
+        _say("opened", wish(state), lane=lane, height=snapshot["height"] if snapshot else 0, state=hashed)
 
     def handle(message, lane, state, digests):
         kind = message["type"]
@@ -72,7 +77,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
         elif kind == "snapshot":
             _write_snapshot(message["path"], state, save)
-            _say("snapshotted", lane=lane)
+            _say("snapshotted", lane=lane, state=digest_now(state))
         elif kind == "close":
             del lanes[lane]
         elif kind in ("committed", "produce"):

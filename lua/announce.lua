@@ -1,16 +1,16 @@
 -- announce: write a sequencer's presence record, and its entry in the index. The index lets inspect read records
 -- without a scan. The record is `<sequencer><id>`. The index (id → server ms) forgets ids not seen for 24 h and keeps
--- the newest 64.
--- KEYS 1 admission · 2 sequencers · 3 sequencer
--- ARGV 1 cluster · 2 node · 3 ttl_ms · 4 id · 5 …pairs
+-- the newest 64. A leader may add the newest records of its child's history, which stay until the next leader's.
+-- KEYS 1 admission · 2 sequencers · 3 sequencer · 4 history
+-- ARGV 1 cluster · 2 node · 3 ttl_ms · 4 id · 5 history · 6 …pairs
 -- accepted: incarnation · used_memory · maxmemory · time_ms
 -- refused: WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- A presence record says nothing about leadership. The script works on a node that is not admitted, and on one of an
 -- earlier generation. The reply has the server's memory use (0 = no limit, or not known), so that a leader can shrink
 -- the retained range in time. It also has the server's clock, so that a leader's block time follows the nodes' clocks.
 -- docs/PROTOCOL.md sections 2 and 6.
-local admission_key, sequencers_key, sequencer_key = KEYS[1], KEYS[2], KEYS[3]
-local cluster, node_id, ttl_ms, id = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+local admission_key, sequencers_key, sequencer_key, history_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
+local cluster, node_id, ttl_ms, id, history = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
 -- include common/node.lua
 -- include common/numbers.lua
@@ -22,7 +22,7 @@ local DAY_MS, KEPT = 86400000, 64
 local ttl = whole(ttl_ms)
 if not ttl or ttl == 0 then return bad('ttl_ms') end
 if id == '' then return bad('id') end
-if #ARGV < 6 or #ARGV % 2 ~= 0 or #ARGV > 256 then return bad('pairs') end
+if #ARGV < 7 or #ARGV % 2 ~= 1 or #ARGV > 257 then return bad('pairs') end
 
 -- A node that came back from a dump may be of an earlier generation. A recovery must still find this sequencer there.
 local named = redis.pcall('HGET', admission_key, 'cluster')
@@ -52,8 +52,9 @@ local used = string.format('%d', math.max(0, bytes('used_memory') - bytes('mem_c
 
 local first = redis.pcall('DEL', sequencer_key)
 if type(first) == 'table' then return first end
-must('HSET', sequencer_key, unpack(ARGV, 5))
+must('HSET', sequencer_key, unpack(ARGV, 6))
 must('PEXPIRE', sequencer_key, ttl_ms)
+if history ~= '' then must('SET', history_key, history) end
 must('ZADD', sequencers_key, string.format('%d', now), id)
 must('ZREMRANGEBYSCORE', sequencers_key, '-inf', string.format('(%d', now - DAY_MS))
 must('ZREMRANGEBYRANK', sequencers_key, 0, -(KEPT + 1))

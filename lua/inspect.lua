@@ -1,8 +1,8 @@
 -- inspect: read everything small that this node knows, in one step. It writes nothing and refuses nothing.
 -- The value is a flat list of names and values. A key of another type reads as absent and makes the node `damaged`.
--- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 hold · 6 handover · 7 request · 8 sequencers · 9 sequencer · 10 orphans
+-- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 hold · 6 handover · 7 request · 8 sequencers · 9 sequencer · 10 orphans · 11 history
 -- ARGV 1 cluster · 2 node · 3 brief
--- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks
+-- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks · history
 -- refused: nothing of its own
 -- A caller that does not know the cluster or the node id yet leaves it empty. Then the node is not called foreign
 -- because of it. `brief` = 1 leaves `info` empty: four sections of INFO cost more than everything else, and a probe
@@ -12,7 +12,7 @@
 -- docs/PROTOCOL.md sections 4, 8, 9.
 local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local hold_key, handover_key, request_key, sequencers_key = KEYS[5], KEYS[6], KEYS[7], KEYS[8]
-local sequencer_key, orphans_key = KEYS[9], KEYS[10]
+local sequencer_key, orphans_key, history_key = KEYS[9], KEYS[10], KEYS[11]
 local cluster, node_id, brief = ARGV[1], ARGV[2], ARGV[3]
 
 -- include common/node.lua
@@ -194,6 +194,8 @@ end
 local lock_fence = head == 0 and admission_key == 'seq:node:admission' and redis.pcall('HGET', 'seq:locks', '+fence')
 local locks = (type(lock_fence) == 'string' and lock_fence ~= '0') and 1 or 0
 
+local history = redis.pcall('GET', history_key)
+
 return { 'accepted', record.incarnation or '',
   'admission', admission, 'why', why, 'run', run,
   'time_ms', now(),
@@ -202,4 +204,5 @@ return { 'accepted', record.incarnation or '',
   'epoch', token or '', 'length', length,
   'hold', hold, 'hold_pttl', #hold == 0 and -2 or redis.call('PTTL', hold_key),
   'handover', handover or '', 'handover_pttl', handover and redis.call('PTTL', handover_key) or -2,
-  'request', request, 'sequencers', sequencers, 'absent', absent, 'info', info, 'locks', locks }
+  'request', request, 'sequencers', sequencers, 'absent', absent, 'info', info, 'locks', locks,
+  'history', type(history) == 'string' and history or '' }

@@ -60,7 +60,7 @@ export class Lanes {
         return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
       case 'snapshot':
         await writeSnapshot(this.app, lane.state, message.path);
-        return JSON.stringify({ type: 'snapshotted', lane: name });
+        return JSON.stringify({ type: 'snapshotted', lane: name, state: this.digestNow(lane.state) });
       case 'produce':
         throw new Error(NEEDS_APPLY);
       case 'close':
@@ -75,7 +75,14 @@ export class Lanes {
     const state = snapshot ? await readSnapshot(app, lane, snapshot) : app.initial(lane);
     if (state === undefined) return JSON.stringify({ type: 'opened', lane, height: 0, declined: true });
     this.lanes.set(lane, { state, digests: new Digests() });
-    return JSON.stringify({ type: 'opened', lane, height: snapshot?.height ?? 0, wakeAt: this.wakeAt(state) });
+    const height = snapshot?.height ?? 0;
+    const digest = snapshot && this.digestNow(state);
+    return JSON.stringify({ type: 'opened', lane, height, state: digest, wakeAt: this.wakeAt(state) });
+  }
+
+  /** Of a state of any size, so that `seq` can compare what is loaded with what was saved. */
+  private digestNow(state: object): string | undefined {
+    return this.app.digest ? this.app.digest(state) : new Digests().at(0, state);
   }
 
   private async apply(lane: string, { state, digests }: Lane, message: Committed): Promise<string> {

@@ -258,6 +258,7 @@ export function randomActs(seed: number, length: number): Act[] {
       () => ({
         call: {
           script: 'announce',
+          history: height % 3 === 0 ? undefined : `of block ${height}`,
           ttlMs: TTL,
           presence: {
             id: pick(['seq-a', 'seq-b']),

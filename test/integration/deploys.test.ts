@@ -1,4 +1,5 @@
 // New builds and failing children, with real servers, sequencers and children (docs/EXEC.md).
+import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -35,9 +36,7 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
   const replicas = await Replicas.make(['--apply'], [], CHILD);
   const a = await replicas.start('a');
   const { height } = await replicas.submit(a, '5');
-  // The record goes to disk with a later block.
   await total(replicas, a);
-  await replicas.submit(a, '0');
   await replicas.kill(a);
   const changed = ['--version', '2', '--factor', '2'];
   const barred = await replicas.start('a', [], changed);
@@ -52,6 +51,58 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
   await replicas.untilFinding(null);
   const { warnings } = await ask('status', ...flagsOf(replicas.nodes));
   expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state: remove that flag'));
+});
+
+test('deploy: changed logic on an empty store → the history in its backup names the first block that differs', async () => {
+  const backup = join(newHome(), 'backup');
+  const replicas = await Replicas.make(['--apply', '--backup', backup, '--backup-every', '1s'], [], CHILD);
+  const a = await replicas.start('a');
+  const { height } = await replicas.submit(a, '5');
+  // The nodes carry only the records of these.
+  for (let item = 10; item < 30; item++) await replicas.submit(a, `${item}`);
+  const child = [process.execPath, 'test/support/deployed-child.mjs'];
+  await until('the history in the backup', async () => {
+    const { stdout } = await runSeq(['replay', '--backup', backup, '-o', 'json', '--', ...child]);
+    return JSON.parse(stdout).data?.compared.results > 0 || undefined;
+  });
+  await replicas.kill(a);
+  const barred = await replicas.start('b', [], ['--version', '2', '--factor', '2']);
+  expect((await finding(replicas, 'STATE_DIVERGED')).reason).toContain(`at height ${height}, version "2" differs`);
+  await replicas.kill(barred);
+  expect(await total(replicas, await replicas.start('b'))).toBe(395);
+});
+
+test('deploy: a build loses data as it loads a snapshot that no block follows → it is named, also on an empty store', async () => {
+  const replicas = await Replicas.make(['--apply'], [], CHILD);
+  const a = await replicas.start('a');
+  await replicas.submit(a, '7');
+  const { height } = await snapshot(replicas);
+  for (let start = 0; start < 2; start++) {
+    const b = await replicas.start('b', [], ['--version', '2', '--fault', 'lossy']);
+    await until('the refusal', async () => b.log.find((line) => line.includes('after loading the snapshot')));
+    expect((await finding(replicas, 'STATE_DIVERGED')).reason).toContain(`snapshot at height ${height}, version "2"`);
+    expect((await fetch(`${b.url}/readyz`)).status).toBe(503);
+    await replicas.kill(b);
+  }
+  expect(await total(replicas, await replicas.start('b', [], ['--version', '2']))).toBe(7);
+  await replicas.untilFinding(null);
+});
+
+test('deploy: --trust-state from a snapshot → seq replay passes the build that runs, and not the former one', async () => {
+  const replicas = await Replicas.make(['--apply'], [], CHILD);
+  const first = await replicas.start('a');
+  await replicas.submit(first, '5');
+  await snapshot(replicas);
+  await replicas.submit(first, '7');
+  await total(replicas, first);
+  await replicas.kill(first);
+  const changed = ['--version', '2', '--factor', '2'];
+  const trusted = await replicas.start('a', ['--trust-state'], changed);
+  expect(await total(replicas, trusted)).toBe(19);
+  trusted.child.kill('SIGTERM');
+  await once(trusted.child, 'exit');
+  const replay = ['replay', '--store', replicas.store('a'), '--', process.execPath, 'test/support/deployed-child.mjs'];
+  expect([(await runSeq([...replay, ...changed])).code, (await runSeq(replay)).code]).toEqual([0, 1]);
 });
 
 test('deploy: a poison item → status, /readyz and the log have a line that shows it', async () => {
@@ -129,6 +180,28 @@ test('deploy: back to a version that declines the new snapshots → --keep spare
   expect(await total(replicas, back)).toBe(15);
   expect(back.log.filter((line) => line.includes('"offered"')).at(-1)).toContain(`at height ${old.height} offered`);
   expect(back.log.filter((line) => line.includes('"failed"'))).toEqual([]);
+});
+
+test("deploy: back to an old version on an empty store → it takes the peer's snapshot of its own version", async () => {
+  const replicas = await Replicas.make(
+    ['--apply', '--retain-blocks', '2', '--keep', '2'],
+    ['--dedup-items', '1'],
+    CHILD,
+  );
+  const first = await replicas.start('a');
+  await replicas.submit(first, '1');
+  const old = await snapshot(replicas);
+  await replicas.kill(first);
+  const second = await replicas.start('a', [], ['--version', '2']);
+  for (const item of ['2', '3', '4', '5']) {
+    await replicas.submit(second, item);
+    await snapshot(replicas);
+  }
+  const back = await replicas.start('b');
+  expect(await total(replicas, back)).toBe(15);
+  expect(back.log.filter((line) => line.includes('"offered"'))).toEqual([
+    expect.stringContaining(`at height ${old.height} offered`),
+  ]);
 });
 
 test('deploy: the child dies on its snapshot, and then at writing one → the chain serves; the failures are a finding', async () => {

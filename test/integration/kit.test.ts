@@ -130,7 +130,8 @@ for (const kit of KITS)
       for (const options of ['', kit.saves, kit.bytes]) {
         const { snapshot } = await snapshotOf(options);
         const { replies } = await run([open(snapshot), block(2, ['b'])], options);
-        expect(replies.slice(1)).toEqual([{ type: 'opened', lane: '', height: 1 }, expected]);
+        const [, , first] = (await run([open(), block(1, ['a'])], options)).replies;
+        expect(replies.slice(1)).toEqual([{ type: 'opened', lane: '', height: 1, state: first!.state }, expected]);
       }
     });
 

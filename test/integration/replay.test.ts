@@ -27,9 +27,9 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
 
 /** Every tenth block is empty, unless a child makes them. The others have two items. Snapshots are at 51 and 151. */
 async function makeStore(
-  options: { exec?: boolean; first?: number; dir?: string; lane?: string } = {},
+  options: { exec?: boolean; first?: number; dir?: string; lane?: string; wakeAt?: number } = {},
 ): Promise<string> {
-  const { dir = newHome(), lane = CHAIN.lane } = options;
+  const { dir = newHome(), lane = CHAIN.lane, wakeAt } = options;
   const store = await openStore({ dir, ...CHAIN, lane, keepItems: 2 });
   const chain = new ChainMaker(CHAIN.cluster, lane);
   const writes: Promise<unknown>[] = [];
@@ -43,7 +43,14 @@ async function makeStore(
     writes.push(store.append(block));
     const results = hashResults(items.map(() => String(++total)));
     if (items.length > 0 && lane !== '')
-      store.history.keep({ height, hash, digest: String(total), results, version: 'old' });
+      store.history.keep({
+        height,
+        hash,
+        digest: String(total),
+        results,
+        version: 'old',
+        wakeAt: height >= 88 ? wakeAt : undefined,
+      });
     if (height % 100 !== 51) continue;
     const draft = await snapshotFolder(dir, { ...CHAIN, lane }).draft();
     writeFileSync(join(draft.path, 'total'), String(total));
@@ -99,9 +106,16 @@ describe('replay', () => {
     ['--to at a snapshot', [snapshot, '--to', '151'], '', 0, { snapshotHeight: '51', heightTo: '151' }],
     ['one declined', [snapshot], 'reply.declined = snapshot?.height > 99', 0, { snapshotHeight: '51' }],
     ['all declined', [snapshot], 'reply.declined = snapshot?.version === "old"', 0, { heightFrom: '1' }],
+    ['a sound load', [snapshot], 'reply.state = String(total)', 0, { compared: { digests: 45, results: 44 } }],
+    ['a lossy load', [snapshot], 'if (snapshot) reply.state = "x"', 1, { firstDifferent: { height: '151', keys: [] } }],
     ['a crash at a snapshot', [snapshot], 'process.exit(1)', 1, { failedAt: { height: '151', doing: 'snapshot' } }],
   ])('replay: %s', async (_, flags, change, code, data) => {
     expect(await replay(['--store', store, ...flags], change)).toMatchObject({ code, data });
+  });
+
+  test('replay: a child drops a wish for a block → 0, and the block is named', async () => {
+    const ran = await replay(['--store', await makeStore({ wakeAt: 5 })]);
+    expect(ran).toMatchObject({ code: 0, warnings: [expect.stringMatching(/after block 88, .*wakeAt 5/)] });
   });
 
   test('replay: a child that says nothing to compare → 0, with a warning', async () => {

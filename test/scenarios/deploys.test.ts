@@ -290,21 +290,82 @@ test.each([
   expect(lane.running.get('c')!.store.history.get(height)?.version).not.toBe('bug');
 });
 
-test.each([true, false])(
-  'the changed build starts first on a store that lacks the block (digests: %s) → it yields to the records of the others',
-  async (digests) => {
-    const lane = await Deployment.of('ab', { ...V1, digests });
-    await lane.stop('b');
-    await lane.add(5);
-    await lane.stop('a');
-    for (const id of 'ba') {
-      lane.start(id, { ...DOUBLED, digests });
-      await lane.until(() => lane.leader?.id === (id === 'b' ? id : undefined));
-      await lane.pass(5000);
-    }
-    expect([lane.leader?.id, await lane.changedResults()]).toEqual([undefined, []]);
-  },
-);
+/** b starts with `next` on a store that lacks the last items, and a has gone. */
+async function afterMissedBlocks(first: Build, next: Build, { items = 1, empty = false, isKilled = false } = {}) {
+  const lane = await Deployment.of('ab', first);
+  await lane.add(1);
+  await lane.applied();
+  await lane.stop('b');
+  for (let item = 0; item < items; item++) await lane.add(5);
+  if (isKilled) {
+    await lane.pass(20);
+    for (const node of lane.running.get('a')!.nodes) node.setCut(true);
+  }
+  await lane.stop('a');
+  await lane.pass(5000);
+  lane.start('b', next, { empty });
+  await lane.pass(5000);
+  return lane;
+}
+
+const TEN_FOR_FIVE: Build = { version: '2', adds: (item) => (item === 5 ? 10 : item) };
+
+test.each<[string, Build, Build, object]>([
+  ['one block', V1, TEN_FOR_FIVE, {}],
+  ['more blocks than the nodes carry', V1, TEN_FOR_FIVE, { items: 40 }],
+  ['every block', V1, TEN_FOR_FIVE, { items: 40, empty: true }],
+  ['the last blocks before a kill of the leader', V1, TEN_FOR_FIVE, { items: 3, isKilled: true }],
+  ['a block, with no digests', { ...V1, digests: false }, { ...TEN_FOR_FIVE, digests: false }, { items: 40 }],
+  ['a block whose results alone change', V1, { version: '2', says: (total) => (total > 1 ? -total : total) }, {}],
+  ['a block, under the same version', V1, { ...TEN_FOR_FIVE, version: '1' }, {}],
+])('a changed build starts alone, and has missed %s → it does not lead, and the old build does', async (_, ...how) => {
+  const lane = await afterMissedBlocks(...how);
+  for (const isRestarted of [false, true]) {
+    if (isRestarted) await lane.restart('b', how[1]);
+    expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
+    expect(await lane.findings()).toEqual([expect.stringMatching(/history that version "1" has made.*on b, /)]);
+  }
+  await lane.restart('b', how[0]);
+  expect([lane.leader?.id, await lane.findings()]).toEqual(['b', []]);
+  expect(await lane.results('b')).toEqual(lane.given.map(({ json }) => json));
+});
+
+test('a sound build starts alone, and has missed blocks → it leads, and gives their results', async () => {
+  const lane = await afterMissedBlocks(V1, { version: '2' }, { items: 40, isKilled: true });
+  expect([lane.leader?.id, lane.alarms]).toEqual(['b', []]);
+  expect(await lane.results('b')).toEqual(lane.given.map(({ json }) => json));
+});
+
+test('a changed build has missed a block, and is trusted → it leads, and a new replica follows it', async () => {
+  const lane = await afterMissedBlocks(V1, TEN_FOR_FIVE);
+  await lane.restart('b', TEN_FOR_FIVE, { trustsState: true });
+  await lane.stop('b');
+  lane.start('c', TEN_FOR_FIVE);
+  await lane.pass(5000);
+  expect([lane.leader?.id, await lane.findings(), await lane.results('c')]).toEqual(['c', [], ['1', '11']]);
+});
+
+test('a changed child without a version has missed a block → it leads, and never gives that result', async () => {
+  const changed = { ...TEN_FOR_FIVE, version: undefined };
+  const lane = await afterMissedBlocks({}, changed);
+  await lane.add(1);
+  await lane.restart('b', changed);
+  expect([lane.leader?.id, await lane.results('b')]).toEqual(['b', ['1', 'RESULT_REWRITTEN', '12']]);
+});
+
+test.each([
+  ['catches up', 2, true],
+  ['falls behind', 7, false],
+])("a standby's child has a few slow blocks before it, and %s → it is busy until then", async (_, items, isReady) => {
+  const lane = await Deployment.of('ab', V1);
+  await lane.restart('b', { ...V1, blockMs: 3000 });
+  for (let item = 0; item < items; item++) await lane.add(1);
+  const { sequencer } = lane.running.get('b')!;
+  await lane.pass(500);
+  expect(await lane.settled(lane.leader!.sequencer.handOver(['b'], 'a move', true))).toMatchObject({ outcome: 'kept' });
+  await lane.until(() => !lane.isReady('b') || sequencer.machine!.replica!.report().busy === undefined);
+  expect(lane.isReady('b')).toBe(isReady);
+});
 
 test("a standby's child is behind → it is not ready and comes last, but leads when nobody else can", async () => {
   const lane = await Deployment.of('abc', V1);

@@ -15,8 +15,9 @@ function open({ lane, snapshot }) {
   const decline = () => say({ type: 'opened', lane, height: 0, declined: true });
   if (snapshot?.version > version) return setTimeout(decline, fault === 'slow' ? 1000 : 0);
   const state = snapshot ? JSON.parse(readFileSync(join(snapshot.path, 'state'), 'utf8')) : { total: 0, due: null };
+  if (fault === 'lossy') state.total = 0;
   lanes.set(lane, state);
-  say({ type: 'opened', lane, height: snapshot?.height ?? 0, wakeAt: state.due });
+  say({ type: 'opened', lane, height: snapshot?.height ?? 0, state: String(state.total), wakeAt: state.due });
 }
 
 function committed({ lane, items, timestamp }) {
@@ -34,7 +35,7 @@ function committed({ lane, items, timestamp }) {
 function snapshot({ lane, path }) {
   writeFileSync(join(path, 'state'), fault === 'empty' ? '' : JSON.stringify(lanes.get(lane)));
   if (fault === 'crash') throw new Error('no ink');
-  say({ type: 'snapshotted', lane });
+  say({ type: 'snapshotted', lane, state: String(lanes.get(lane).total) });
 }
 
 const query = ({ lane, id }) => say({ type: 'answer', lane, id, answer: lanes.get(lane) });

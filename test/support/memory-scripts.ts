@@ -891,6 +891,7 @@ function announce(s: MemoryNodeState, call: Call<'announce'>, now: number): Repl
   s.sequencers = [...s.sequencers.filter((one) => one.presence.id !== call.presence.id), mine].sort((a, b) =>
     a.presence.id < b.presence.id ? -1 : 1,
   );
+  if (call.history) s.history = call.history;
   s.seen = [...s.seen.filter((one) => one.id !== call.presence.id), { id: call.presence.id, atMs: Math.floor(now) }];
   return accepted(s, { usedMemory: 0, maxMemory: 0, timeMs: Math.floor(now) });
 }
@@ -1025,6 +1026,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (newer !== '') Object.assign(view, { admission: 'foreign', admissionWhy: newer, config: '', newer: true });
   if (stray !== '') view.strayConfig = record!.config;
   if (record?.head === 0 && s.locks?.fence) view.knowsLocks = true;
+  if (s.history !== undefined) view.history = s.history;
   return withEndedAsAbsent(view);
 }
 

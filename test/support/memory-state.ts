@@ -80,6 +80,7 @@ export interface MemoryNodeState {
   sequencers: readonly { readonly presence: Omit<Presence, 'pttlMs'>; readonly expiresAtMs: number }[];
   /** When each sequencer was last announced. */
   seen: readonly { readonly id: string; readonly atMs: number }[];
+  history: string | undefined;
   audit: readonly Record<string, string>[];
   /** The lane registry: lane → entry. */
   lanes: ReadonlyMap<string, string>;
@@ -109,6 +110,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     request: null,
     sequencers: [],
     seen: [],
+    history: undefined,
     audit: [],
     lanes: new Map(),
     lanesMark: '',
@@ -197,6 +199,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     request: s.request,
     sequencers: s.sequencers,
     seen: s.seen,
+    history: s.history,
     audit: s.audit,
     lanes: s.lanes,
     lanesMark: s.lanesMark,

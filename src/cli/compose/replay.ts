@@ -32,6 +32,8 @@ interface Source {
   chain: { cluster: string; lane: string; generation: number };
   first: Height;
   head: Height;
+  /** See `HistoryMark`. A backup does not say. */
+  trustedFrom?: Height | undefined;
   snapshots: SnapshotSource;
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
 }
@@ -104,6 +106,10 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
         return source.read(from, to);
       },
       nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
+      async recordAt(height) {
+        if (height >= source.first) for await (const { record } of source.read(height, height)) return record;
+        return undefined;
+      },
       clock: systemClock,
     });
     return { ...replayed, lane };
@@ -126,6 +132,7 @@ async function storeSource(dir: string, { lane, onClose }: ReplayRequest): Promi
     chain: reader,
     first: reader.first(),
     head: reader.head().height,
+    trustedFrom: reader.history.mark().trustedFrom,
     snapshots: snapshotFolder(dir, { cluster: reader.cluster, lane: reader.lane }),
     async *read(from, to) {
       for (const block of reader.range(from, to)) yield { block, record: reader.history.get(block.height) };
@@ -160,11 +167,10 @@ async function isOfProducer({ read, head }: Source): Promise<boolean> {
 
 /** The sound snapshots from which the child can reach block `to`, the newest first. Each is removed before the next. */
 async function* snapshotCopies(source: Source, to: Height, request: ReplayRequest) {
-  if (!request.fromSnapshot) return;
   // The block that `--to` names is to be replayed, so it must not be in the snapshot.
   const highest = request.to === undefined ? to : to - 1;
   const { cluster, lane } = source.chain;
-  for (const id of await source.snapshots.list()) {
+  for (const id of await snapshotIds(source, highest, request)) {
     const height = heightOfSnapshot(id);
     if (height > highest || height + 1 < source.first) continue;
     const scratch = await mkdtemp(join(tmpdir(), 'seq-replay-'));
@@ -174,7 +180,13 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
         if (block.parent !== manifest.hash) throw snapshotDamaged(id, 'it is of another chain than the blocks');
       const copies = snapshotFolder(scratch, { cluster, lane });
       await copies.install(source.snapshots, id);
-      yield { height, path: copies.pathOf(id), version: manifest.version, bytes: bytesOf(manifest) };
+      yield {
+        height,
+        path: copies.pathOf(id),
+        version: manifest.version,
+        state: manifest.state,
+        bytes: bytesOf(manifest),
+      };
     } catch (error) {
       if (!(error instanceof SeqError) || error.code !== 'SNAPSHOT_DAMAGED') throw error;
       request.warn(`the snapshot at block ${height} is damaged: ${error.why}`);
@@ -182,6 +194,21 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
       await rm(scratch, { recursive: true, force: true });
     }
   }
+}
+
+/** No build passes both the records that `--trust-state` has written and those below. So it begins at that seam. */
+async function snapshotIds(
+  { snapshots, trustedFrom = 0 }: Source,
+  highest: Height,
+  request: ReplayRequest,
+): Promise<string[]> {
+  if (request.fromSnapshot) return snapshots.list();
+  if (trustedFrom === 0 || trustedFrom > highest) return [];
+  request.warn(
+    `--trust-state has replaced the history after block ${trustedFrom}, so the child is offered the oldest snapshot ` +
+      'from there on, and older blocks are not compared',
+  );
+  return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
 }
 
 function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {

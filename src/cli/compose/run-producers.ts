@@ -12,7 +12,7 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
-  { id, exec, lanes, rests }: RunSettings,
+  { id, exec, lanes, rests, trustsState }: RunSettings,
   own: AgreedSettings,
   log: SeqLog,
   storeDir: string,
@@ -43,6 +43,9 @@ export async function producersOf(
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);
+    const warnOfBackup = (text: string): void => log.line('warn', text, { event: 'backup', lane }, 'backed history');
+    // With --trust-state, the operator has said that this build is meant to differ.
+    const comparing = trustsState ? undefined : { clock: systemClock, warn: warnOfBackup };
     const options = {
       host,
       identity,
@@ -52,7 +55,7 @@ export async function producersOf(
       rests,
       replay,
       clock: systemClock,
-      chain: new ChildChain({ store, backup }),
+      chain: new ChildChain({ store, backup }, comparing),
     };
     return exec.applies ? applyProducer(options) : execProducer(options);
   };

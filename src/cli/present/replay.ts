@@ -45,13 +45,15 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
   const items = itemsOf(replayed.block);
+  const keys: NonNullable<Result['facts']> = replayed.block ? [['keys', keysText(items)]] : [];
   const shared = { warnings, exit: EXIT.no };
   if (replayed.end === 'different') {
-    const { height } = replayed.block;
+    const { height, block } = replayed;
     const parts = differences(replayed.recorded, replayed.replayed);
     const recorded = fieldsOf(replayed.recorded);
     const now = fieldsOf({ ...replayed.replayed, version });
-    const hints = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
+    const ofBlock = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
+    const hints = block ? ofBlock : [LOSSY];
     const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
     return {
       ...shared,
@@ -59,9 +61,9 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
       verdict: {
         verdict: 'CRIT',
         reasonCode: 'REPLAY_DIFFERS',
-        reason: `block ${height} gives ${what} than history has`,
+        reason: `${block ? 'block' : 'loading the snapshot at block'} ${height} gives ${what} than history has`,
       },
-      facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ['keys', keysText(items)]],
+      facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ...keys],
       next: [...hints.map((hint) => advice(hint)), seq('explain', 'REPLAY_DIFFERS')],
     };
   }
@@ -77,7 +79,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     ...shared,
     data: { ...data, failedAt: { height, doing, why, ...items } },
     verdict: { verdict: 'CRIT', reasonCode: 'REPLAY_FAILED', reason: `the child failed ${where}: ${why}` },
-    facts: block ? [...facts, ['keys', keysText(items)]] : facts,
+    facts: [...facts, ...keys],
     next: [seq('explain', 'REPLAY_FAILED')],
   };
 }
@@ -111,6 +113,7 @@ function whyNothing(hasBlocks: boolean, snapshot: number | undefined): string {
 }
 
 const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
+const LOSSY = 'do not deploy this build: it loses or changes data when it loads a snapshot, or the writer did';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
 
@@ -127,7 +130,7 @@ function keysText({ items, keys }: ReturnType<typeof itemsOf>): string {
   return items > KEYS_SHOWN ? `${shown.join(', ')}, and ${items - KEYS_SHOWN} more` : shown.join(', ');
 }
 
-function fieldsOf({ version, digest, results }: Applied): Record<keyof Applied, string | null> {
+function fieldsOf({ version, digest, results }: Applied): Record<'version' | 'digest' | 'results', string | null> {
   return { version: version ?? null, digest: digest ?? null, results: results ?? null };
 }
 

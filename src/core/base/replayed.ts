@@ -6,7 +6,8 @@ import type { SeqStep } from './steps.js';
 
 export type ReplayEnd =
   | { end: 'through' }
-  | { end: 'different'; block: CommittedBlock; recorded: Applied; replayed: Applied }
+  /** Without a block, the child has loaded the snapshot at that height to another state. */
+  | { end: 'different'; height: Height; block?: CommittedBlock | undefined; recorded: Applied; replayed: Applied }
   /** Without a block, the child failed at its start, or between blocks. `height` is that of its state then. */
   | { end: 'failed'; why: string; height: Height; block?: CommittedBlock | undefined };
 

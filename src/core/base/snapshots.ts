@@ -29,7 +29,7 @@ export interface SnapshotDraft {
   /** The empty folder for the child. */
   readonly path: string;
   /** Computes the digests, and syncs every file. */
-  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version'>): Promise<SnapshotInfo>;
+  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version' | 'state'>): Promise<SnapshotInfo>;
   /** Does nothing after `publish`. */
   discard(): Promise<void>;
 }
@@ -86,14 +86,23 @@ export interface SnapshotOffer {
   path: string;
   bytes: number;
   version?: string | undefined;
+  state?: string | undefined;
+}
+
+/** The state with which a child has opened a lane. */
+export interface OpenedState {
+  height: Height;
+  /** What the child says about it. */
+  loaded: Applied;
+  /** What the writer of the offered snapshot said. Undefined: the child did not begin from that snapshot. */
+  snapshot: Applied | undefined;
 }
 
 /** How a lane learns of its child's state. */
 export interface ChildWatcher {
   /** Asked before each `open` to a child with the feature `snapshot`. `signal`: that child has ended. */
   offer(signal: AbortSignal): Promise<SnapshotOffer | undefined>;
-  /** `fromSnapshot`: it has opened the lane at the height of the offered snapshot. */
-  opened(height: Height, fromSnapshot: boolean): void;
+  opened(state: OpenedState): void;
   /** The child has got nowhere with what it was offered: a snapshot, or the chain from its first block. */
   unusable(how: 'declined' | 'died'): void;
   /** Asked at each acknowledgement, before `applied`. Returns why the block's results must not be given. */
@@ -123,7 +132,7 @@ export interface ChildState {
   readonly wakeAt: number | undefined;
   report(): ChildReport;
   /** Lets it write its state as of `toldHeight` into an empty folder. Rejects when the child fails or is late. */
-  snapshot(path: string): Promise<Height>;
+  snapshot(path: string): Promise<Pick<SnapshotManifest, 'height' | 'state'>>;
   /** Ends the child's session, so that the next one begins with another snapshot. */
   reopen(why: string): void;
   /** While there is a reason, this state gives no results and no answers. '' ends that. */
@@ -150,6 +159,8 @@ export interface SnapshotManifest {
   by: string;
   /** Of that child, if it named one. */
   version?: string | undefined;
+  /** The child's digest of that state, if it gave one. */
+  state?: string | undefined;
   folders: string[];
   files: SnapshotFile[];
 }

@@ -27,6 +27,8 @@ export interface Applied {
   digest?: string | undefined;
   /** `hashResults` of the block's results. */
   results?: string | undefined;
+  /** The block that it wished for. It is no part of history: only `seq replay` warns when a build drops the wish. */
+  wakeAt?: number | undefined;
   /** As in its hello. */
   version?: string | undefined;
 }
@@ -45,6 +47,8 @@ export interface HistoryMark {
   disputed: boolean;
   /** Rises whenever agreed records are replaced or withdrawn. A copy of them is outdated then. */
   revision: number;
+  /** `--trust-state` has replaced records for a child that began at this height. Those below are of the old logic. */
+  trustedFrom?: Height | undefined;
   /** The child's state goes back to this. It is kept, because a child with a state of its own replays nothing. */
   rewrite?: Rewrite | undefined;
 }
@@ -56,4 +60,6 @@ export interface Rewrite {
   replayed: Applied;
   /** The replicas had agreed on the record. */
   wasAgreed: boolean;
+  /** The child has not replayed the block, but has loaded the snapshot at its height. */
+  isOfLoad?: boolean | undefined;
 }

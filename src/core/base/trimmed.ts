@@ -1,5 +1,6 @@
 // A store or a backup may begin above block 1 (docs/DISK.md). A reader below that is told where, and gets no gap.
-import type { Height } from '../protocol/types.js';
+import type { HistoryRecord } from './state-history.js';
+import type { Hash, Height } from '../protocol/types.js';
 import { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
 import { advice, blank, seq } from './steps.js';
@@ -34,4 +35,13 @@ export interface BackedBlocks {
   keysFrom(): Promise<Height | undefined>;
   /** Linked blocks, as far as the backup goes. Throws BLOCK_TRIMMED below its first block. */
   read(from: Height, to: Height): AsyncIterable<CommittedBlock>;
+  /** What the lane's child made of its blocks. Undefined when the backup does not hold the lane. */
+  records(): Promise<BackedRecords | undefined>;
+}
+
+export interface BackedRecords {
+  /** No block above this one has a record. */
+  last: Height;
+  /** It is fastest in rising heights. */
+  get(block: { height: Height; hash: Hash }): Promise<HistoryRecord | undefined>;
 }

@@ -67,16 +67,18 @@ export function remarksOn(id: string, { failure, warnings = [] }: ChildReport = 
 
 /** Advice for a rewrite in which both builds name the same version, or none. */
 export const NOT_DETERMINISTIC =
-  'if the code has not changed, the child is not deterministic: look for a clock, randomness or outside input';
+  'if the code has not changed, the child is not deterministic: look for a clock, randomness, outside input, ' +
+  'or a query that changes the state';
 
-export function describeRewrite({ height, recorded, replayed }: Rewrite): string {
+export function describeRewrite({ height, recorded, replayed, isOfLoad }: Rewrite): string {
   const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
   const what =
     (recorded.version ?? replayed.version) === undefined
       ? 'the child differs from the recorded history'
       : `${buildOf(replayed)} differs from the history that ${buildOf(recorded)} has made`;
-  return `at height ${height}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}`;
+  const where = isOfLoad === true ? `after loading the snapshot at height ${height}` : `at height ${height}`;
+  return `${where}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}`;
 }
 
 function buildOf({ version }: Applied): string {

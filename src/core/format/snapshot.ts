@@ -50,7 +50,7 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
   const { cluster, lane, height, hash, by, folders, files } = manifest;
   const isWhole =
     [cluster, lane, hash, by].every((text) => typeof text === 'string') &&
-    (manifest.version === undefined || typeof manifest.version === 'string') &&
+    [manifest.version, manifest.state].every((text) => text === undefined || typeof text === 'string') &&
     height === heightOfSnapshot(id) &&
     Array.isArray(folders) &&
     Array.isArray(files) &&

@@ -64,8 +64,9 @@ function sortedJson(value: unknown, budget: Budget): string {
 }
 
 /** A check that covers the block's hash, and then a JSON list. Height and hash themselves are not in it. */
-export function encodeHistoryRecord({ hash, digest, results, version }: HistoryRecord): Buffer {
-  const body = Buffer.from(JSON.stringify([RECORD_FORMAT, digest, results, version]));
+export function encodeHistoryRecord({ hash, digest, results, version, wakeAt }: HistoryRecord): Buffer {
+  const fields = [RECORD_FORMAT, digest, results, version, wakeAt];
+  const body = Buffer.from(JSON.stringify(wakeAt === undefined ? fields.slice(0, -1) : fields));
   return Buffer.concat([checkOf(hash, body), body]);
 }
 
@@ -74,9 +75,9 @@ export function decodeHistoryRecord(block: { height: Height; hash: Hash }, bytes
   const { height, hash } = block;
   const body = bytes.subarray(CHECK_BYTES);
   if (!checkOf(hash, body).equals(bytes.subarray(0, CHECK_BYTES))) return undefined;
-  const [format, ...texts] = JSON.parse(body.toString()) as [number, ...(string | null)[]];
-  const [digest, results, version] = texts.map((text) => text ?? undefined);
-  return format === RECORD_FORMAT ? { height, hash, digest, results, version } : undefined;
+  const fields = (JSON.parse(body.toString()) as unknown[]).map((field) => field ?? undefined);
+  const [format, digest, results, version, wakeAt] = fields as [number, string?, string?, string?, number?];
+  return format === RECORD_FORMAT ? { height, hash, digest, results, version, wakeAt } : undefined;
 }
 
 function checkOf(hash: Hash, body: Buffer): Buffer {
@@ -87,9 +88,15 @@ export const NO_HISTORY: HistoryMark = { agreed: 0, disputed: false, revision: 0
 
 /** A damaged mark reads as that of a store in which nothing is agreed yet. */
 export function readHistoryMark(fields: Record<string, unknown> | null | undefined): HistoryMark {
-  const { agreed, disputed, revision, rewrite } = fields ?? {};
+  const { agreed, disputed, revision, trustedFrom, rewrite } = fields ?? {};
   if (!isCount(agreed) || !isCount(revision)) return NO_HISTORY;
-  return { agreed, disputed: disputed === true, revision, rewrite: isRewrite(rewrite) ? rewrite : undefined };
+  return {
+    agreed,
+    disputed: disputed === true,
+    revision,
+    trustedFrom: isCount(trustedFrom) ? trustedFrom : undefined,
+    rewrite: isRewrite(rewrite) ? rewrite : undefined,
+  };
 }
 
 export function isRewrite(value: unknown): value is Rewrite {

@@ -27,8 +27,6 @@ export interface StateRecord {
   agreed?: Height | undefined;
   /** It has made its records itself while the blocks were new, or another such replica agrees with them. */
   proven?: boolean | undefined;
-  /** Of a leader: the hashes of the results of a few agreed blocks. */
-  results?: [Height, string][] | undefined;
 }
 
 export function printOf(digest: string): string {
@@ -40,7 +38,7 @@ export function writeStateRecord(record: StateRecord): string {
 }
 
 export function readStateRecord(text: string): StateRecord | undefined {
-  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven, results } = parseObject(text) ?? {};
+  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven } = parseObject(text) ?? {};
   const isSound =
     format === STATE_FORMAT &&
     isText(life) &&
@@ -51,7 +49,6 @@ export function readStateRecord(text: string): StateRecord | undefined {
     (dispute === null || isDispute(dispute));
   if (!isSound) return undefined;
   const record = { life, openedAt, prints, asks, digests, dispute } as StateRecord;
-  if (isListOf(results, (pair) => isPair(pair, isText))) record.results = results as StateRecord['results'];
   return isHeight(agreed) ? { ...record, agreed, proven: proven === true } : record;
 }
 

@@ -3,6 +3,7 @@
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
+import { BackedHistory, type BackedHistoryOptions } from './state/backed-history.js';
 
 /** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
 export async function* olderBlocks(
@@ -27,8 +28,17 @@ const BLOCK_BYTES = 512;
 export class ChildChain {
   private readonly fetched = new Map<Height, CommittedBlock>();
   private fetching: Promise<void> | undefined;
+  private readonly records: BackedHistory | undefined;
 
-  constructor(private readonly sources: { store: ChainStore; backup?: BackedBlocks | undefined }) {}
+  /** `comparing`: a block of the store waits for its record from the backup, if the store has none. */
+  constructor(
+    private readonly sources: { store: ChainStore; backup?: BackedBlocks | undefined },
+    comparing?: Pick<BackedHistoryOptions, 'clock' | 'warn'>,
+  ) {
+    const { store, backup } = sources;
+    const { history } = store;
+    this.records = comparing && backup && history && new BackedHistory({ ...comparing, store, history, backup });
+  }
 
   head(): ReturnType<ChainStore['head']> {
     return this.sources.store.head();
@@ -36,13 +46,15 @@ export class ChildChain {
 
   /** A fetched block is given out once. */
   get(height: Height): CommittedBlock | undefined {
+    if (this.records?.isAwaited(height)) return undefined;
     const block = this.sources.store.get(height) ?? this.fetched.get(height);
     this.fetched.delete(height);
     return block;
   }
 
-  /** Undefined: the block is not below the store. Otherwise it resolves when `get` may be tried again. */
+  /** Undefined: nothing is fetched for this block. Otherwise it resolves when `get` may be tried again. */
   fetch(from: Height): Promise<void> | undefined {
+    if (this.records?.isAwaited(from)) return this.records.fetch(from);
     if (from >= this.sources.store.first()) return undefined;
     return (this.fetching ??= this.read(from).finally(() => (this.fetching = undefined)));
   }

@@ -170,6 +170,7 @@ function makePresences(options: SequencerOptions, parts: Parts): Presences {
     spread: random.unit(),
     nodes: () => parts.membership.nodes,
     presence: () => presenceOf(options, parts),
+    history: () => parts.child.states?.carried(),
     news: () => newsOf(options, parts),
     onMemory: (facts, askedAt) => parts.leader.learnMemory(facts, askedAt),
     onTime: (heard) => parts.clocks.hear(heard),

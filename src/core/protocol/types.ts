@@ -221,7 +221,7 @@ export type NodeCall =
   | { script: 'clear_hold'; expect?: Expectation }
   | { script: 'request_leader'; request: LeaderRequest; ttlMs: number; expect?: Expectation }
   | { script: 'clear_request'; id: string }
-  | { script: 'announce'; presence: Omit<Presence, 'pttlMs'>; ttlMs: number }
+  | { script: 'announce'; presence: Omit<Presence, 'pttlMs'>; ttlMs: number; history?: string | undefined }
   | { script: 'audit'; record: Record<string, string>; maxRecords: number }
   /**
    * At most 128 entries of the lane registry, as texts. `version`: that of the configuration that the caller counts by.
@@ -509,6 +509,8 @@ export interface NodeView extends HeadFacts {
   absent?: readonly { id: string; seenAtMs: number; lastWord?: string; lanes?: 'many' }[];
   /** A lock of `seq lock` was granted at some time. Only a default lane without blocks says so. */
   knowsLocks?: true;
+  /** What the last leader has left of its child's history, with `announce` (format/carried-history.ts). */
+  history?: string;
   /** The server's clock, ms. */
   timeMs: number;
   /**

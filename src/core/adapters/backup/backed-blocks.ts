@@ -8,6 +8,7 @@ import { readCatalog } from './catalog.js';
 import { chainFolder, laneOfFolder } from './files.js';
 import { firstOf, headOf, heldOf, type BackedChain } from './holdings.js';
 import { rangeAt } from './ranges.js';
+import { historyOf } from './read-history.js';
 import { readBackup, type Backup } from './read.js';
 import { keyWindows } from './search.js';
 import type { BackupTarget } from './target.js';
@@ -44,6 +45,10 @@ export class BackupReader {
         if (backup === undefined || chain === undefined) return undefined;
         const [window] = await keyWindows(backup, [{ chain, to: headOf(chain) }]);
         return window!.from ?? firstOf(chain);
+      },
+      async records() {
+        const { backup, chain } = (await surveyUpTo(Infinity)) ?? {};
+        return backup && chain && { last: chain.history.last, get: historyOf(backup, chain) };
       },
       async *read(from, to) {
         const surveyed = await surveyUpTo(to);

@@ -191,6 +191,7 @@ const view = z.object({
     .max(1024)
     .default([]),
   knowsLocks: z.literal(true).exactOptional(),
+  history: z.string().exactOptional(),
   timeMs: whole,
   info: words,
 });

@@ -104,9 +104,9 @@ export class ChildHost {
   }
 
   /**
-   * Of a lane that is failing now. `elsewhere`: the child has ended or hangs at a message of that other lane. `isStuck`:
-   * it is still at a block of this lane's former session. A lane gets the last words only when they cannot be about
-   * another one.
+   * Of a lane that is failing now. `elsewhere`: the child has ended or hangs at a message of that other lane.
+   * `isStuck`: it is still at a block of this lane's former session. A lane gets the last words only when they cannot
+   * be about another one.
    */
   circumstances({ lane }: Session): {
     elsewhere?: string | undefined;

@@ -382,7 +382,7 @@ export class ChildMachine implements StateMachine {
         if (!this.queries.answered(message.id, message.json)) this.fail(`it answered query ${message.id} unasked`);
         return;
       case 'snapshotted':
-        return this.replica.snapshotted();
+        return this.replica.snapshotted(message.state);
     }
   }
 
@@ -393,7 +393,7 @@ export class ChildMachine implements StateMachine {
     this.options.host.open(this.session);
   }
 
-  private opened({ height, wakeAt }: Extract<LaneMessage, { type: 'opened' }>): void {
+  private opened({ height, state, wakeAt }: Extract<LaneMessage, { type: 'opened' }>): void {
     if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
     if (height > this.feed.target)
       return this.fail(
@@ -409,7 +409,7 @@ export class ChildMachine implements StateMachine {
     // The child may have been fixed, and the results of its predecessor are the ones in doubt.
     if (this.doubted !== '' || this.distrusted !== '') this.kept.drop(0);
     this.replica.wished(wakeAt, false);
-    this.replica.opened(height);
+    this.replica.opened(height, state);
     this.feed.tell();
   }
 

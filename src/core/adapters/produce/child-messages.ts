@@ -45,15 +45,15 @@ interface GivenResults {
 
 /** What a child says about one lane. */
 export type LaneMessage =
-  /** `declined`: it cannot use the offered snapshot. `wakeAt`: see `wishOf`. */
-  | { type: 'opened'; height: number; declined?: true; wakeAt?: number | null }
+  /** `declined`: it cannot use the offered snapshot. `state`: its digest. `wakeAt`: see `wishOf`. */
+  | { type: 'opened'; height: number; declined?: true; state?: string; wakeAt?: number | null }
   /** `results`: a list, or what the child gave in their place. `state`: its digest. */
   | { type: 'ack'; results?: GivenResults | string; state?: string; wakeAt?: number | null }
   /** `refused`: the reasons, by the index among the offered items. */
   | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
   /** `json` is null when the line was too long to be read. */
   | { type: 'answer'; id: number; json: string | null }
-  | { type: 'snapshotted' }
+  | { type: 'snapshotted'; state?: string }
   | { type: 'failed'; reason: string }
   | { type: 'garbage'; why: string };
 
@@ -171,7 +171,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
     case 'opened':
       if (message.declined === true) return { type: 'opened', height: 0, declined: true };
       if (!isCount(message.height)) return garbage('opened without a height');
-      return { type: 'opened', height: message.height, ...wishOf(message.wakeAt) };
+      return { type: 'opened', height: message.height, ...digestOf(message.state), ...wishOf(message.wakeAt) };
     case 'failed':
       return { type: 'failed', reason: excerpt(words(message.reason), 300) };
     case 'ack':
@@ -181,7 +181,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
-      return { type: 'snapshotted' };
+      return { type: 'snapshotted', ...digestOf(message.state) };
     case 'block': {
       if (!isCount(message.height)) return garbage('block without a height');
       if (!isCount(message.taken)) return garbage('block without a number of taken items');
@@ -226,12 +226,17 @@ function wishOf(wakeAt: unknown): { wakeAt?: number | null } {
 }
 
 /** What an `ack` says about a block of so many items, as a history record keeps it. */
-export function appliedOf({ state, results }: Ack, items: number): Applied {
+export function appliedOf({ state, results, wakeAt }: Ack, items: number): Applied {
   const hasResults = typeof results === 'object' && results.count === items && items > 0;
   return {
-    digest: state === undefined ? undefined : shortened(state),
+    digest: state,
     results: hasResults ? hashResults(results.texts) : undefined,
+    wakeAt: wakeAt ?? undefined,
   };
+}
+
+function digestOf(state: unknown): { state?: string } {
+  return state === undefined || state === null ? {} : { state: shortened(words(state)) };
 }
 
 function shortened(state: string): string {
@@ -239,11 +244,11 @@ function shortened(state: string): string {
   return `${Buffer.from(state.slice(0, 40)).toString()}… (SHA-256 ${createHash('sha256').update(state).digest('hex')})`;
 }
 
-function parseAck({ results = null, state = null, wakeAt }: Record<string, unknown>, line: string): ChildMessage {
+function parseAck({ results = null, state, wakeAt }: Record<string, unknown>, line: string): ChildMessage {
   return {
     type: 'ack',
     ...(results !== null && { results: givenResults(results, line) }),
-    ...(state !== null && { state: words(state) }),
+    ...digestOf(state),
     ...wishOf(wakeAt),
   };
 }

@@ -37,7 +37,7 @@ export class ChildReplica implements ChildState {
   private wish: number | undefined;
   private watcher: ChildWatcher | undefined;
   private session = new AbortController();
-  private writing: { height: Height; end(error?: Error): void } | null = null;
+  private writing: { height: Height; end(outcome: Error | { state: string | undefined }): void } | null = null;
 
   constructor(private readonly options: ReplicaOptions) {}
 
@@ -89,7 +89,7 @@ export class ChildReplica implements ChildState {
     this.doubted = why;
   }
 
-  snapshot(path: string): Promise<Height> {
+  snapshot(path: string): ReturnType<ChildState['snapshot']> {
     const { host, clock, send, fail, snapshotMs = SNAPSHOT_MS } = this.options;
     const height = this.toldHeight;
     if (height === null || !this.takesSnapshots || this.writing !== null)
@@ -99,13 +99,13 @@ export class ChildReplica implements ChildState {
       host.snapshotting.add(this);
       this.writing = {
         height,
-        end: (error) => {
+        end: (outcome) => {
           cancel();
           host.snapshotting.delete(this);
-          if (!error) host.snapshottedAt = clock.now();
           this.writing = null;
-          if (error) reject(error);
-          else resolve(height);
+          if (outcome instanceof Error) return reject(outcome);
+          host.snapshottedAt = clock.now();
+          resolve({ height, state: outcome.state });
         },
       };
       send({ type: 'snapshot', height, path });
@@ -133,8 +133,10 @@ export class ChildReplica implements ChildState {
     return this.offered;
   }
 
-  opened(height: Height): void {
-    this.watcher?.opened(height, height === this.offered?.height);
+  opened(height: Height, digest: string | undefined): void {
+    const { offered, version } = this;
+    const snapshot = height === offered?.height ? { digest: offered.state, version: offered.version } : undefined;
+    this.watcher?.opened({ height, loaded: { digest, version }, snapshot });
   }
 
   unusable(how: 'declined' | 'died'): void {
@@ -142,8 +144,8 @@ export class ChildReplica implements ChildState {
   }
 
   /** Returns why the block's results must not be given. */
-  judge(height: Height, { digest, results }: Applied): string | undefined {
-    return this.watcher?.judge(height, { digest, results, version: this.version });
+  judge(height: Height, applied: Applied): string | undefined {
+    return this.watcher?.judge(height, { ...applied, version: this.version });
   }
 
   applied(height: Height, digest: string | undefined): void {
@@ -162,9 +164,9 @@ export class ChildReplica implements ChildState {
     host.warnings.wished(wakeAt, rests && hadItems);
   }
 
-  snapshotted(): void {
+  snapshotted(state: string | undefined): void {
     if (this.writing === null) this.options.fail('it said snapshotted unasked');
-    else this.writing.end();
+    else this.writing.end({ state });
   }
 
   ended(why: string): void {

@@ -3,13 +3,15 @@
 // never started again, and is asked for no block and no snapshot.
 import type { Clock, ClusterIdentity } from '../../base/ports.js';
 import type { Replayed, ReplayEnd } from '../../base/replayed.js';
+import type { SnapshotOffer } from '../../base/snapshots.js';
+import type { Applied } from '../../base/state-history.js';
 import { differences } from '../../format/state-history.js';
 import { LARGEST_BLOCK_BYTES } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
 import { ChildDeadline } from './child-deadline.js';
 import { ChildFeed } from './child-feed.js';
 import { ChildHost, type HostOptions, type Session } from './child-host.js';
-import { appliedOf, type Ack, type LaneMessage, type SeqMessage, type SnapshotPlace } from './child-messages.js';
+import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from './child-messages.js';
 import { ReadAhead, type RecordedBlock } from './read-ahead.js';
 
 export interface ReplayOptions {
@@ -22,7 +24,9 @@ export interface ReplayOptions {
   to: Height;
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
   /** Each call gives an older one. Undefined: the child begins without a snapshot. */
-  nextSnapshot(): Promise<(SnapshotPlace & { bytes: number }) | undefined>;
+  nextSnapshot(): Promise<SnapshotOffer | undefined>;
+  /** The record of the block at which the child begins. */
+  recordAt(height: Height): Promise<Applied | undefined>;
   clock: Clock;
   signal: AbortSignal;
   progress(done: number, total: number): void;
@@ -43,10 +47,13 @@ class Replay {
   private readonly compared = { blocks: 0, digests: 0, results: 0 };
   /** The blocks that the child has not acknowledged, the oldest first. */
   private readonly sent: RecordedBlock[] = [];
-  private offered: SnapshotPlace | undefined;
+  private offered: SnapshotOffer | undefined;
+  /** What history has of the state in that snapshot. */
+  private saved: Applied | undefined;
   private openedAt: Height | undefined;
   private applied: Height = 0;
   private version: string | undefined;
+  private hasDroppedWish = false;
   private isOver = false;
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
 
@@ -107,11 +114,14 @@ class Replay {
 
   private async offer(): ReturnType<Session['snapshot']> {
     this.deadline.cancel();
-    const offer = await this.options.nextSnapshot().catch((error: Error) => void this.finish(error));
+    const failed = (error: Error): undefined => void this.finish(error);
+    const offer = await this.options.nextSnapshot().catch(failed);
+    const record = offer && (await this.options.recordAt(offer.height).catch(failed));
     if (this.isOver) return null;
-    this.offered = offer && { height: offer.height, path: offer.path, version: offer.version };
+    this.offered = offer;
+    this.saved = record?.digest === undefined ? { digest: offer?.state, version: offer?.version } : record;
     this.deadline.awaitOpened(offer?.bytes);
-    return this.offered;
+    return offer && { height: offer.height, path: offer.path, version: offer.version };
   }
 
   private send(message: SeqMessage): void {
@@ -127,7 +137,7 @@ class Replay {
     else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} unasked`}`);
   }
 
-  private opened({ height, declined }: Extract<LaneMessage, { type: 'opened' }>): void {
+  private opened({ height, declined, state }: Extract<LaneMessage, { type: 'opened' }>): void {
     const { head, warn } = this.options;
     if (this.openedAt !== undefined) return this.fail('it opened the lane twice');
     if (declined && this.offered) {
@@ -137,6 +147,13 @@ class Replay {
     if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
     this.deadline.cancel();
     this.openedAt = height;
+    const { saved } = this;
+    if (height === this.offered?.height && state !== undefined && saved?.digest !== undefined) {
+      this.compared.blocks++;
+      this.compared.digests++;
+      if (state !== saved.digest)
+        return this.finish({ end: 'different', height, recorded: saved, replayed: { digest: state } });
+    }
     this.feed.told = height;
     this.feed.tell();
   }
@@ -153,11 +170,23 @@ class Replay {
       if (hasResults) this.compared.results++;
       if (hasDigests || hasResults) this.compared.blocks++;
       if (differences(record, replayed).length > 0)
-        return this.finish({ end: 'different', block, recorded: record, replayed });
+        return this.finish({ end: 'different', height: block.height, block, recorded: record, replayed });
+      this.compareWish(block.height, record, replayed);
     }
     this.feed.acknowledged();
     this.awaitAck();
     this.feed.tell();
+  }
+
+  /** A timer that is dropped changes no block of the past. In a resting lane it would fire late, or never. */
+  private compareWish(height: Height, { wakeAt: recorded }: Applied, { wakeAt }: Applied): void {
+    const wish = this.host.has('empty-blocks') ? wakeAt : undefined;
+    if (recorded === undefined || (wish ?? Infinity) <= recorded || this.hasDroppedWish) return;
+    this.hasDroppedWish = true;
+    this.options.warn(
+      `after block ${height}, the recorded child asked for a block with wakeAt ${recorded}, and this one asks for ` +
+        `${wish ?? 'none'}: in a resting lane, its timers would fire late or never`,
+    );
   }
 
   private advance(): void {

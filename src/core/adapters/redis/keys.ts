@@ -18,6 +18,8 @@ export interface NodeKeys {
   /** Prefix of presence records. */
   sequencer: string;
   audit: string;
+  /** The newest records of the child's history, from the last leader. */
+  history: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
   /** The posts of the stores. They belong to no lane either. */
@@ -60,6 +62,7 @@ export function keysOf(lane: string): NodeKeys {
     sequencers: `${prefix}sequencers`,
     sequencer: `${prefix}sequencer:`,
     audit: `${prefix}ops:audit`,
+    history: `${prefix}child:history`,
     lanes: 'seq:lanes',
     roster: 'seq:roster',
     locks: 'seq:locks',

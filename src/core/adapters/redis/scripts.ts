@@ -139,6 +139,7 @@ function parseView(values: unknown[]): NodeView {
   const info: Record<string, string> = {};
   eachPair(view('info'), (name, value) => (info[name] = text(value)));
   const epoch = lenient(text(view('epoch')));
+  const history = text(view('history') ?? '');
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
@@ -191,6 +192,7 @@ function parseView(values: unknown[]): NodeView {
     ...(admitted('moved_to') === undefined ? {} : { movedTo: of('moved_to') }),
     ...challenged(of('challenge')),
     ...(Number(view('locks')) === 1 && { knowsLocks: true }),
+    ...(history !== '' && { history }),
   });
 }
 
@@ -274,7 +276,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   inspect: {
-    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans'],
+    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'history'],
     args: ['brief'],
     build: (call) => [call.brief === true ? '1' : ''],
     parse: parseView,
@@ -457,9 +459,9 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   announce: {
-    keys: ['admission', 'sequencers', 'sequencer'],
-    args: ['ttl_ms', 'id', '…pairs'],
-    build: (call) => [String(call.ttlMs), call.presence.id, ...presencePairs(call.presence)],
+    keys: ['admission', 'sequencers', 'sequencer', 'history'],
+    args: ['ttl_ms', 'id', 'history', '…pairs'],
+    build: (call) => [String(call.ttlMs), call.presence.id, call.history ?? '', ...presencePairs(call.presence)],
     parse: ([used, most, time]) => ({ usedMemory: whole(used), maxMemory: whole(most), timeMs: whole(time) }),
   },
   audit: {
@@ -523,7 +525,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   forget_lane: {
-    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit'],
+    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit', 'history'],
     args: [],
     build: () => [],
     parse: nothing,

@@ -83,7 +83,7 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   }
 }
 
-/** A successor whose child is busy either catches up or falls behind within seconds. A revoke does not wait for that. */
+/** A successor's busy child either catches up or falls behind within seconds. A revoke does not wait for that. */
 async function settledPlan(options: StepdownOptions): Promise<StepdownPlan> {
   const { clock, timeoutMs, revoke, dryRun } = options;
   let awaited: string | undefined;

@@ -1,13 +1,16 @@
 // Compares what the child makes of a block with what was recorded for it, before any result is given, and records
 // what is new (docs/EXEC.md, "History"). A record is written at once: a deploy may follow a result within a moment.
 // It is this replica's own word until the replicas have agreed, and it is withdrawn when this replica is outvoted.
+import type { OpenedState } from '../../base/snapshots.js';
 import type { StateHistory, Applied, HistoryMark, Rewrite } from '../../base/state-history.js';
+import { writeCarriedHistory } from '../../format/carried-history.js';
 import { describeRewrite } from '../../format/child-report.js';
 import { differences } from '../../format/state-history.js';
 import { isOpen, type Dispute } from '../../protocol/divergence.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
-import { ResultSamples } from './result-samples.js';
+import { MissedBlocks, type Shown } from './missed-blocks.js';
+import { NewestRecords } from './newest-records.js';
 
 export type HistoryOptions = Pick<SequencerOptions, 'store' | 'emit' | 'trustsState'>;
 
@@ -18,18 +21,19 @@ export class HistoryWatch {
   private appliedUpTo: Height = 0;
   /** The head of the store when the rewrite was found. Callers may have got results of the blocks up to there. */
   private answeredUpTo: Height = 0;
-  /** The head of the chain when this process first saw it. It has applied the blocks above with the others. */
-  private joinedAt: Height = Infinity;
   /** What it has agreed on alone since its start does not count against the records of a replica that starts later. */
   private provenUpTo: Height;
   private caughtUpTo: Height = 0;
-  /** The first block that this process has recorded. Older records do not yield to what a leader shows. */
+  /** The first block that this process has recorded. Older records do not yield to what the nodes carry. */
   private recordedFrom: Height = Infinity;
-  private othersRewrites: readonly Rewrite[] = [];
+  /** The last child differed at this block. If this one does too, it must have left no records below it. */
+  private suspectBelow: Height = 0;
   private givesDigests = false;
-  private samples = new ResultSamples();
-  /** What a leader has shown of blocks that were committed without this replica. */
-  private readonly leadersRecords = new Map<Height, Applied>();
+  private openedAt: Height = 0;
+  /** The records were replaced before the first child said where it begins. */
+  private isTrustPending: boolean;
+  private newest = new NewestRecords();
+  private readonly missed: MissedBlocks;
 
   /** `changed`: the rewrite has come or gone. */
   constructor(
@@ -38,9 +42,11 @@ export class HistoryWatch {
     private readonly changed: () => void,
   ) {
     const { height } = options.store.head();
+    this.missed = new MissedBlocks(options.store);
     this.trustedUpTo = options.trustsState === true ? height : 0;
     if (this.mark.agreed > height) this.withdrawFrom(height + 1);
-    if (this.rewrite !== undefined && this.trustedUpTo > 0) this.trust(this.rewrite);
+    this.isTrustPending = this.rewrite !== undefined && this.trustedUpTo > 0;
+    if (this.isTrustPending) this.trust(this.rewrite!);
     this.forgetDisputed();
     this.provenUpTo = this.agreed;
   }
@@ -68,23 +74,51 @@ export class HistoryWatch {
   }
 
   get isRewrittenElsewhere(): boolean {
-    return this.othersRewrites.length > 0;
+    return this.missed.rewrites.length > 0;
   }
 
-  /** The hashes of the results of a few agreed blocks, for replicas that have no records of them. */
-  get shownResults(): [Height, string][] {
-    return this.samples.upTo(this.mark.agreed).flatMap((height): [Height, string][] => {
-      const results = this.history.get(height)?.results;
-      return results === undefined ? [] : [[height, results]];
+  /** A state below this block has yet to meet a record that the nodes carry. */
+  get uncheckedBelow(): Height {
+    return Math.max(0, ...this.missed.carriedHeights);
+  }
+
+  /** What a leader leaves on the nodes. Undefined: it has nothing to put in the place of what they carry. */
+  carried(version: string | undefined): string | undefined {
+    const { store } = this.options;
+    const { agreed, disputed } = this.mark;
+    const { all } = this.newest;
+    if (all.length === 0 || this.obstacle !== undefined) return undefined;
+    const records = all.flatMap((record) => {
+      const hash = disputed && record.height > agreed ? undefined : store.header(record.height)?.hash;
+      return hash === undefined ? [] : { ...record, hash };
     });
+    return writeCarriedHistory({ head: store.head().height, version, records });
   }
 
-  /** `fromSnapshot`: the state is that of the offered snapshot, and not one that the child had kept itself. */
-  opened(height: Height, fromSnapshot: boolean): void {
+  /** See `NewestRecords`. */
+  takeUrgency(now: number): boolean {
+    return this.newest.takeUrgency(now);
+  }
+
+  opened({ height, loaded, snapshot }: OpenedState): void {
     this.givesDigests = false;
-    this.samples = new ResultSamples();
+    this.openedAt = height;
+    if (this.isTrustPending) this.note({ trustedFrom: height });
+    this.isTrustPending = false;
+    this.newest = new NewestRecords();
     this.forgetDisputed();
-    if (this.rewrite !== undefined && (fromSnapshot || height < this.rewrite.height)) this.lift();
+    this.suspectBelow = this.rewrite?.height ?? 0;
+    if (this.rewrite !== undefined && (snapshot !== undefined || height < this.rewrite.height)) this.lift();
+    if (height === 0 || loaded.digest === undefined) return;
+    const own = this.history.get(height);
+    const recorded = own?.digest === undefined ? snapshot : own;
+    const rewrite = recorded && this.rewriteOf(height, recorded, loaded);
+    if (rewrite === undefined) return;
+    // With an empty store, the operator's word is for a snapshot that was fetched since.
+    const isTrusted = this.options.trustsState === true && this.appliedUpTo === 0;
+    if (!isTrusted) return this.found({ ...rewrite, isOfLoad: snapshot !== undefined });
+    this.trust(rewrite);
+    this.keep(height, { ...loaded, results: own?.results });
   }
 
   /** Returns why the results of this block must not be given. Undefined: they may. */
@@ -97,17 +131,17 @@ export class HistoryWatch {
     const recorded = this.history.get(height);
     const rewrite = recorded ? this.rewriteOf(height, recorded, applied) : this.sharedRewrite(height, applied);
     if (rewrite !== undefined && !isTrusted) {
+      if (recorded === undefined) this.adopt(rewrite);
       this.found(rewrite);
       return describeRewrite(rewrite);
     }
-    if (applied.results !== undefined) this.samples.add(height, this.mark.agreed);
+    this.newest.add(height, applied);
     if (rewrite !== undefined) this.trust(rewrite);
     else if (recorded !== undefined) return this.agreeAlone(height);
     else if (this.rewrite !== undefined && height <= this.answeredUpTo) return describeRewrite(this.rewrite);
-    if (height <= this.joinedAt) this.caughtUpTo = height;
+    if (height <= this.missed.upTo) this.caughtUpTo = height;
     this.recordedFrom = Math.min(this.recordedFrom, height);
-    const hash = this.options.store.header(height)?.hash;
-    if (hash !== undefined) this.history.keep({ ...applied, height, hash });
+    if (height >= this.suspectBelow || rewrite !== undefined) this.keep(height, applied);
     return this.agreeAlone(height);
   }
 
@@ -133,27 +167,25 @@ export class HistoryWatch {
     void this.history.flush();
   }
 
-  /** The head of the chain, the rewrites that the other sequencers show, and the results that a leader shows. */
-  seen(head: Height, rewrites: readonly Rewrite[], shown: readonly (Applied & { height: Height })[]): void {
-    this.joinedAt = Math.min(this.joinedAt, head);
-    this.othersRewrites = rewrites;
-    const missed = shown.filter(({ height }) => height > this.provenUpTo && height <= this.joinedAt);
-    // The operator has said that this build's results are meant to differ.
-    if (this.options.trustsState !== true)
-      for (const { height, ...record } of missed) this.leadersRecords.set(height, record);
-    for (const { height } of [...rewrites, ...missed]) {
+  seen(shown: Shown): void {
+    const { missed } = this;
+    // The operator has said that this build is meant to differ from what the nodes carry.
+    missed.take(this.options.trustsState === true ? { ...shown, carried: [] } : shown, this.provenUpTo);
+    for (const height of [...shown.rewrites.map((rewrite) => rewrite.height), ...missed.carriedHeights]) {
+      if (height <= this.provenUpTo || this.rewrite !== undefined) continue;
       const own = this.history.get(height);
       const shared =
         own && this.sharedRewrite(height, { digest: own.digest, results: own.results, version: own.version });
-      if (shared !== undefined) this.contradicts(shared);
+      if (shared === undefined) continue;
+      this.adopt(shared);
+      this.found(shared);
     }
   }
 
   /** This state differs from the history that another replica has recorded, where this store has none. */
   contradicts(rewrite: Rewrite): void {
     if (this.rewrite !== undefined) return;
-    this.withdrawFrom(rewrite.height);
-    this.history.forgetAbove(rewrite.height - 1);
+    this.forgetFrom(rewrite.height);
     this.found(rewrite);
   }
 
@@ -162,6 +194,8 @@ export class HistoryWatch {
     const { rewrite } = this;
     this.provenUpTo = Math.max(this.provenUpTo, height);
     if (rewrite === undefined || rewrite.wasAgreed || rewrite.height > height) return;
+    // An equal state says nothing about results.
+    if (rewrite.recorded.digest !== undefined && rewrite.recorded.digest === rewrite.replayed.digest) return;
     this.history.forgetAbove(this.mark.agreed);
     this.lift();
   }
@@ -190,22 +224,25 @@ export class HistoryWatch {
     return { height, recorded, replayed, wasAgreed: height <= this.mark.agreed };
   }
 
-  /** A store without records, such as a new one, is no way around the records of the others. */
   private sharedRewrite(height: Height, replayed: Applied): Rewrite | undefined {
-    if (height <= this.provenUpTo || height > this.joinedAt) return undefined;
-    const theirs = this.othersRewrites.find(
-      (other) =>
-        other.height === height &&
-        (other.wasAgreed || other.recorded.version !== replayed.version) &&
-        differences(other.recorded, replayed).length > 0 &&
-        differences(other.replayed, replayed).length === 0,
-    );
-    if (theirs !== undefined) return { ...theirs, replayed };
+    const { missed } = this;
+    if (height <= this.provenUpTo || height > missed.upTo) return undefined;
     const isOwnWord = height < this.recordedFrom && this.history.get(height) !== undefined;
-    const recorded = isOwnWord ? undefined : this.leadersRecords.get(height);
-    if (recorded === undefined || replayed.version === undefined || replayed.version === recorded.version)
-      return undefined;
-    return differences(recorded, replayed).length > 0 ? { height, recorded, replayed, wasAgreed: true } : undefined;
+    return missed.sharedRewrite(height, replayed) ?? (isOwnWord ? undefined : missed.carriedRewrite(height, replayed));
+  }
+
+  /**
+   * The record of another sequencer becomes this store's own. The difference may have begun at any missed block before
+   * it, so what this process has recorded of those is void.
+   */
+  private adopt({ height, recorded }: Rewrite): void {
+    if (this.rewrite === undefined) this.forgetFrom(Math.min(height, Math.max(this.recordedFrom, this.provenUpTo + 1)));
+    this.keep(height, recorded);
+  }
+
+  private keep(height: Height, applied: Applied): void {
+    const hash = this.options.store.header(height)?.hash;
+    if (hash !== undefined) this.history.keep({ ...applied, height, hash });
   }
 
   private found(rewrite: Rewrite): void {
@@ -224,11 +261,15 @@ export class HistoryWatch {
   }
 
   private trust(rewrite: Rewrite): void {
-    this.withdrawFrom(rewrite.height);
-    this.history.forgetAbove(rewrite.height - 1);
-    this.note({ rewrite: undefined });
+    this.forgetFrom(rewrite.height);
+    this.note({ rewrite: undefined, trustedFrom: this.openedAt });
     const why = `--trust-state replaces its history: ${describeRewrite(rewrite)}`;
     this.options.emit({ type: 'producer', state: 'ready', why });
+  }
+
+  private forgetFrom(height: Height): void {
+    this.withdrawFrom(height);
+    this.history.forgetAbove(height - 1);
   }
 
   private withdrawFrom(height: Height): void {

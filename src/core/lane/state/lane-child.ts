@@ -44,9 +44,9 @@ export class LaneChild {
     });
     replica.watch({
       offer: async (ended) => snapshots?.offer(ended),
-      opened(height, fromSnapshot) {
+      opened(state) {
         snapshots?.fetch.giveUp();
-        states.opened(height, fromSnapshot);
+        states.opened(state);
       },
       unusable: (how) => snapshots?.passOver(how),
       judge: (height, applied) => states.history?.judge(height, applied),

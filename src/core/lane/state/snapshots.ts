@@ -93,7 +93,8 @@ export class Snapshots implements SnapshotApi {
     await this.parts.states.stored();
     const ids = await this.ports.folder.list();
     // A peer that is rolled back on an empty store needs the last one of the version before.
-    const heights = [...this.heights, ...(this.canSpare(this.wayBack?.height ?? -1) ? [this.wayBack?.height] : [])];
+    const former = this.wayBack?.height;
+    const heights = former !== undefined && this.canSpare(former) ? [...this.heights, former] : this.heights;
     return ids.filter((id) => heights.includes(heightOfSnapshot(id)));
   }
 
@@ -156,7 +157,7 @@ export class Snapshots implements SnapshotApi {
       return;
     }
     if (this.unusable.first !== undefined && store.first() > 1)
-      this.stranded = `${this.unusable.first}, no other one here serves, and the blocks below ${store.first()} are trimmed`;
+      this.stranded = `${this.unusable.first}, no other one serves, and the blocks below ${store.first()} are trimmed`;
     // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
     this.unusable.forget();
   }
@@ -231,7 +232,8 @@ export class Snapshots implements SnapshotApi {
   }
 
   private get mayTake(): boolean {
-    return this.options.producer.ready().ready && mayLead(this.parts.states.dispute);
+    const { dispute, isUnchecked } = this.parts.states;
+    return this.options.producer.ready().ready && mayLead(dispute) && !isUnchecked;
   }
 
   private refusal(): SeqError | undefined {
@@ -275,7 +277,7 @@ export class Snapshots implements SnapshotApi {
         this.throwRefusal();
         const hash = this.hashAt(this.child.toldHeight!) ?? '';
         const { version } = this.child;
-        return { height: await this.child.snapshot(draft.path), hash, by: this.options.id, version };
+        return { ...(await this.child.snapshot(draft.path)), hash, by: this.options.id, version };
       });
       // A wrong state must not reach a peer or a backup before anybody could notice it.
       await this.parts.states.compared(about.height);
@@ -386,14 +388,14 @@ export class Snapshots implements SnapshotApi {
     const { folder, turns } = this.ports;
     const { commits, clusterState } = this.parts;
     const manifest = await turns.disk(() => folder.prove(id));
-    const { height, version } = manifest;
+    const { height, version, state } = manifest;
     // The blocks of a fetched snapshot may still be on their way.
     if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
     while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted)
       await pause(clock, TIMES.turnMs, ended);
     if (ended.aborted || height + 1 < store.first()) return undefined;
     if (this.hashAt(height) === manifest.hash)
-      return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version };
+      return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state };
     this.fetch.reject(id);
     throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
   }

@@ -3,6 +3,7 @@
 // themselves. A child that gives no digests costs next to nothing here.
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Cancel } from '../../base/schedule.js';
+import type { OpenedState } from '../../base/snapshots.js';
 import { TIMES } from '../../base/times.js';
 import type { ChildReport } from '../../base/child-report.js';
 import { factOf } from '../../format/presence.js';
@@ -72,6 +73,11 @@ export class StateWatch {
     return this.history?.obstacle !== undefined || this.current?.standing === 'outvoted';
   }
 
+  /** The child has yet to apply a missed block of which the nodes carry a record. */
+  get isUnchecked(): boolean {
+    return this.comparison.trail.height < (this.history?.uncheckedBelow ?? 0);
+  }
+
   /** Changes when the presence record must be written again. */
   get news(): string {
     const { life, newest } = this.comparison.trail;
@@ -98,9 +104,9 @@ export class StateWatch {
     return this.kept;
   }
 
-  opened(height: Height, fromSnapshot: boolean): void {
-    this.comparison = this.newComparison(height);
-    this.history?.opened(height, fromSnapshot);
+  opened(state: OpenedState): void {
+    this.comparison = this.newComparison(state.height);
+    this.history?.opened(state);
   }
 
   applied(height: Height, digest: string | undefined): void {
@@ -108,6 +114,8 @@ export class StateWatch {
     // Every term begins with a block, so no leadership is missed.
     this.ledLast ||= this.parts.role.current === 'leader';
     this.comparison.trail.add(height, digest, clock.now());
+    if (this.parts.role.current === 'leader' && this.history?.takeUrgency(clock.now()))
+      this.parts.presences.announceSoon();
     if (digest === undefined) return this.watchUnproven();
     this.parts.presences.announceWithinPoll();
     this.calmReadings = Math.min(this.calmReadings, this.readingsUntil(timing.pollMs));
@@ -119,8 +127,14 @@ export class StateWatch {
     if (!this.isActive || this.history?.obstacle !== undefined) return undefined;
     const proven = this.history?.isUnproven === false && this.history.rewrite === undefined;
     const record = this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs);
-    const results = this.parts.role.current === 'leader' ? this.history?.shownResults : undefined;
-    return { ...record, agreed: this.history?.agreed, proven, results };
+    return { ...record, agreed: this.history?.agreed, proven };
+  }
+
+  /** What goes to the nodes with the presence record, and stays there. Only the leader says it, also as it stops. */
+  carried(): string | undefined {
+    const { current } = this.parts.role;
+    const leads = current === 'leader' || (current === 'stopping' && this.ledLast);
+    return leads && !this.isUnchecked ? this.history?.carried(this.version) : undefined;
   }
 
   /** Resolves when the others have been compared up to this block, or after a few polls. */
@@ -146,10 +160,8 @@ export class StateWatch {
     const { comparison, history } = this;
     const others = othersOf(seen, id);
     const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
-    const shown = [...others.records].flatMap(([id, { results: hashes = [] }]) =>
-      hashes.map(([height, results]) => ({ height, results, version: others.children.get(id)?.version })),
-    );
-    history?.seen(Math.max(...views.map(({ head }) => head)), rewrites, shown);
+    const head = Math.max(...views.map((view) => view.head));
+    history?.seen({ head, hasLeader: leader !== null, rewrites, carried: views.flatMap((view) => view.history ?? []) });
     if (!this.isActive) return;
     comparison.take(others.records);
     this.judge(others);
@@ -167,7 +179,7 @@ export class StateWatch {
     const builds: Builds = {
       comparison,
       agreed: history?.agreed ?? 0,
-      version: this.options.producer.machine?.replica?.version,
+      version: this.version,
       versions: new Map([...children].map(([id, { version }]) => [id, version])),
     };
     history?.vouchedFor(vouchedUpTo(comparison));
@@ -196,6 +208,10 @@ export class StateWatch {
     if (!this.started) return;
     this.standingChanged();
     this.parts.presences.announceSoon();
+  }
+
+  private get version(): string | undefined {
+    return this.options.producer.machine?.replica?.version;
   }
 
   private get isActive(): boolean {

@@ -3,6 +3,7 @@
 import { advice, seq } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, replayStep, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
+import type { Rewrite } from '../../../base/state-history.js';
 import type { Finding } from '../cluster-view.js';
 import { list, warning, type Facts } from './facts.js';
 
@@ -42,6 +43,19 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
   ];
 }
 
+/** The most likely one first. */
+function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
+  const { recorded, replayed, isOfLoad } = rewrite ?? {};
+  const earlier = `restart ${ids} with the earlier build of the child`;
+  if (isOfLoad === true)
+    return [
+      `the child loses or changes data when it saves or loads a snapshot: ${earlier}, or with a mended one`,
+      'if that differs too, move this snapshot out of STORE/snapshots: the child gets an older one, or the chain',
+    ];
+  if (recorded?.version !== replayed?.version) return [earlier];
+  return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC];
+}
+
 function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
   const outcome =
     rewrite?.replayed.version === undefined
@@ -51,8 +65,7 @@ function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding
     'STATE_DIVERGED',
     `${what}: ${outcome}`,
     [],
-    ...(rewrite?.replayed.version === rewrite?.recorded.version ? [advice(NOT_DETERMINISTIC)] : []),
-    advice(`restart ${ids} with the earlier build of the child`),
+    ...remedies(ids, rewrite).map((text) => advice(text)),
     advice(`or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`),
     seq('explain', 'STATE_DIVERGED'),
   );

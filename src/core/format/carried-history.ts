@@ -1,0 +1,49 @@
+// The newest records of a lane's history, as its leader leaves them on the nodes (docs/EXEC.md, "History"). They
+// outlive the leader, so a replica that has missed those blocks meets them even when it starts alone. A text that is
+// damaged, or of another format, reads as absent. Pure.
+import { parseObject } from '../base/http-answer.js';
+import type { Hash, Height } from '../protocol/types.js';
+
+const CARRIED_FORMAT = 1;
+/** 48 bits tell a block from the one that a recovery has put in its place. */
+const HASH_LENGTH = 12;
+
+export interface CarriedRecord {
+  height: Height;
+  /** The block's hash, or its start. */
+  hash: Hash;
+  digest?: string | undefined;
+  results?: string | undefined;
+}
+
+export interface CarriedHistory {
+  /** The head of the leader's store. A node that was away holds a text with a lower one. */
+  head: Height;
+  /** Of the leader's child. */
+  version: string | undefined;
+  records: CarriedRecord[];
+}
+
+export function writeCarriedHistory({ head, version, records }: CarriedHistory): string {
+  const rows = records.map(({ height, hash, digest, results }) => [
+    height,
+    hash.slice(0, HASH_LENGTH),
+    digest,
+    results,
+  ]);
+  return JSON.stringify({ format: CARRIED_FORMAT, head, version, records: rows });
+}
+
+export function readCarriedHistory(text: string): CarriedHistory | undefined {
+  const { format, head, version, records: rows } = parseObject(text) ?? {};
+  if (format !== CARRIED_FORMAT || !isHeight(head) || !Array.isArray(rows)) return undefined;
+  const records = rows.flatMap((row: unknown): CarriedRecord[] => {
+    const [height, hash, digest, results] = Array.isArray(row) ? (row as unknown[]) : [];
+    if (!isHeight(height) || typeof hash !== 'string' || hash.length !== HASH_LENGTH) return [];
+    return [{ height, hash, digest: textOf(digest), results: textOf(results) }];
+  });
+  return { head, version: textOf(version), records };
+}
+
+const isHeight = (value: unknown): value is Height => Number.isSafeInteger(value) && (value as number) >= 0;
+const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
