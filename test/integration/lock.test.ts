@@ -113,6 +113,11 @@ describe('the command', () => {
     ['SIGHUP, the command exits with 0',         `trap 'exit 0' HUP; setsid ${STEP} & wait`,           'SIGHUP',  0,   false],
     ['SIGTERM, a step without mark and session', `env -i setsid ${STEP} & wait`,                       'SIGTERM', 143, false],
     ['the command is killed, a step lacks mark', `env -i timeout 600 ${STEP} & read -r a; kill -9 $$`, 'input',   137, false],
+    ['an outer timeout ends the job',            `timeout 600 sh -c 'timeout 600 "$@" & read -r a; kill -ALRM $PPID; wait' sh ${STEP}`, 'input', 124, false],
+    ['a shell reports that its step was killed', `setsid ${STEP} & sh -c 'read -r a; kill $$'; exit`,  'input',   143, false],
+    ['SIGUSR2, the command fails at it',         `trap 'exit 1' USR2; timeout 600 ${STEP} & wait`,     'SIGUSR2', 1,   false],
+    ['SIGUSR1, the command succeeds',            `trap 'exit 0' USR1; setsid ${STEP} & wait`,          'SIGUSR1', 0,   true],
+    ['a failure of its own',                     `setsid ${STEP} & read -r a; exit 255`,               'input',   255, true],
     ['a normal exit',                            `setsid ${STEP} & read -r a; exit 0`,                 'input',   0,   true],
   ] as const)('lock: %s → what has left the process group survives only a normal exit', async (_, script, end, code, survives) => {
     const run = lock(await cluster(), script);

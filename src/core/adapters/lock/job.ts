@@ -32,6 +32,10 @@ const LEFTOVER_MS = 2000;
 const FROM_TERMINAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 /** These ask a command to end. However it then exits, its steps may have been left unfinished. */
 const ENDING: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'];
+/** The exit code of timeout(1) when it has ended its command. */
+const TIMED_OUT = 124;
+/** A shell exits with 128 + the number of the signal that has ended its last step. Linux has 64 signals. */
+const BY_SIGNAL = { least: 129, most: 192 };
 
 export class Job {
   readonly ended: Promise<JobEnd>;
@@ -42,7 +46,7 @@ export class Job {
   private timer: NodeJS.Timeout | undefined;
   private isLost = false;
   private isOver = false;
-  private wasInterrupted = false;
+  private readonly received = new Set<NodeJS.Signals>();
 
   constructor(command: JobCommand, deadlines: Deadlines) {
     const mark = `${MARK}${randomBytes(8).toString('hex').toUpperCase()}`;
@@ -67,8 +71,10 @@ export class Job {
   forward(signal: NodeJS.Signals): void {
     const { pid, hasGroup } = this.processes.identity;
     if (pid === 0 || this.isOver) return;
-    this.wasInterrupted ||= ENDING.includes(signal);
-    if (signal !== 'SIGWINCH') this.processes.remember();
+    if (signal !== 'SIGWINCH') {
+      this.received.add(signal);
+      this.processes.remember();
+    }
     if (!this.isFromTerminal(signal)) send([hasGroup ? -pid : pid], signal);
   }
 
@@ -92,13 +98,12 @@ export class Job {
       identity.pid = child.pid ?? 0;
       this.watch();
       code = await exitOf(child);
-      this.wasInterrupted ||= child.signalCode !== null;
     } catch (error) {
       return { outcome: 'not-started', error: error as Error };
     }
     const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
     const killAt = systemTime() + LEFTOVER_MS;
-    const reach = isLost || this.wasInterrupted ? 'all' : 'group';
+    const reach = isLost || wasCutOff(code, this.received) ? 'all' : 'group';
     await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), reach);
     return isLost ? { outcome: 'lost' } : { outcome: 'exited', code };
   }
@@ -154,6 +159,12 @@ export function runsUnder(owner: string, env: NodeJS.ProcessEnv): boolean {
     const [, , name = ''] = readProc(`${pid}/cmdline`).split('\0');
     return names.includes(name);
   });
+}
+
+/** Whether a signal has ended the command, also one that came from another process than `seq`. */
+function wasCutOff(code: number, received: ReadonlySet<NodeJS.Signals>): boolean {
+  if (code === TIMED_OUT || (code >= BY_SIGNAL.least && code <= BY_SIGNAL.most)) return true;
+  return code === 0 ? ENDING.some((signal) => received.has(signal)) : received.size > 0;
 }
 
 /** A digest, because every user can read the arguments of a process. */
