@@ -118,7 +118,8 @@ export const DOORS = {
   'core/bench': 'bench leftovers',
   'core/lock': 'errors lease lock-nodes readmit',
   'core/submit': `
-    batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form`,
+    batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
+    turns`,
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items types',
   lab: `

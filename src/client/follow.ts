@@ -3,7 +3,7 @@
 // of another chain is detected at its first block, and none of its blocks reaches the caller.
 import { advice } from '../core/base/steps.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
-import { cursorLost } from '../core/format/cursor.js';
+import { cursorLost, MOST_AHEAD } from '../core/format/cursor.js';
 import { genesisHash } from '../core/format/block.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import { familyOf } from '../core/format/generation.js';
@@ -23,8 +23,6 @@ import { Patience, noSequencer } from './retry.js';
 const OPEN_MS = 1000;
 /** Transient errors: another feed of the same sequencer, or another sequencer, may succeed. */
 const PASSING = new Set(['PEER_UNREACHABLE', 'PEER_SPOKE_GARBAGE']);
-/** A start that is further above the head than this is taken for a mistake, and is not waited for. */
-const MOST_AHEAD = 10_000;
 
 type Up = Extract<StatusAnswer, { answered: true }>;
 
@@ -90,10 +88,16 @@ async function* readFeeds(
       const openedAt = performance.now();
       let refusal: SequencerError | undefined;
       const onRefusal = (error: SequencerError): void => sequencers.forwarding.noteMove(url, (refusal = error));
+      let hasOpened = false;
+      const onOpen = (): void => {
+        hasOpened = true;
+        sequencers.turns.gotThrough();
+      };
       const { token, tls } = sequencers.access;
       const to = range.to === Infinity ? undefined : range.to;
+      const feed = fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, onRefusal, onOpen });
       try {
-        for await (const block of fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, onRefusal })) {
+        for await (const block of feed) {
           if (block.height === range.cursor?.height && block.hash !== range.cursor.hash) {
             // A sequencer that a recovery has left behind proves nothing. One whose generation has a quorum does.
             await heads.confirmed(signal);
@@ -109,6 +113,7 @@ async function* readFeeds(
         continue;
       } catch (error) {
         if (signal.aborted || !(error instanceof SeqError)) throw error;
+        if (!hasOpened && refusal === undefined) sequencers.turns.lost(url);
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
         // The token was removed here. The next question for a status shows whether the others still take it.
         const isTokenGone = refusal?.code === 'TOKEN_NEEDED';

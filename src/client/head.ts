@@ -8,11 +8,11 @@ import { hostOf } from '../core/nodes/probes.js';
 import type { Fault } from '../core/submit/faults.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers, type Target } from '../core/submit/sequencers.js';
+import { MOST_TURNS } from '../core/submit/turns.js';
 import { Patience, noSequencer } from './retry.js';
 import type { ConfirmedHead } from './types.js';
 
 const HEAD_MS = 10_000;
-const MOST_TURNS = 8;
 const TURNS_AT_ONE_SEQUENCER = 2;
 const MAX_REPLY_BYTES = 64 * 1024;
 
@@ -148,6 +148,8 @@ async function askInTurns({ url, status }: Target, sequencers: Sequencers, signa
   for (let turn = 1; ; turn += 1) {
     // A balancer of connections has tied each kept one to its sequencer.
     const answer = await askHead(url, sequencers, signal, turn === 1 ? 'kept' : 'new');
+    if (answer.head) sequencers.turns.gotThrough();
+    else if (answer.by === undefined) sequencers.turns.lost(url);
     if (answer.head || answer.by === undefined || answer.by === leader) return answer;
     met.add(answer.by);
     if (turn >= (met.size > 1 ? MOST_TURNS : TURNS_AT_ONE_SEQUENCER)) return answer;

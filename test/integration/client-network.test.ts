@@ -10,6 +10,7 @@ import { Sequencers } from '../../src/core/submit/sequencers.js';
 import { Session } from '../../src/core/submit/session.js';
 import { SequencerClient, type ClientOptions } from '../../src/index.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { laneNamed, pushItems, serveLanes } from '../support/http-callers.js';
 import { startHttpProxy } from '../support/http-proxy.js';
 import { startHttpServer } from '../support/http-server.js';
 import { SlowLine, type LineShape } from '../support/slow-line.js';
@@ -147,6 +148,48 @@ test.each(['ab', 'ba', 'bca', 'bbba', 'abbb'])('balancer: turns %s, the leader i
   closers.push(() => byRequest.close());
   for (const client of [clientOf([byConnection]), clientOf([byRequest.url])])
     for (let call = 0; call < 3; call++) expect((await client.head()).epoch).toBe(7);
+});
+
+/** A balancer without health checks. In `turns`, a is the sequencer, and x is one that is dead. */
+async function balancerOf(turns: string, url: string): Promise<string> {
+  const proxy = await startHttpProxy(url);
+  closers.push(() => proxy.close());
+  let turn = 0;
+  proxy.instead = () => (turns[turn++ % turns.length] === 'a' ? undefined : { status: 503 });
+  return proxy.url;
+}
+
+test.each(['ax', 'xa', 'aax', 'axx'])('balancer: turns %s → every call gets past the dead one', async (turns) => {
+  const api = laneNamed('t-1');
+  for (const text of ['first', 'second']) pushItems(api, text);
+  const calls = (client: SequencerClient) => [
+    async () => expect(await client.submit(items(1))).toHaveLength(1),
+    async () => expect((await client.head()).epoch).toBe(7),
+    async () => expect((await client.follow({ from: 2, to: 2 }).next()).value?.height).toBe(2),
+    () => expect(client.query(1)).rejects.toMatchObject({ code: 'NO_STATE_MACHINE' }),
+  ];
+  const servers = [await serveLanes(api), await serveLanes([api])];
+  const stories = servers.flatMap(({ url }) =>
+    [0, 1, 2, 3].map(async (nth) => {
+      const call = calls(clientOf([await balancerOf(turns, url)], { lane: 't-1', giveUpMs: Infinity }))[nth]!;
+      await call();
+      await call();
+    }),
+  );
+  await Promise.all(stories);
+});
+
+test('balancer: every second request hangs → the items get through', async () => {
+  const server = (await serveLanes([laneNamed('t-1')])).url;
+  const silent = await lineOf({ roundTripMs: 3_600_000 }).to(server);
+  const proxy = await startHttpProxy(await lineOf().to(server, silent));
+  closers.push(() => proxy.close());
+  const sequencers = new Sequencers({ urls: async () => [proxy.url], wanted: { lane: 't-1' } }, 200);
+  closers.push(() => sequencers.close());
+  const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 300 } });
+  const onReceipts = vi.fn();
+  for (const key of 'ab') await session.submit([{ number: 1, key, data: 'x', bytes: 1 }], { onReceipts });
+  expect(onReceipts).toHaveBeenCalledTimes(2);
 });
 
 test('balancer: a follower answers the probes while the leader has the batch → it is not sent again', async () => {

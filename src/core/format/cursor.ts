@@ -44,3 +44,6 @@ export function cursorLost(
     ],
   });
 }
+
+/** A reader's start that is further above the head than this is taken for a mistake, and is not waited for. */
+export const MOST_AHEAD = 10_000;

@@ -36,6 +36,8 @@ export interface PeerRange {
   keepBytes?: number;
   /** Called with the peer's error when it refuses or ends the feed, before the error is thrown. */
   onRefusal?(error: SequencerError): void;
+  /** Called when the feed has begun, which may be long before its first block. */
+  onOpen?(): void;
 }
 
 const MAX_OTHER_BYTES = 64 * 1024;
@@ -237,6 +239,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     let lines = 0;
     /** Every line of a feed is an object. A page from a proxy or another server is not read line by line. */
     let isFeed = response.statusCode === 200;
+    if (isFeed) range.onOpen?.();
     for (;;) {
       expect();
       const { done, value: chunk } = await chunks.next();

@@ -14,6 +14,8 @@ interface Address {
   /** Ends the overdue probes. */
   linger?: NodeJS.Timeout;
   answeredAt: number;
+  /** Where a process of many lanes has sent the last probe. Behind a balancer, every second request may be lost. */
+  laneUrl?: string | undefined;
 }
 
 const LONGEST_PROBE_MS = 30_000;
@@ -87,11 +89,14 @@ export class Probes {
       address.waiting.add(finish);
       if (signal?.aborted) giveUp();
       else signal?.addEventListener('abort', giveUp, { once: true });
-      void askStatus(url, { ...access, onStep }, LONGEST_PROBE_MS, stop.signal).then((given) => {
-        const answer = { ...given, askedAt: steps.firstAt };
-        const wasOverdue = address.overdue.delete(stop);
+      const onLaneAddress = (laneUrl: string): void => void (address.laneUrl = laneUrl);
+      const hooked = { ...access, onStep, onLaneAddress };
+      void askStatus(address.laneUrl ?? url, hooked, LONGEST_PROBE_MS, stop.signal).then((given) => {
         const isFromSequencer = given.answered || given.code !== undefined;
+        const answer = { ...given, url: isFromSequencer ? given.url : url, askedAt: steps.firstAt };
+        const wasOverdue = address.overdue.delete(stop);
         if (given.answered) address.answeredAt = performance.now();
+        else if (isFromSequencer) address.laneUrl = undefined;
         if (isFromSequencer) this.#stepMs.set(hostOf(url), steps.slowestMs);
         if (wasOverdue && isFromSequencer) for (const take of [...address.waiting]) take(answer);
         finish(answer);

@@ -35,12 +35,14 @@ export type StatusAnswer =
 
 const MAX_STATUS_BYTES = 256 * 1024;
 const ASK_KEY_MS = 10_000;
+/** Behind a balancer, dead sequencers may have their turns first. */
+const ASK_KEY_TRIES = 3;
 export const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 
 /** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(
   url: string,
-  access: SequencerAccess & Pick<HttpCall, 'onHang' | 'onStep'>,
+  access: SequencerAccess & Pick<HttpCall, 'onHang' | 'onStep'> & { onLaneAddress?: (url: string) => void },
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
@@ -56,8 +58,11 @@ export async function askStatus(
   if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why, timedOut: answer.timedOut };
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);
-  if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url))
-    return askStatus(`${url.replace(/\/+$/, '')}/lanes/${access.lane}`, access, limitMs, signal);
+  if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url)) {
+    const laneUrl = `${url.replace(/\/+$/, '')}/lanes/${access.lane}`;
+    access.onLaneAddress?.(laneUrl);
+    return askStatus(laneUrl, access, limitMs, signal);
+  }
   if (error) return { url, answered: false, why: `it answered ${answer.status} ${error.code}`, code: error.code };
   const status = said as RemoteStatus | undefined;
   if (
@@ -81,9 +86,13 @@ export async function askKey(
 ): Promise<boolean | undefined> {
   const path = `/v1/trace?key=${encodeURIComponent(key)}`;
   const limits = { limitMs: ASK_KEY_MS, connectMs: ASK_KEY_MS, sliding: true, maxReplyBytes: MAX_STATUS_BYTES };
-  const answer = await httpCall({ url, path, ...access, ...limits, signal });
-  const said = answer.outcome === 'answered' && answer.status === 200 ? parseObject(answer.body) : undefined;
-  return said?.['key'] === key && said['damaged'] === false ? said['item'] !== null : undefined;
+  for (let tries = 0; tries < ASK_KEY_TRIES; tries++) {
+    const answer = await httpCall({ url, path, ...access, ...limits, signal });
+    if (answer.outcome !== 'answered' || answer.status >= 500) continue;
+    const said = answer.status === 200 ? parseObject(answer.body) : undefined;
+    return said?.['key'] === key && said['damaged'] === false ? said['item'] !== null : undefined;
+  }
+  return undefined;
 }
 
 /** The addresses of `access.lane`, each once. An address that does not answer stays as it is. */

@@ -16,6 +16,7 @@ import {
   type StatusAnswer,
 } from '../nodes/sequencer-client.js';
 import { accessFault, laneRemovedFault, otherLanesFault, wrongClusterFault, type Fault } from './faults.js';
+import { Turns } from './turns.js';
 import { Uplink } from './uplink.js';
 
 export interface Credentials {
@@ -54,6 +55,7 @@ export class Sequencers {
   readonly forwarding = new ForwardingAddresses();
   readonly probes = new Probes();
   readonly uplink = new Uplink();
+  readonly turns = new Turns();
   #credentials: Credentials;
   #agents: Agents;
   /** For the probes beside a request: the other connections may all wait for that sequencer. */
@@ -102,7 +104,7 @@ export class Sequencers {
     const given = await this.options.urls();
     setMaxListeners(0, signal);
     this.#lastUrls = this.forwarding.besides(given);
-    const raw = await Promise.all(this.#lastUrls.map((url) => this.probe(url, signal)));
+    const raw = await Promise.all(this.#lastUrls.map((url) => this.#probeBeforeRequest(url, signal)));
     const answers = raw.map((answer) => this.#admit(answer));
     if (!signal.aborted) this.forwarding.skipSilent(answers);
     // Where all given addresses lead to other clusters, a silent forwarding address is no reason to wait.
@@ -112,7 +114,7 @@ export class Sequencers {
 
   /** A sequencer of another cluster or lane counts as one that gave no answer. */
   async askOne(url: string, signal: AbortSignal): Promise<StatusAnswer> {
-    return this.#admit(await this.probe(url, signal));
+    return this.#admit(await this.#probeBeforeRequest(url, signal));
   }
 
   /** What the address answers, of whichever cluster it is. */
@@ -145,8 +147,8 @@ export class Sequencers {
     const urls = this.forwarding.besides(await this.options.urls());
     this.#lastUrls = urls;
     setMaxListeners(0, signal);
-    const { target, answers } = await chooseSequencer(urls, this.access, this.statusMs, signal, async (...question) =>
-      this.#unlessStranger(await this.probes.ask(...question)),
+    const { target, answers } = await chooseSequencer(urls, this.access, this.statusMs, signal, async (url) =>
+      this.#unlessStranger(await this.#probeBeforeRequest(url, signal)),
     );
     if (!signal.aborted) this.forwarding.skipSilent(answers);
     // Another call may have pinned another cluster meanwhile.
@@ -190,6 +192,13 @@ export class Sequencers {
     const { code } = silent[0]!;
     if (!silent.every((answer) => answer.code === code)) return undefined;
     return code === 'TOKEN_SCOPE' ? otherLanesFault(silent, this.#wanted.lane) : accessFault(code, silent);
+  }
+
+  async #probeBeforeRequest(url: string, signal: AbortSignal): Promise<StatusAnswer> {
+    const answer = await this.probe(url, signal);
+    const length = answer.answered ? this.turns.toSkip(url) : 0;
+    await Promise.all(Array.from({ length }, () => this.probe(answer.url, signal)));
+    return answer;
   }
 
   /** A recovery has ended the generation that this caller has used. */

@@ -6,6 +6,7 @@ import { httpCall, transferMs, type CallStep, type HttpAnswer } from '../base/ht
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { STATUS_MS, type Sequencers } from './sequencers.js';
+import { isLost } from './turns.js';
 
 export interface PostTiming {
   /** The least limit on each step of a probe. */
@@ -62,6 +63,8 @@ export class WatchedPost {
   async answer(watch: Watch): Promise<HttpAnswer> {
     const { sequencers } = this;
     const { url, timing } = this.post;
+    // Behind a balancer, the probes may meet all the other sequencers before the one that has the request.
+    const misses = Math.max(watch.misses, sequencers.turns.toSkip(url) + 1);
     let isOver = false;
     let missed = 0;
     const aliveAt = (): number => Math.max(this.#movedAt, sequencers.probes.answeredAt(url));
@@ -69,7 +72,7 @@ export class WatchedPost {
       performance.now() - aliveAt() < Math.min(watch.patienceMs, transferMs(sequencers.uplink.bytes));
     const look = async (): Promise<void> => {
       const beganAt = performance.now();
-      const isLast = missed + 1 >= watch.misses;
+      const isLast = missed + 1 >= misses;
       const others = isLast && isExcused() ? sequencers.anotherAnswers(url) : undefined;
       const said = await sequencers.check(url);
       const isSlow = !said.answered && said.timedOut === true;
@@ -77,13 +80,15 @@ export class WatchedPost {
       if (isOver) return;
       missed = said.answered || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
       if (said.answered) this.#judge(said, watch.leader);
-      else if (missed >= watch.misses && !mayBeQueued) this.#leave(`${url} does not answer any more: ${said.why}`);
+      else if (missed >= misses && !mayBeQueued) this.#leave(`${url} does not answer any more: ${said.why}`);
       timer.refresh();
     };
     const timer = setTimeout(() => void look(), timing.watchMs);
     const answer = await this.#answer;
     isOver = true;
     clearTimeout(timer);
+    if (isLost(answer)) sequencers.turns.lost(url);
+    else sequencers.turns.gotThrough();
     return answer;
   }
 

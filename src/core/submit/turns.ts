@@ -1,0 +1,36 @@
+// A balancer without health checks gives a dead sequencer its turn. A call asks for a status and then sends its request,
+// so that request may meet the dead one every time. After a lost request, the call therefore spends some turns on
+// further probes. Their number changes until a request gets through: with one less than the balancer has sequencers,
+// the request goes to the one that gave the status.
+import type { HttpAnswer } from '../base/http-call.js';
+import { hostOf } from '../nodes/probes.js';
+
+/** The most sequencers behind one address that are provided for. */
+export const MOST_TURNS = 8;
+
+export class Turns {
+  /** The hosts that have lost a request since the last one got through. */
+  readonly #lost = new Set<string>();
+  #skipped = 1;
+
+  /** How many turns to spend between a status of this address and the request. */
+  toSkip(url: string): number {
+    return this.#lost.has(hostOf(url)) ? this.#skipped : 0;
+  }
+
+  /** No sequencer has answered a request to this address. */
+  lost(url: string): void {
+    const host = hostOf(url);
+    if (this.#lost.has(host)) this.#skipped = (this.#skipped + 1) % MOST_TURNS;
+    this.#lost.add(host);
+  }
+
+  gotThrough(): void {
+    this.#lost.clear();
+  }
+}
+
+/** A sequencer signs its answers. A balancer that reaches none answers with a status of 500 or more. */
+export function isLost(answer: HttpAnswer): boolean {
+  return answer.outcome !== 'answered' || (answer.status >= 500 && answer.headers['seq-id'] === undefined);
+}
