@@ -4,10 +4,11 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Pace } from '../../src/core/adapters/serve/pace.js';
+import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import { SlowLink, startTcpProxy } from '../../src/lab/tcp-proxy.js';
 import { FakeSequencer, until } from '../support/fake-sequencer.js';
-import { openFeed, pushItems, serveLanes } from '../support/http-callers.js';
+import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
 import { SlowLine } from '../support/slow-line.js';
 
@@ -40,20 +41,49 @@ test.each([
   expect([response.status, parse.mock.calls.filter(([text]) => text.length > 100_000).length]).toEqual([status, 0]);
 });
 
-test('load: 400,000 small items wait → a further batch is refused unparsed, until they are answered', async () => {
-  const api = new FakeSequencer();
-  let fail!: () => void;
-  const stalled = new Promise<never>((_, reject) => (fail = () => reject(new Error('it ends'))));
-  api.intercept = () => stalled;
-  const { url } = await serveLanes(api, { bounds: { submitMs: 600_000 } });
-  const headers = { 'content-type': 'application/x-ndjson' };
-  const post = async (body: string) => (await fetch(`${url}/v1/submit`, { method: 'POST', body, headers })).status;
-  const waiting = Array.from({ length: 20 }, () => post('{"data":""}\n'.repeat(20_000)));
-  await until(() => api.calls.length === 20, 'the batches');
-  expect(await post('nonsense')).toBe(503);
-  fail();
-  await Promise.all(waiting);
-  expect(await post('nonsense')).toBe(400);
+test.each([
+  [1, 10],
+  [4, 12],
+  [12, 12],
+])(
+  'load: %i lanes are flooded with small items → at most %i batches wait, and others are refused unparsed',
+  async (count, most) => {
+    const flooded = Array.from({ length: count }, (_, at) => laneNamed(`t-${at}`));
+    let fail!: () => void;
+    const stalled = new Promise<never>((_, reject) => (fail = () => reject(new Error('it ends'))));
+    for (const api of flooded) api.intercept = () => stalled;
+    const { url } = await serveLanes([...flooded, laneNamed('idle')], { bounds: { submitMs: 600_000 } });
+    const headers = { 'content-type': 'application/x-ndjson' };
+    const post = async (lane: string, body: string) =>
+      (await fetch(`${url}/v1/lanes/${lane}/submit`, { method: 'POST', body, headers })).status;
+    let refused = 0;
+    const waiting = Array.from({ length: 24 }, (_, at) =>
+      post(`t-${at % count}`, '{"data":""}\n'.repeat(20_000)).then(() => (refused += 1)),
+    );
+    const held = () => flooded.flatMap(({ calls }) => calls).length;
+    await until(() => held() + refused === 24, 'the batches');
+    const nonsense = 'nonsense\n'.repeat(20_000);
+    expect(held()).toBeLessThanOrEqual(most);
+    expect([await post('t-0', nonsense), await post('idle', '{"data":""}')]).toEqual([503, 200]);
+    fail();
+    await Promise.all(waiting);
+    expect(await post('t-0', nonsense)).toBe(400);
+  },
+);
+
+test('load: requests want the results of two blocks, mixed and repeated → each looks at a block once', async () => {
+  const looks: string[] = [];
+  const results = async (places: { height: number; index: number }[], limitMs: number) => {
+    if (limitMs === 0) looks.push(`${places.length} of ${[...new Set(places.map(({ height }) => height))].join()}`);
+    return places.map(({ height, index }) => ({ json: `"${height}/${index}"` }));
+  };
+  const places = Array.from({ length: 4000 }, (_, at) => ({ height: 1 + (at % 2), index: at % 1000 }));
+  const receipts = places.map(({ height, index }) => `{"height":${height},"index":${index},"epoch":1}\n`).join('');
+  const pace = new Pace(0);
+  const ask = () => withResults(receipts, { machine: { results } } as never, { query: {}, headers: {} } as never, pace);
+  for (const answer of await Promise.all([ask(), ask()]))
+    expect(linesOf(answer).map(({ result }) => result)).toEqual(places.map((one) => `${one.height}/${one.index}`));
+  expect(looks.sort()).toEqual(['500 of 1', '500 of 1', '500 of 2', '500 of 2']);
 });
 
 test('pace: three workers that never wait → they take turns, and the event loop turns between them', async () => {
@@ -76,7 +106,7 @@ test('pace: three workers that never wait → they take turns, and the event loo
   expect(order.join('')).toBe('a|b|c|a|b|c');
 });
 
-test('pace: a turn of the event loop was long → the next work waits for a timer, and then goes on', async () => {
+test('pace: a turn of the event loop was long → the next work waits until the loop is free', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const pace = new Pace(5);
@@ -84,8 +114,11 @@ test('pace: a turn of the event loop was long → the next work waits for a time
   expect(pace.turn()).toBeUndefined();
   vi.advanceTimersByTime(300);
   const next = pace.turn()!.then(worked);
-  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
-  expect(worked).not.toHaveBeenCalled();
+  for (const busyMs of [0, 100, 100]) {
+    vi.advanceTimersByTime(busyMs);
+    for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+    expect(worked).not.toHaveBeenCalled();
+  }
   vi.runAllTimers();
   await next;
 });

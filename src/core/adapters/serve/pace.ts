@@ -4,6 +4,12 @@
 /** A renewal needs several turns of the loop. So after a turn this long, as on a busy machine, the work rests. */
 const LONG_TURN_MS = 200;
 const REST_MS = 20;
+/**
+ * Most of the work on a batch comes later: its block, its keys and its results. So the rest goes on while the loop is
+ * so busy that a pause takes this long, up to a limit.
+ */
+const BUSY_PAUSE_MS = 50;
+const MOST_REST_MS = 2000;
 
 export class Pace {
   /** Undefined until somebody works in this turn of the event loop. */
@@ -38,6 +44,16 @@ export class Pace {
   #endTurn(beganAt: number): void {
     this.#endsAt = undefined;
     if (performance.now() - beganAt < LONG_TURN_MS) return;
-    this.#rest = new Promise((done) => setTimeout(done, REST_MS)).then(() => (this.#rest = undefined));
+    this.#rest = untilLoopIsFree().then(() => (this.#rest = undefined));
+  }
+}
+
+async function untilLoopIsFree(): Promise<void> {
+  const endsAt = performance.now() + MOST_REST_MS;
+  for (;;) {
+    const pausedAt = performance.now();
+    await new Promise((done) => setTimeout(done, REST_MS));
+    const now = performance.now();
+    if (now - pausedAt < BUSY_PAUSE_MS || now >= endsAt) return;
   }
 }

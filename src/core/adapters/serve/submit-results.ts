@@ -11,6 +11,7 @@ import {
   type ResultCode,
   type UnknownResult,
 } from '../../base/state-machine.js';
+import type { Height } from '../../protocol/types.js';
 import { malformed } from './envelope.js';
 import type { Pace } from './pace.js';
 
@@ -19,11 +20,11 @@ export const WAIT_HEADER = 'seq-wait';
 /** How long a committed item waits for its result: as long as a child has for a block. */
 const RESULT_MS = 10_000;
 const MOST_RESULT_BYTES = 8 * 1024 * 1024;
-/** So many results are looked up in one turn. Each may have 64 KiB. */
-const RESULTS_AT_ONCE = 100;
 const RECEIPT = /^\{"height":(\d+),"index":(\d+),/;
 const KNOWN = ',"result":';
 const UNKNOWN = ',"resultUnknown":';
+const CODE = ',"resultCode":';
+const AGAIN = ',"askAgain":true';
 const CUT_OFF: UnknownResult = {
   unknown: 'the results of one request are cut off at 8 MiB: submit this key again',
   code: 'RESULT_CUT_OFF',
@@ -52,16 +53,17 @@ export async function withResults(
 ): Promise<string> {
   const lines = answer.split('\n');
   const open = lines.flatMap((line, at) => {
-    const receipt = line.includes(KNOWN) || line.includes(CUT_OFF.unknown) ? null : RECEIPT.exec(line);
+    const receipt = line.includes(KNOWN) || wasCutOff(line) ? null : RECEIPT.exec(line);
     return receipt === null ? [] : { at, height: Number(receipt[1]), index: Number(receipt[2]) };
   });
   if (open.length === 0) return answer;
-  const results = await resultsOf(open, api, pace);
+  const resultOf = await resultsOf(open, api, pace);
   const mayAskAgain = repeatsByItself(request) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
   let bytes = answer.length;
-  for (const [nth, { at }] of open.entries()) {
+  for (const [nth, place] of open.entries()) {
+    const { at } = place;
     const line = lines[at]!;
-    const result = results.get(at)!;
+    const result = resultOf(place);
     const receipt = line.slice(0, line.indexOf(UNKNOWN));
     if ('json' in result && bytes <= MOST_RESULT_BYTES) bytes += Buffer.byteLength(result.json);
     // The first one always fits, so that a caller who asks again gets further.
@@ -70,36 +72,44 @@ export async function withResults(
       continue;
     }
     const { unknown, code } = 'json' in result ? CUT_OFF : truerOf(leadersReason(line), result);
-    const again = mayAskAgain(code) ? ',"askAgain":true' : '';
-    lines[at] = `${receipt}${UNKNOWN}${JSON.stringify(unknown)},"resultCode":"${code}"${again}}`;
+    const again = mayAskAgain(code) ? AGAIN : '';
+    lines[at] = `${receipt}${UNKNOWN}${JSON.stringify(unknown)}${CODE}"${code}"${again}}`;
   }
   return lines.join('\n');
 }
 
 /**
- * By line. Repeated keys may come in any order, and each change of the block costs a pass over its results. So they are
- * looked up by height. One block may wake hundreds of requests whose answers have 8 MiB each, so they take turns.
+ * Each change of the block costs a pass over its results, and repeated keys may come in any order. So all that a request
+ * needs of one block is looked up at once. One block may wake hundreds of requests, so they take turns.
  */
-async function resultsOf(open: OpenReceipt[], api: SequencerApi, pace: Pace): Promise<Map<number, ItemResult>> {
+async function resultsOf(
+  open: OpenReceipt[],
+  api: SequencerApi,
+  pace: Pace,
+): Promise<(receipt: OpenReceipt) => ItemResult> {
   const { machine } = api;
   if (machine === undefined) {
     const none = noChild(api);
-    return new Map(open.map(({ at }) => [at, none]));
+    return () => none;
   }
-  const results = new Map<number, ItemResult>();
-  const lookUp = async (receipts: OpenReceipt[], limitMs: number): Promise<void> => {
-    for (const [nth, result] of (await machine.results(receipts, limitMs)).entries())
-      results.set(receipts[nth]!.at, result);
-  };
-  const newestFirst = [...open].sort((one, other) => other.height - one.height);
-  await lookUp(newestFirst.slice(0, 1), RESULT_MS);
-  for (let from = 1; from < newestFirst.length; from += RESULTS_AT_ONCE) {
+  const blocks = new Map<Height, Map<number, ItemResult | undefined>>();
+  for (const { height, index } of open) blocks.set(height, (blocks.get(height) ?? new Map()).set(index, undefined));
+  const newestFirst = [...blocks.keys()].sort((one, other) => other - one);
+  await machine.results([open.find(({ height }) => height === newestFirst[0])!], RESULT_MS);
+  for (const height of newestFirst) {
     // An await without a turn would let all those requests find time left before the first one has used it.
-    const turn = pace.turn();
+    const turn = open.length > 1 ? pace.turn() : undefined;
     if (turn !== undefined) await turn;
-    await lookUp(newestFirst.slice(from, from + RESULTS_AT_ONCE), 0);
+    const results = blocks.get(height)!;
+    const places = Array.from(results.keys(), (index) => ({ height, index }));
+    for (const [nth, result] of (await machine.results(places, 0)).entries()) results.set(places[nth]!.index, result);
   }
-  return results;
+  return ({ height, index }) => blocks.get(height)!.get(index)!;
+}
+
+/** A leader of release 0.2.0 gives no code, and says `askAgain` for this reason alone. */
+function wasCutOff(line: string): boolean {
+  return line.includes(CODE) ? line.includes(`${CODE}"${CUT_OFF.code}"`) : line.includes(AGAIN);
 }
 
 function noChild(api: SequencerApi): UnknownResult {
