@@ -10,6 +10,7 @@ import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/
 import { directoryOf } from '../support/http-server.js';
 
 const EVENTS = { accept: 'text/event-stream' };
+const ARRAY = { accept: 'application/json' };
 
 /** Block 1: a b. Block 2: nothing. Block 3: c d. */
 function chain(api = new FakeSequencer()) {
@@ -23,7 +24,7 @@ function chain(api = new FakeSequencer()) {
 /** The data of each item, or the code of an error. */
 function saidIn(text: string): string {
   const lines = text.replace(/^(id|event|retry|):.*$/gm, '').replace(/^data: /gm, '');
-  return linesOf(lines)
+  return (text.startsWith('[') ? (JSON.parse(text) as any[]) : linesOf(lines))
     .map((line) => line.data ?? line.error.code)
     .join(' ');
 }
@@ -78,12 +79,12 @@ test.each([
   ['a height as a cursor', 'after=3', undefined, 400, 'MALFORMED'],
   ['a start above the end', 'from=4', undefined, 400, 'MALFORMED'],
   ['another chain', 'chain=other.1/', undefined, 421, 'WRONG_CLUSTER'],
-])('items: %s → the same as lines and as events, alone and in a fleet', async (_, query, resumed, status, said) => {
+])('items: %s → the same in every form, alone and in a fleet', async (_, query, resumed, status, said) => {
   const bounds = { headMs: 50 };
   const alone = await serveLanes(chain().api, { bounds });
   const fleet = await serveLanes([chain(laneNamed('t-1')).api], { bounds });
   for (const path of [`${alone.url}/v1`, `${fleet.url}/v1/lanes/t-1`, `${fleet.url}/lanes/t-1/v1`])
-    for (const form of [{}, EVENTS]) {
+    for (const form of [{}, EVENTS, ARRAY]) {
       const headers = resumed === undefined ? form : { ...form, 'last-event-id': resumed };
       const feed = await openFeed(`${path}/items?to=3&${query}`, headers);
       expect([feed.status, saidIn(await feed.ended)]).toEqual([status, said]);
@@ -103,7 +104,31 @@ test('items: a block that is trimmed, and one of an unknown format → each by i
       [{ error: { code: 'BLOCK_TRIMMED', firstHeight: 2 } }],
     ]);
   }
-  expect(saidIn(await (await openFeed(`${url}/v1/items?from=2`)).ended)).toBe('c d BLOCK_UNREADABLE');
+  for (const form of [{}, ARRAY])
+    expect(saidIn(await (await openFeed(`${url}/v1/items?from=2`, form)).ended)).toBe('c d BLOCK_UNREADABLE');
+});
+
+test.each([
+  ['', 'a b c d'],
+  [`after=${cursors.c}`, 'd'],
+  [`after=${cursors.d}`, ''],
+  ['from=4', ''],
+])('items: an array without a last height, and "%s" → it ends at the head', async (query, said) => {
+  const feed = await openFeed(`${(await serveLanes(chain().api)).url}/v1/items?${query}`, ARRAY);
+  expect([feed.headers.get('content-type'), saidIn(await feed.ended)]).toEqual(['application/json', said]);
+});
+
+test('items: a start far above the head → NO_BLOCK, but only when that head is confirmed', async () => {
+  const { api } = chain();
+  const { url } = await serveLanes(api, { bounds: { headMs: 50 } });
+  const statusOf = async (path: string, headers = {}) => (await openFeed(`${url}/v1/${path}`, headers)).status;
+  for (const form of [{}, EVENTS, ARRAY]) {
+    const feed = await openFeed(`${url}/v1/items?from=10005`, form);
+    expect([feed.status, saidIn(await feed.ended)]).toEqual([404, 'NO_BLOCK']);
+  }
+  expect([await statusOf('items?from=10004'), await statusOf('blocks?from=10005')]).toEqual([200, 200]);
+  api.head = async () => ({ confirmed: false, why: 'no quorum' });
+  expect(await statusOf('items?from=10005')).toBe(503);
 });
 
 test('items: a cursor above a store that lags, or whose head is not confirmed → never CURSOR_LOST', async () => {

@@ -44,10 +44,18 @@ async function lead(flag: string, lane: string, ...more: string[]) {
 beforeAll(async () => {
   lab = await PrivateCluster.start({ nodes: 3, sequencers: 1 });
   await lab.kill(await lab.waitForLeader(), 'SIGTERM');
-  expect((await seq('lane', 'add', 'named', 'unnamed', 'quiet')).code).toBe(0);
+  expect((await seq('lane', 'add', 'named', 'unnamed', 'quiet', 'shared')).code).toBe(0);
 }, 300_000);
 afterEach(async () => void (await Promise.all(running.splice(0).map((one) => one.stop()))));
 afterAll(() => lab?.close());
+
+// It comes first, because later tests trim the default lane on the nodes.
+test('run --lanes: two processes hold the default lane → each can sync with it', async () => {
+  const args = ['--http', '127.0.0.1:0', '--lanes', 'shared', ...nodeFlags()];
+  running.push(...['seq-y', 'seq-z'].map((id) => startSequencer(home, ['--id', id, ...args])));
+  for (const url of await Promise.all(running.map((one) => one.url())))
+    await until(async () => expect((await fetch(`${url}/v1/lanes/_default/sync`)).status).toBe(200));
+});
 
 test.each([
   ['named', ['--store', `${home}/one-store`]],

@@ -31,6 +31,8 @@ export interface LaneDirectory {
   isListed(): boolean;
   /** Whether `seq lane rm` has closed or removed the lane. */
   isClosed(lane: string): boolean;
+  /** The address that another process of this fleet has announced. */
+  processUrl?(id: string): string | undefined;
   /** Aborted when the process begins to hand all its lanes over. It is replaced when that is taken back. */
   readonly draining?: AbortSignal | undefined;
 }

@@ -81,6 +81,10 @@ export class FleetLanes implements LaneSource {
     return (this.listed?.get(lane)?.state ?? 'open') !== 'open';
   }
 
+  processUrl(id: string): string | undefined {
+    return this.process.urlOf(id);
+  }
+
   members(): readonly NodePort[] {
     return this.home.now.nodes;
   }

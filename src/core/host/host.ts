@@ -246,6 +246,7 @@ export class Host {
       failed: () => lanes.failed,
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
+      processUrl: (other) => source.processUrl?.(other),
       get draining() {
         return source.draining;
       },

@@ -10,7 +10,7 @@ import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { RegistryTurns } from './registry-turns.js';
 
-export interface LaneSource extends Pick<LaneDirectory, 'isListed' | 'isClosed' | 'draining'> {
+export interface LaneSource extends Pick<LaneDirectory, 'isListed' | 'isClosed' | 'processUrl' | 'draining'> {
   /** The lane that is known from the start. It is opened before the host listens. */
   readonly only?: string;
   /** Finds the lane on the nodes. Throws when it cannot be started now. */

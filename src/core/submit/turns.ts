@@ -1,6 +1,6 @@
-// A balancer without health checks gives a dead sequencer its turn. A call asks for a status and then sends its request,
-// so that request may meet the dead one every time. After a lost request, the call therefore spends some turns on
-// further probes. Their number changes until a request gets through: with one less than the balancer has sequencers,
+// A balancer without health checks gives a dead sequencer its turn. A call asks for a status and then sends its
+// request, so that request may meet the dead one every time. After a lost request, the call therefore spends some turns
+// on further probes. Their number changes until a request gets through: with one less than the balancer has sequencers,
 // the request goes to the one that gave the status.
 import type { HttpAnswer } from '../base/http-call.js';
 import { hostOf } from '../nodes/probes.js';

@@ -5,12 +5,12 @@ import { parseCursor, type Cursor } from '../../format/cursor.js';
 import type { Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, stopping, unavailable } from './envelope.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions } from './feed.js';
-import { AS_EVENTS, AS_LINES, itemFeed } from './item-feed.js';
+import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
 import type { HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from './read-index.js';
 import { heightOf, rangeFacts } from './read-routes.js';
-import { EVENT_STREAM } from './routes.js';
+import { EVENT_STREAM, JSON_TYPE } from './routes.js';
 import type { Shares } from './shares.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
@@ -53,11 +53,14 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     method,
     url: `${prefix}/items`,
     async handler(request, reply) {
-      const framing = request.headers.accept?.toLowerCase().includes(EVENT_STREAM) ? AS_EVENTS : AS_LINES;
+      const framing = framingOf(request);
       try {
         const api = apiOf(request);
         refuseOtherChain(request, api);
         const range = itemRangeOf(request);
+        // An array is of no use before its end.
+        if (framing === AS_ARRAY && range.to === Infinity)
+          range.to = Math.max(api.status().height, range.after?.height ?? 0);
         await serve(api, reply, itemFeed(framing, range.after, range.to), range, options);
       } catch (error) {
         // An EventSource gives up for good at an error status, and loses its token when it follows a redirect. It
@@ -70,6 +73,12 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
       }
     },
   });
+}
+
+function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {
+  const types = accept.split(',').map((one) => one.split(';')[0]!.trim().toLowerCase());
+  if (types.includes(EVENT_STREAM)) return AS_EVENTS;
+  return types.every((type) => type === JSON_TYPE) ? AS_ARRAY : AS_LINES;
 }
 
 /** Throws what is wrong with the heights that a feed is asked for. */
@@ -122,6 +131,8 @@ async function serve(
   feeds.open += 1;
   try {
     if (after) await options.indexOf(api).requireCursor(after);
+    // A feed of blocks waits for any height, as it was released.
+    else if (form !== BLOCK_FEED) await options.indexOf(api).requireNear(from);
     const authorize = (): void => options.authorize(request);
     await new Feed(api, reply, form, { ...options, from, to, authorize, draining: options.draining() }).run();
   } catch (error) {

@@ -26,6 +26,8 @@ export interface FeedForm {
   type: string;
   /** Sent with the headers. */
   opening?: string;
+  /** Ends a feed that is complete. */
+  closing?: string;
   /** Sent at intervals. A reader who gets heartbeats relies on them: see `whyCutOff`. */
   heartbeat?: string;
   /** The status of a feed that is complete without any text, where it is not 200. */
@@ -214,7 +216,7 @@ export class Feed {
     const isComplete = this.#next > this.options.to;
     this.#start(isComplete ? this.form.emptyStatus : undefined);
     this.#response.setTimeout(this.options.stallMs, () => this.#drop());
-    this.#response.end(isComplete ? undefined : this.#lastLine());
+    this.#response.end(isComplete ? this.form.closing : this.#lastLine());
   }
 
   #lastLine(): string | undefined {

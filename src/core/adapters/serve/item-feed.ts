@@ -1,4 +1,5 @@
-// The text of `GET /v1/items` (docs/HTTP.md): each item with its cursor, as a line of NDJSON or as a server-sent event.
+// The text of `GET /v1/items` (docs/HTTP.md): each item with its cursor, as a line of NDJSON, as a server-sent event,
+// or in a JSON array.
 import { isUtf8 } from 'node:buffer';
 import { StringDecoder } from 'node:string_decoder';
 import type { CommittedBlock, Item, SequencerStatus } from '../../base/ports.js';
@@ -8,12 +9,12 @@ import type { Height } from '../../protocol/types.js';
 import { envelope, stopping, type HttpFailure } from './envelope.js';
 import { PIECE_BYTES, SLICE_BYTES, slicesOf, type FeedForm, type Piece } from './feed.js';
 import { movedFailure } from './moved.js';
-import { EVENT_STREAM, NDJSON } from './routes.js';
+import { EVENT_STREAM, JSON_TYPE, NDJSON } from './routes.js';
 
-interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'heartbeat' | 'emptyStatus'> {
-  beforeItem(cursor: string): string;
+export interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'closing' | 'heartbeat' | 'emptyStatus'> {
+  beforeItem(cursor: string, isFirst: boolean): string;
   afterItem: string;
-  error(json: string): string;
+  error(json: string, isFirst: boolean): string;
 }
 
 export const AS_LINES: Framing = {
@@ -36,8 +37,20 @@ export const AS_EVENTS: Framing = {
   error: (json) => `event: error\ndata: ${json}\n\n`,
 };
 
+/** For clients that parse only whole answers, as most generated ones do. */
+export const AS_ARRAY: Framing = {
+  type: JSON_TYPE,
+  opening: '[',
+  closing: ']',
+  heartbeat: '\n',
+  beforeItem: (_cursor, isFirst) => (isFirst ? '' : ','),
+  afterItem: '\n',
+  error: (json, isFirst) => `${isFirst ? '' : ','}${json}]`,
+};
+
 export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height): FeedForm {
-  const failed = (failure: HttpFailure): string => framing.error(JSON.stringify(envelope(failure)));
+  let isEmpty = true;
+  const failed = (failure: HttpFailure): string => framing.error(JSON.stringify(envelope(failure)), isEmpty);
   /** The cursor of the last item that was written. */
   let reached = after && cursorText(after, after.index);
   return {
@@ -52,7 +65,8 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height
       for (const item of items) {
         if (++index <= skipped) continue;
         const cursor = cursorText(block, index);
-        text += `${framing.beforeItem(cursor)}{${placeOf(block, index, item)},"cursor":"${cursor}",`;
+        const before = framing.beforeItem(cursor, isEmpty && text === '');
+        text += `${before}{${placeOf(block, index, item)},"cursor":"${cursor}",`;
         if ('data' in item && item.data.length > SLICE_BYTES) {
           yield longItem(text, asBuffer(item.data), end);
         } else {
@@ -61,10 +75,13 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height
           yield [text];
         }
         reached = cursor;
+        isEmpty = false;
         text = '';
       }
       if (text !== '') yield [text];
-      if (index > skipped) reached = cursorText(block, index);
+      if (index <= skipped) return;
+      reached = cursorText(block, index);
+      isEmpty = false;
     },
     failed,
     moved(status: SequencerStatus, from: Height): string {

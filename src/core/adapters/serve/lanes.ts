@@ -3,6 +3,7 @@
 // other sequencers and feeds need no other code for it.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { LaneDirectory } from '../../host/directory.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { HttpError } from './envelope.js';
@@ -51,6 +52,12 @@ export function laneOf(directory: LaneDirectory) {
       retryable: true,
     });
   };
+}
+
+/** A fleet announces no address for the default lane, because it takes no items there. It still answers reads. */
+export function heldAddress(directory: LaneDirectory, id: string, lane: string): string | undefined {
+  const url = lane === DEFAULT_LANE ? directory.processUrl?.(id) : undefined;
+  return url ? `${url.replace(/\/+$/, '')}/lanes/${HELD_LANE}` : undefined;
 }
 
 /** For the routes without a lane. */

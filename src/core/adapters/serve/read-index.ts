@@ -5,7 +5,7 @@ import type { GrowingLimit } from '../../base/growing-limit.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
 import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
-import { cursorLost, type Cursor } from '../../format/cursor.js';
+import { cursorLost, MOST_AHEAD, type Cursor } from '../../format/cursor.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, unavailable } from './envelope.js';
 import { HOP_HEADER } from './forward.js';
@@ -18,6 +18,8 @@ interface ReadIndexOptions {
   agents: Agents;
   outgoingToken?: () => string | undefined;
   outgoingTls?: () => ClientTls;
+  /** The address of a leader that announces none for this lane. */
+  addressOf(leader: string, lane: string): string | undefined;
 }
 
 export interface Head {
@@ -76,6 +78,22 @@ export class ReadIndex {
     throw new HttpError({ ...failureFrom(cursorLost(cursor, found)), status: 409 });
   }
 
+  /** Throws 404 NO_BLOCK for a first height that is far above the confirmed head, or 503. */
+  async requireNear(from: Height): Promise<void> {
+    const isFarAbove = (head: Height): boolean => from - 1 - head > MOST_AHEAD;
+    if (!isFarAbove(this.api.status().height)) return;
+    const head = (await this.sync()).height;
+    if (!isFarAbove(head)) return;
+    throw new HttpError({
+      status: 404,
+      code: 'NO_BLOCK',
+      message: `from is ${from}, and the head is at ${head}`,
+      why: `a feed waits for at most ${MOST_AHEAD} blocks; the height may be one of another cluster or lane`,
+      next: ['compare the height with GET /v1/sync'],
+      retryable: false,
+    });
+  }
+
   /** The hash of a block, once this store has it. Throws 503 when it does not come in time. */
   private async hashAt(height: Height): Promise<Hash> {
     const { api } = this;
@@ -116,8 +134,9 @@ export class ReadIndex {
       return head.confirmed ? { height: head.height, hash: head.hash } : head.why;
     }
     if (leader === null || leader.id === id) return `no sequencer leads right now${why === '' ? '' : `: ${why}`}`;
-    if (leader.url === '') return `the leader ${leader.id} has no address to ask: it runs without --http`;
-    return this.askLeader(status, leader);
+    const url = leader.url || this.options.addressOf(leader.id, status.lane);
+    if (url === undefined) return `the leader ${leader.id} has announced no address to ask: it may run without --http`;
+    return this.askLeader(status, { id: leader.id, url });
   }
 
   private async askLeader({ cluster, lane }: SequencerStatus, leader: { id: string; url: string }) {

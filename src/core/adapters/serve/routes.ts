@@ -6,6 +6,7 @@ import type { Scope } from './tokens.js';
 
 export const LANE_PREFIX = '/v1/lanes/:lane';
 export const NDJSON = 'application/x-ndjson';
+export const JSON_TYPE = 'application/json';
 export const EVENT_STREAM = 'text/event-stream';
 
 /** Schemas by media type. That of NDJSON describes one line. */
@@ -110,6 +111,11 @@ export const ROUTES: readonly Route[] = [
         description: 'One item a line. An empty line is a heartbeat, and an error is the last line.',
         content: {
           ...lines('Item'),
+          [JSON_TYPE]: {
+            type: 'array',
+            description: "Where Accept names only this type. Without to it ends at this sequencer's head.",
+            items: { anyOf: [named('Item'), named('Error')] },
+          },
           [EVENT_STREAM]: text("An event's data is an Item and its id the cursor. An event named error has an Error."),
         },
       },

@@ -27,7 +27,7 @@ import { readIndexes } from './read-index.js';
 import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
 import { TokenAccess } from './token-access.js';
-import { laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js';
+import { heldAddress, laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
@@ -116,6 +116,9 @@ const READ_CONNECTIONS = 64;
 /** Each submission that waits holds a connection. Those of one lane leave an eighth of the connections to others. */
 const WAITING_GREED = 7;
 
+/** The items that wait in all lanes together are at most a quarter more than those of one lane. */
+const ITEMS_GREED = 4;
+
 /** Node's code for a request that did not arrive in time. */
 const TIMED_OUT = 'ERR_HTTP_REQUEST_TIMEOUT';
 
@@ -167,7 +170,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const feeds = { open: 0, shares: new Shares() };
   // A lane that is alone has nobody to leave connections to.
   const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
-  const submissions = { shares: new Shares(WAITING_GREED), items: new Shares(), mostOfLane, answeredAt: -Infinity };
+  const submissions = {
+    shares: new Shares(WAITING_GREED),
+    items: new Shares(ITEMS_GREED),
+    mostOfLane,
+    answeredAt: -Infinity,
+  };
   const bodies = new BodyReader(new Pace(SUBMISSION_SLICE_MS));
   const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS), 'queries');
   const recent = new RecentSubmissions();
@@ -180,7 +188,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const agents = new Agents({}, READ_CONNECTIONS);
   app.addHook('onClose', () => agents.close());
   const readMs = Math.max(bounds.headMs, bounds.holdMs);
-  const indexOf = readIndexes({ ...outgoing, agents, readMs });
+  const indexOf = readIndexes({
+    ...outgoing,
+    agents,
+    readMs,
+    addressOf: (id, lane) => heldAddress(directory, id, lane),
+  });
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
   for (const one of [

@@ -79,8 +79,8 @@ export async function withResults(
 }
 
 /**
- * Each change of the block costs a pass over its results, and repeated keys may come in any order. So all that a request
- * needs of one block is looked up at once. One block may wake hundreds of requests, so they take turns.
+ * Each change of the block costs a pass over its results, and repeated keys may come in any order. So all that a
+ * request needs of one block is looked up at once. One block may wake hundreds of requests, so they take turns.
  */
 async function resultsOf(
   open: OpenReceipt[],

@@ -41,8 +41,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
 const RESULT_SLICE_MS = 10;
 const SMALL_BODY_BYTES = 64 * 1024;
 /**
- * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no bound,
- * because a small item is far larger once it is parsed.
+ * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no
+ * bound, because a small item is far larger once it is parsed.
  */
 const MOST_HELD_ITEMS = 200_000;
 

@@ -131,6 +131,10 @@ export class FleetProcess {
     };
   }
 
+  urlOf(id: string): string | undefined {
+    return this.known.member(id)?.record.url || undefined;
+  }
+
   /** What the registry says now. */
   takeLanes(lanes: Lanes): void {
     this.known.takeLanes(lanes);
