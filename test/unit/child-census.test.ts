@@ -19,7 +19,7 @@ test.each<[string, Presence[], NodeView['absent'], boolean | undefined]>([
   expect(hasChildIn([{ sequencers: [record('a')] }, { sequencers, absent }])).toBe(expected),
 );
 
-test('census: twenty lanes → eight in a turn, and nothing is noted without a quorum or after the stop', async () => {
+test('census: twenty lanes → all at the start, then eight in a turn, and none without a quorum', async () => {
   const clock = new ManualClock();
   const noted: string[] = [];
   const lanes = Array.from({ length: 20 }, (_, at) => ({
@@ -27,11 +27,12 @@ test('census: twenty lanes → eight in a turn, and nothing is noted without a q
     views: async () => (at === 0 ? undefined : [{ sequencers: [record('a')] }]),
   }));
   const stop = watchChildren({ clock, lanes: () => [...lanes], note: async (lane) => void noted.push(lane) });
-  const counts: number[] = [];
-  for (let turn = 1; turn <= 4; turn++) {
-    if (turn === 4) stop();
-    await clock.advance(HOST_TIMES.censusMs);
-    counts.push(noted.length);
-  }
-  expect([counts, new Set(noted).size]).toEqual([[7, 15, 22, 22], 19]);
+  await clock.advance(HOST_TIMES.censusMs);
+  expect(new Set(noted.splice(0))).toEqual(new Set(lanes.slice(1).map(({ name }) => name)));
+  await clock.advance(HOST_TIMES.censusMs);
+  // The lane without a quorum is in this turn.
+  expect(noted.splice(0)).toHaveLength(7);
+  stop();
+  await clock.advance(HOST_TIMES.censusMs);
+  expect(noted).toEqual([]);
 });

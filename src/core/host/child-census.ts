@@ -9,6 +9,8 @@ import type { NodeView } from '../protocol/types.js';
 
 /** A fleet's lanes take turns, so that a thousand cost no more than these. */
 const LANES_IN_TURN = 8;
+/** The first turns, and those that a lane's first one waits for, come this much faster. */
+const HURRY = 8;
 /** Releases that know this format level say in their presence record that they run a child. */
 const REPORTING_LEVEL = 3;
 
@@ -54,9 +56,10 @@ export function watchChildren({ clock, lanes, note }: CensusOptions): () => void
     const due = all.sort((a, b) => askedIn.get(a.name)! - askedIn.get(b.name)!).slice(0, LANES_IN_TURN);
     for (const { name } of due) askedIn.set(name, turn);
     await Promise.all(due.map(count));
-    if (!isStopped) cancel = clock.after(HOST_TIMES.censusMs, () => void take(turn + 1));
+    const hurries = turn < HURRY || [...askedIn.values()].includes(0);
+    if (!isStopped) cancel = clock.after(HOST_TIMES.censusMs / (hurries ? HURRY : 1), () => void take(turn + 1));
   };
-  let cancel = clock.after(HOST_TIMES.censusMs / 2, () => void take(1));
+  let cancel = clock.after(HOST_TIMES.censusMs / HURRY, () => void take(1));
   return () => {
     isStopped = true;
     cancel();
