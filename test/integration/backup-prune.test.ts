@@ -257,9 +257,17 @@ test.each([
 ])('--backup-keep %s → the prunes of thirty rounds', (_name, keepMs, lanes, hasWritten, prunes) => {
   const schedule = new PruneSchedule(keepMs);
   const due = Array.from({ length: 30 }, (_, at) =>
-    schedule.after({ lanes, hasWritten }, { nowMs: at * 60_000, isBusy: false }),
+    schedule.after({ lanes, hasWritten }, { nowMs: at * 60_000, wallMs: at * 60_000, isBusy: false }),
   );
   expect(due.filter(Boolean)).toEqual(prunes);
+});
+
+test('--backup-keep: the wall clock leaps a year ahead → the age grows by as much', () => {
+  const schedule = new PruneSchedule(60_000);
+  const due = Array.from({ length: 10 }, (_, at) =>
+    schedule.after({ lanes: 1, hasWritten: true }, { nowMs: at, wallMs: at + (at < 5 ? 0 : 3e10), isBusy: false }),
+  );
+  expect(due.at(-1)).toEqual(['--keep=30000060000ms']);
 });
 
 test('the command: a dry run changes nothing, an age needs --yes, and the answers fit their schemas', async () => {

@@ -102,7 +102,8 @@ export class RunningBackup {
 
   /** A process of its own, because a first prune may take hours, and the rounds must go on meanwhile. */
   private prune(round: { lanes: number; hasWritten: boolean }): void {
-    const flags = this.prunes?.after(round, { nowMs: systemClock.now(), isBusy: this.pruner !== undefined });
+    const times = { nowMs: systemClock.now(), wallMs: systemClock.wall() };
+    const flags = this.prunes?.after(round, { ...times, isBusy: this.pruner !== undefined });
     if (flags === undefined || this.stopped.signal.aborted) return;
     const warn = (text: string): void => this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
     this.pruner = startCommand(['prune', ...flags, '--yes'], this.settings.target, ({ error, warnings = [] }) => {

@@ -11,6 +11,8 @@ export class PruneSchedule {
   private rounds = 0;
   private written = 0;
   private expiredAtMs = -Infinity;
+  /** Between the wall clock and the monotonic one, at the first round. */
+  private offsetMs: number | undefined;
 
   /** `keepMs` is Infinity where files are only merged. */
   constructor(private readonly keepMs: number) {}
@@ -18,8 +20,9 @@ export class PruneSchedule {
   /** The flags of the prune that is due after this round, if one is. */
   after(
     { lanes, hasWritten }: { lanes: number; hasWritten: boolean },
-    { nowMs, isBusy }: { nowMs: number; isBusy: boolean },
+    { nowMs, wallMs, isBusy }: { nowMs: number; wallMs: number; isBusy: boolean },
   ): string[] | undefined {
+    this.offsetMs ??= wallMs - nowMs;
     this.rounds++;
     if (hasWritten) this.written++;
     if (isBusy || this.rounds < LEAST_ROUNDS) return undefined;
@@ -29,6 +32,8 @@ export class PruneSchedule {
     this.rounds = 0;
     this.written = 0;
     if (expires) this.expiredAtMs = nowMs;
-    return expires ? [`--keep=${this.keepMs}ms`] : [];
+    // A prune counts by the wall clock. One that has leapt ahead must not cost the backup that much of its age.
+    const leapMs = Math.max(0, Math.round(wallMs - nowMs - this.offsetMs));
+    return expires ? [`--keep=${this.keepMs + leapMs}ms`] : [];
   }
 }
