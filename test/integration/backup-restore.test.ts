@@ -119,6 +119,23 @@ describe.each([
     }
   });
 
+  test('requests: small pruned lanes → none is listed twice, and a prune at any moment costs no block', async () => {
+    const lanes = new Lanes(['t-1'], level);
+    const { files } = await withSnapshots(lanes);
+    await prune(memoryTarget(files));
+    const listings: string[] = [];
+    await restore(memoryTarget(files, (request, name) => request === 'list' && listings.push(name)));
+    // In layout 1 the survey looks at the end of each lane once more.
+    expect(listings.filter((prefix) => prefix.includes('t-1'))).toHaveLength(level === 3 ? 0 : 1);
+    for (let at = 0, left = -1; left < 0; at++) {
+      left = at;
+      const copy = new Map(files);
+      const target = memoryTarget(copy, () => left-- === 0 && prune(memoryTarget(copy), 50_500));
+      const { ranges, snapshots } = await restore(target);
+      expect([ranges, snapshots], `at request ${at}`).toEqual([[expect.stringMatching(/ (1|45)-60$/)], [45]]);
+    }
+  });
+
   test('lanes: a part of the pattern fits none → refused', async () => {
     const target = memoryTarget();
     await save(target, new Lanes(['', 't-1'], level).grow(3).source());

@@ -84,7 +84,7 @@ test.each([
   ['region = r-1', false],
 ])('bucket: the profile %j → the name of the bucket is in the path: %s', async (profile, isInPath) => {
   configure(profile);
-  expect((await s3Settings()).client.forcePathStyle).toBe(isInPath);
+  expect((await s3Settings(watcher.signal)).client.forcePathStyle).toBe(isInPath);
 });
 
 const refuse = (status: number, code: string) => (response: ServerResponse) =>
@@ -104,6 +104,17 @@ test.each([
   const read = await target.read('file').then(String, ({ code }) => code);
   target.close();
   expect([read, asked.length]).toEqual([outcome, requests]);
+});
+
+test('bucket: the signal comes while a request waits and another socket rests → it ends, and none follows', async () => {
+  configure(OWN);
+  const stop = new AbortController();
+  const target = await openS3Target('s3://bucket/prod', stop.signal, hurried);
+  await Promise.all([target.read('one'), target.read('other')]);
+  faults = [() => stop.abort('stopped')];
+  for (const name of ['waits', 'follows']) await expect(target.read(name)).rejects.toBe('stopped');
+  target.close();
+  expect(asked).toHaveLength(3);
 });
 
 test.skipIf(process.getuid?.() !== 0)(

@@ -10,6 +10,7 @@ import {
   type Damage,
 } from '../../core/adapters/backup/errors.js';
 import { headOf } from '../../core/adapters/backup/holdings.js';
+import { ListedLanes } from '../../core/adapters/backup/listed-lanes.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
 import { headersAt, readChains } from '../../core/adapters/backup/read.js';
@@ -67,7 +68,8 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
   const fits = wantedBy(pattern ?? '*');
   const spoilt: Damage[] = [];
   for (let plans = 1; ; plans++) {
-    const catalog = await requireCatalog(target, { lane });
+    const listed = new ListedLanes(target);
+    const catalog = await requireCatalog(listed.surveyed(), { lane });
     const lost = catalog.damages.filter(({ of }) => of === 'lane');
     const names = new Set([...catalog.chains, ...lost].map((one) => one.lane));
     const chosen = [...names].filter(fits);
@@ -84,7 +86,10 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
     const { restoreStore } = await import('../../core/adapters/store/restore.js');
     const mayPlanAgain = plans < MOST_PLANS + spoilt.length;
     try {
-      await restoreStore(request.dir, restoringOf(catalog, lanes, { ...request, mayPlanAgain }));
+      await restoreStore(
+        request.dir,
+        restoringOf({ ...catalog, target: listed.reading(catalog.chains) }, lanes, { ...request, mayPlanAgain }),
+      );
     } catch (error) {
       if (!(error instanceof PlanAgain)) throw error;
       spoilt.push(...error.spoilt);
@@ -162,7 +167,7 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
       const damages: Damage[] = [];
       await eachAhead(chosen, snapshotsAtOnce(target, chosen), async ({ chain, id }) => {
         signal.throwIfAborted();
-        const backed = new BackedSnapshots(target, chain.folder);
+        const backed = new BackedSnapshots(catalog.target, chain.folder);
         try {
           await manifestIn(backed, id, hashes.get(chain.lane));
           await snapshotFolder(store, { cluster: chain.note.cluster, lane: chain.lane }).install(backed, id);

@@ -41,17 +41,20 @@ async function hasOwnEndpoint(): Promise<boolean> {
   })();
 }
 
-export async function s3Settings(): Promise<S3Settings> {
+/** `signal` ends every request. */
+export async function s3Settings(signal: AbortSignal): Promise<S3Settings> {
   const isOwnServer = await hasOwnEndpoint();
   const region = (await setting(['AWS_REGION'], 'region')) ?? (await setting(['AWS_DEFAULT_REGION']));
   const style = await setting([], 's3.addressing_style');
   const sent = await setting(['AWS_REQUEST_CHECKSUM_CALCULATION'], 'request_checksum_calculation');
   const checked = await setting(['AWS_RESPONSE_CHECKSUM_VALIDATION'], 'response_checksum_validation');
   const bundle = await setting(['AWS_CA_BUNDLE'], 'ca_bundle');
-  const agent = { keepAlive: true, maxSockets: CONNECTIONS };
+  // The sockets get the signal, because the SDK builds its chain of middleware anew for each request that has one.
+  const agent = { keepAlive: true, maxSockets: CONNECTIONS, signal };
   const client: S3ClientConfig = {
     // Other servers seldom have a host name for each bucket, a region, or Amazon's newer checksums.
     forcePathStyle: style === 'path' || (isOwnServer && style !== 'virtual'),
+    cacheMiddleware: true,
     requestHandler: {
       connectionTimeout: CONNECT_MS,
       socketTimeout: SILENCE_MS,

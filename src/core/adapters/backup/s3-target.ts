@@ -37,9 +37,11 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
   const base = path.map((part) => `${part}/`).join('');
   // The SDK would print a notice about Node 20 between this program's own lines.
   process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
-  const settings = await s3Settings().catch((error: unknown) => Promise.reject(targetFailed(name, 'read', error)));
+  const settings = await s3Settings(abortSignal).catch((error: unknown) =>
+    Promise.reject(targetFailed(name, 'read', error)),
+  );
   const client = new S3Client(settings.client);
-  // Each request that is under way listens to it.
+  // Each socket listens to it.
   setMaxListeners(0, abortSignal);
   let hasAnswered = false;
   /** Once one request has given up, those that were under way beside it do not wait any longer. */
@@ -49,6 +51,7 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     const givenUpBefore = givenUp;
     for (let attempt = 0; ; attempt++) {
       try {
+        abortSignal.throwIfAborted();
         const answer = await request();
         hasAnswered = true;
         return answer;
@@ -75,7 +78,7 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
       let ContinuationToken: string | undefined;
       do {
         const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken };
-        const page = await ask('read', () => client.send(new ListObjectsV2Command(asked), { abortSignal }));
+        const page = await ask('read', () => client.send(new ListObjectsV2Command(asked)));
         for (const { Key = '', Size = 0 } of page.Contents ?? [])
           // Some servers also give names that sort before `StartAfter`.
           if (Key > (StartAfter ?? '')) yield { name: Key.slice(base.length), bytes: Size };
@@ -85,7 +88,7 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     read: (file) =>
       ask('read', async () => {
         try {
-          const { Body } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }), { abortSignal });
+          const { Body } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }));
           const bytes = await Body!.transformToByteArray();
           return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
         } catch (error) {
@@ -96,10 +99,10 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     async write(file, Body) {
       const ContentMD5 = settings.needsMd5 ? createHash('md5').update(Body).digest('base64') : undefined;
       const object = { Bucket, Key: base + file, Body, ContentMD5 };
-      await ask('written', () => client.send(new PutObjectCommand(object), { abortSignal }));
+      await ask('written', () => client.send(new PutObjectCommand(object)));
     },
     async remove(file) {
-      await ask('pruned', () => client.send(new DeleteObjectCommand({ Bucket, Key: base + file }), { abortSignal }));
+      await ask('pruned', () => client.send(new DeleteObjectCommand({ Bucket, Key: base + file })));
     },
     close: () => client.destroy(),
   };
