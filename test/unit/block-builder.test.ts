@@ -5,6 +5,7 @@ import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { BlockBuilder, type BlockBuilderOptions } from '../../src/core/lane/lead/block-builder.js';
 import type { TermDriver } from '../../src/core/lane/lead/term-driver.js';
 import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { BlockTurns } from '../../src/core/host/fleet/block-turns.js';
 import { keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -63,6 +64,7 @@ beforeEach(() => {
     eager: true,
     rests: false,
     restBeat: () => () => {},
+    largeBlock: () => () => {},
     maxBlockBytes: 1000,
     maxItemsBytes: ITEMS_BYTES,
     chainTime: () => 0,
@@ -240,4 +242,30 @@ test.each([
   expect(blockBuilder.stalled).toBe('');
   await clock.advance(1);
   expect(blockBuilder.stalled).toBe(`it has waited ${limitMs + 1} ms for its producer`);
+});
+
+test('production: twelve lanes have a full block each → one at a time, and small ones before a lease suffers', async () => {
+  const turns = new BlockTurns(clock);
+  const items = Array.from({ length: 20_000 }, () => ({ data: Buffer.alloc(0) }));
+  const bytes = 1024 * 1024;
+  for (const queued of [...new Array<number>(12).fill(items.length), 100]) {
+    const store = new MemoryStore({ cluster: 'c1', lane: '', clock });
+    const limits = { maxItems: queued, maxBytes: bytes, maxItemBytes: 500, retryAfterMs: 0, unknownAfterMs: 0 };
+    const own = new Inbox({ store, clock, ...limits });
+    own.open(1);
+    void own.offer(items.slice(0, queued));
+    new BlockBuilder({
+      ...options,
+      inbox: own,
+      producer: batchProducer({ maxBlockBytes: bytes }),
+      maxBlockBytes: bytes,
+      maxItemsBytes: bytes,
+      blockTimeMs: 250,
+      syncing: () => undefined,
+      largeBlock: (count, run) => turns.take(count, run),
+    }).ready(driver, 1, ''.padStart(64, '0'));
+  }
+  await clock.advance(1000);
+  const small = new Array<string>(9).fill('128 at 125');
+  expect(proposed).toEqual(['100 at 0', '16384 at 0', '16384 at 50', '16384 at 100', ...small]);
 });

@@ -11,6 +11,8 @@ export type Urgency = (typeof URGENCIES)[number];
 
 export type Cancel = () => void;
 
+export const MOST_BLOCK_ITEMS = 16_384;
+
 /** Where a function takes `urgent`, it means that a submission waits, so the call goes ahead of others. */
 export interface Schedule {
   times: LaneTimes;
@@ -34,6 +36,8 @@ export interface Schedule {
   regain(run: () => void, urgent: boolean): Cancel;
   /** The same for a promotion. `run` calls `done` when it leads or has failed. */
   promotion(run: (done: () => void) => void, urgent: boolean): Cancel;
+  /** The same for a block of this many items, from 1 to MOST_BLOCK_ITEMS. */
+  largeBlock(items: number, run: () => void): Cancel;
   /** The lane has begun to re-admit a node. */
   readmits(): void;
   /** True while the host is busy with changes of leader or re-admissions. Work that nobody waits for is put off. */

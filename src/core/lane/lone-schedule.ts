@@ -47,6 +47,7 @@ export function loneSchedule({ id, priority, clock, timing }: LoneScheduleOption
     announce: atOnce,
     regain: atOnce,
     promotion: (run) => atOnce(() => run(() => {})),
+    largeBlock: (_items, run) => atOnce(run),
     readmits: () => {},
     isBusy: () => false,
     turnMs: (views) => followersAhead(views, id, priority) * TIMES.turnMs,

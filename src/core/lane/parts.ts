@@ -299,6 +299,7 @@ function makeBlockBuilder(options: SequencerOptions, { pipeline, times }: Commit
     eager,
     rests,
     restBeat: options.schedule.restBeat,
+    largeBlock: options.schedule.largeBlock,
     maxBlockBytes: limits.maxBlockBytes,
     maxItemsBytes,
     timestamp: () => parts.chainTime.next(store.head().timestamp, clock.now()),

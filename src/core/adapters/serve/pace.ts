@@ -9,7 +9,7 @@ const REST_MS = 20;
  * so busy that a pause takes this long, up to a limit.
  */
 const BUSY_PAUSE_MS = 50;
-const MOST_REST_MS = 2000;
+const MOST_REST_MS = 1000;
 
 export class Pace {
   /** Undefined until somebody works in this turn of the event loop. */

@@ -24,6 +24,7 @@ import { Beats, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
+import { BlockTurns } from './block-turns.js';
 import { KnownProcesses } from './known-processes.js';
 import { Start, type StartOptions } from './start.js';
 
@@ -100,8 +101,10 @@ export class FleetProcess {
     const times = sharedLaneTimes(timing);
     this.restBeats = new Beats(clock, times.restMs, HOST_TIMES.restTickMs);
     this.pace = new Pace(clock, options.busyLanes);
+    const blocks = new BlockTurns(clock);
     this.shared = {
       ...this.pace.gates,
+      largeBlock: (items, run) => blocks.take(items, run),
       isGone: (other) => this.heardQuorum && this.known.isGone(other),
       tick: this.beats.tick,
       times,

@@ -6,6 +6,7 @@
 import { makeBlock } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock, Produced, Producer } from '../../base/ports.js';
+import { MOST_BLOCK_ITEMS, type Schedule } from '../../base/schedule.js';
 import { stepdownCode } from '../../protocol/term-codes.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
 import { TIMES } from '../../base/times.js';
@@ -13,7 +14,8 @@ import { fenceOf } from '../../protocol/fence.js';
 import type { Inbox } from './inbox.js';
 import type { TermDriver } from './term-driver.js';
 
-const MAX_ITEMS = 16_384;
+/** A block of so few items waits for no turn. */
+const SMALL_BLOCK_ITEMS = 128;
 /** A later wish of the child needs no timer yet: every beat of the rest looks at it again. */
 const LONGEST_WAKE_MS = 3_600_000;
 /** After a fruitless wait, skip batching opportunities. Their number doubles each time, up to this many. */
@@ -30,6 +32,7 @@ export interface BlockBuilderOptions {
   rests: boolean;
   /** Calls `run` when a resting lane is to extend its lease. Returns a function that cancels it. */
   restBeat(run: () => void): () => void;
+  largeBlock: Schedule['largeBlock'];
   maxBlockBytes: number;
   /** Bytes of items that fit into one block. */
   maxItemsBytes: number;
@@ -222,10 +225,11 @@ export class BlockBuilder {
     try {
       const waiting = this.options.caughtUp();
       if (waiting) await waiting;
+      const mostItems = inbox.queued > SMALL_BLOCK_ITEMS ? await this.awaitTurn(wanted.driver) : SMALL_BLOCK_ITEMS;
       if (this.wanted !== wanted) return;
       this.lastAt = clock.now();
       const { driver, height, parent } = wanted;
-      const items = inbox.peek(this.options.maxItemsBytes, MAX_ITEMS);
+      const items = inbox.peek(this.options.maxItemsBytes, mostItems);
       const deadlineMs = Math.max(1, driver.leaseMs() - nodeTimeoutMs);
       const made = await this.within(
         deadlineMs,
@@ -251,6 +255,22 @@ export class BlockBuilder {
       this.making = false;
       if (this.wanted) this.schedule();
     }
+  }
+
+  /** How many items the block may have. The lease needs a block in time, so without a turn it is a small one. */
+  private awaitTurn(driver: TermDriver): Promise<number> {
+    const { inbox, clock, blockTimeMs, largeBlock } = this.options;
+    const items = Math.min(inbox.queued, MOST_BLOCK_ITEMS);
+    return new Promise((resolve) => {
+      const cancelTimer = clock.after(Math.max(0, Math.min(blockTimeMs / 2, driver.leaseMs() / 4)), () => {
+        leaveQueue();
+        resolve(SMALL_BLOCK_ITEMS);
+      });
+      const leaveQueue = largeBlock(items, () => {
+        cancelTimer();
+        resolve(items);
+      });
+    });
   }
 
   /** True: there is no work, and the lease is extended instead. The term says when it is ready again. */
