@@ -19,7 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { open } from 'lmdb';
 import { blockHash, genesisHash } from '../../src/core/format/block.js';
 import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items.js';
@@ -27,7 +27,9 @@ import { InvariantError, type SeqError } from '../../src/core/base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../src/core/base/ports.js';
 import { openStoreFolder, openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
+import { ProvenBlocks } from '../../src/core/adapters/store/proven.js';
 import { encodeReceipt } from '../../src/core/adapters/store/records.js';
+import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -584,6 +586,24 @@ describe('store: remembered keys on a disk that changes bits', () => {
     expect(chain.unprovenKeys).toBe(0);
     while (await chain.scrub());
     expect(chain.receipt('k12.1')).toEqual(right);
+  });
+
+  test('store: a submission repeats keys of 40 blocks, mixed → each block is read once, in a later turn', async () => {
+    await written();
+    const limits = { maxItems: 9, maxBytes: 999, maxItemBytes: 99, retryAfterMs: 0, unknownAfterMs: 0 };
+    const inbox = new Inbox({ store: await store(), clock: new ManualClock(), ...limits });
+    inbox.open(3);
+    const places = [0, 1].flatMap((index) => Array.from({ length: 40 }, (_, at) => ({ height: at + 1, index })));
+    const items = keyed(...places.map(({ height, index }) => keysOf(height)[index]!));
+    const reads = vi.spyOn(ProvenBlocks.prototype, 'read');
+    const outcomes = inbox.offer([...items, { key: 'k1.0', data: text('other bytes') }]);
+    expect(reads).not.toHaveBeenCalled();
+    expect(await outcomes).toMatchObject([
+      ...places.map((receipt) => ({ duplicate: true, receipt })),
+      { reason: 'key-conflict' },
+    ]);
+    expect([reads.mock.calls.length, inbox.queued]).toEqual([40, 0]);
+    reads.mockRestore();
   });
 
   test('store: one bit of a key → found by the scrub and repaired; the key that it became is unproven, then unknown', async () => {

@@ -30,7 +30,7 @@ export const broken = [
   {
     name: 'no-deduplication',
     file: 'lane/lead/inbox.ts',
-    from: '|| store.receipt(item.key)',
+    from: '|| (store.receiptSoon ?? store.receipt).call(store, key)',
     to: '|| undefined',
     args: ['--seed', '4'],
     by: 'acknowledged',

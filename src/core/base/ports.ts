@@ -233,6 +233,8 @@ export interface ChainStore {
    * 'unproven': what it remembers of this key is damaged, and nobody can say whether the item is in the chain.
    */
   receipt(key: string): (Receipt & { digest: string }) | 'unproven' | undefined;
+  /** As `receipt`, for many keys in a row. A promise: the store has a record of the key, and reads its block later. */
+  receiptSoon?(key: string): ReturnType<ChainStore['receipt']> | Promise<ReturnType<ChainStore['receipt']>>;
   /** Looks at some more of what is on disk. False: it has looked at all of it. A store in memory has none. */
   scrub?(): Promise<boolean>;
   /** The listener is called when it could not prove a key that it was asked for. The next scrub settles it. */

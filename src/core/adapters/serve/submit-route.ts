@@ -39,6 +39,7 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
 }
 
 const RESULT_SLICE_MS = 10;
+const LINES_WITHOUT_TURN = 1000;
 const SMALL_BODY_BYTES = 64 * 1024;
 /**
  * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no
@@ -118,6 +119,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
+        // Many batches may be settled at one moment, and each item gets a line.
+        const turn = count > LINES_WITHOUT_TURN ? resultPace.turn() : undefined;
+        if (turn !== undefined) await turn;
         const answered =
           routed.by === 'self'
             ? answer(reply, items, routed.outcomes, batch, metrics)

@@ -4,6 +4,7 @@ import { keyNamesOf, type keysOf } from '../../format/items.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { META, readBlock, readHeader, readRetained, type ChainFile } from './chain-file.js';
+import { KeyQueue } from './key-queue.js';
 import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
 import { RECEIPT_BYTES, decodeReceipt, encodeReceipt, writeReceipt } from './records.js';
 import type { KeyWindow, StoredHeader } from './records.js';
@@ -66,6 +67,7 @@ export class KeyIndex {
   isRebuilding = false;
   private window: AddedKeys['window'];
   private readonly unstored = new Map<string, AddedKeys>();
+  private readonly queue = new KeyQueue((key) => (this.chain.closed() ? 'unproven' : this.receipt(key)));
   /** The header at which the window began at its last check. */
   private oldest: StoredHeader | undefined;
 
@@ -87,6 +89,15 @@ export class KeyIndex {
   receipt(key: string): Remembered {
     const found = this.remembered(key);
     return found === undefined && this.isRebuilding ? 'unproven' : found;
+  }
+
+  /** As `receipt`. A key of the window whose block would have to be read is answered later. */
+  receiptSoon(key: string): Remembered | Promise<Remembered> {
+    if (this.unstored.has(key)) return this.receipt(key);
+    const bytes = this.chain.file.keys.get(Buffer.from(key));
+    if (bytes === undefined) return this.isRebuilding ? 'unproven' : undefined;
+    const height = decodeReceipt(bytes)?.height ?? 0;
+    return height < this.from || this.proven.knows(height) ? this.receipt(key) : this.queue.add(key, height);
   }
 
   /** Takes the keys of the chain's next block. */

@@ -270,6 +270,11 @@ export class LmdbStore implements ChainStore {
     return this.keys.receipt(key);
   }
 
+  receiptSoon(key: string): Remembered | Promise<Remembered> {
+    this.mustBeOpen();
+    return this.keys.receiptSoon(key);
+  }
+
   private tellRepaired(height: Height, what: string): void {
     for (const tell of this.keyListeners) tell(height, what);
   }

@@ -65,6 +65,11 @@ export class ProvenKeys {
     return 'unproven';
   }
 
+  /** Whether a key of this block can be proven without reading it. */
+  knows(height: Height): boolean {
+    return this.kept.has(height);
+  }
+
   settled(key: string): void {
     this.open.delete(key);
   }

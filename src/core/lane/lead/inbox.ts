@@ -8,7 +8,7 @@ import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { Refusals } from './refusals.js';
 
 export interface InboxOptions {
-  store: Pick<ChainStore, 'head' | 'header' | 'receipt'>;
+  store: Pick<ChainStore, 'head' | 'header' | 'receipt' | 'receiptSoon'>;
   clock: Clock;
   /** Most items that wait for an answer, proposed ones included. */
   maxItems: number;
@@ -317,16 +317,13 @@ export class Inbox {
         return waiting.epoch === this.epoch ? 'waits' : 'waits-for-earlier-term';
       }
       const { store } = this.options;
-      const receipt = (item.formerKey && store.receipt(item.formerKey)) || store.receipt(item.key);
-      if (receipt === 'unproven')
-        return { outcome: 'unknown', why: 'what this store remembers of the key is damaged, and is being repaired' };
-      if (receipt !== undefined) {
-        if (receipt.digest !== itemDigest(item.data)) return conflict(item.key, `is in block ${receipt.height}`);
-        const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.answered(receipt), duplicate: true };
-        // A leader always knows its epoch. A receipt without one is no fencing token.
-        if (outcome.receipt.epoch === 0 && this.closed !== null) return { outcome: 'refused', ...this.closed };
-        if (receipt.height <= this.settledHeight) return outcome;
-        void this.onceSynced(receipt.height, outcome).then(answer);
+      const { key, formerKey } = item;
+      const found = (formerKey && store.receipt(formerKey)) || (store.receiptSoon ?? store.receipt).call(store, key);
+      if (found !== undefined) {
+        const outcome =
+          found instanceof Promise ? found.then((later) => this.repeated(item, later)) : this.repeated(item, found);
+        if (!(outcome instanceof Promise)) return outcome;
+        void outcome.then(answer);
         return 'waits';
       }
     }
@@ -360,6 +357,19 @@ export class Inbox {
     this.queueBytes += size;
     if (item.key !== undefined) this.byKey.set(item.key, entry);
     return 'waits';
+  }
+
+  /** The outcome of an item of whose key the store had a record. */
+  private repeated(item: Item, receipt: ReturnType<ChainStore['receipt']>): SubmitOutcome | Promise<SubmitOutcome> {
+    if (receipt === undefined)
+      return { outcome: 'unknown', why: 'the key left the de-duplication window while it was looked up' };
+    if (receipt === 'unproven')
+      return { outcome: 'unknown', why: 'what this store remembers of the key is damaged, and is being repaired' };
+    if (receipt.digest !== itemDigest(item.data)) return conflict(item.key!, `is in block ${receipt.height}`);
+    const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.answered(receipt), duplicate: true };
+    // A leader always knows its epoch. A receipt without one is no fencing token.
+    if (outcome.receipt.epoch === 0 && this.closed !== null) return { outcome: 'refused', ...this.closed };
+    return receipt.height <= this.settledHeight ? outcome : this.onceSynced(receipt.height, outcome);
   }
 
   /**
