@@ -37,6 +37,5 @@ export const FAULTS = {
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],
-    ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
   ],
 };
