@@ -224,6 +224,22 @@ test(
   },
 );
 
+test('production: they are back, and are read only after the wait has ended → one block for all', async () => {
+  await answered('a', 'b', 'c');
+  offer('d');
+  for (const key of ['e', 'f']) clock.after(2, () => offer(key));
+  await clock.advance(2);
+  expect(proposed).toEqual(['3 at 2']);
+});
+
+test('production: none of them comes back in time → a later item gets a block at once', async () => {
+  await answered('a', 'b', 'c');
+  await clock.advance(3);
+  offer('d');
+  await clock.advance(0);
+  expect(proposed).toEqual(['1 at 3']);
+});
+
 test('production: who was answered alone comes back → a block at once', async () => {
   await answered('a');
   offer('b');

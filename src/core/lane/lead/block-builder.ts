@@ -64,8 +64,9 @@ export class BlockBuilder {
    * because a submitter that returns with a smaller batch has no more to bring.
    */
   private lastTaken = 0;
-  /** The next block waits until this time, or until the queue holds this many submissions. */
-  private batching = { until: -Infinity, submissions: 0 };
+  /** For a short time, the next block waits until the queue holds this many submissions. */
+  private awaited = 0;
+  private cancelWait: () => void = () => {};
   private inVain = 0;
   private pass = 0;
   private lastAt = -Infinity;
@@ -123,6 +124,7 @@ export class BlockBuilder {
     this.declined = false;
     this.resting = false;
     this.cancelTimer();
+    this.endWait();
   }
 
   private schedule(): void {
@@ -135,16 +137,8 @@ export class BlockBuilder {
     const mayWait = eager && dueInMs > 0 && inbox.queuedBytes < this.options.maxItemsBytes;
     const unsynced = mayWait ? syncing() : undefined;
     if (unsynced) this.gather(unsynced);
-    else if (
-      mayWait &&
-      hurries &&
-      inbox.submissionsOf() < this.batching.submissions &&
-      clock.now() < this.batching.until
-    ) {
-      this.cancelTimer = clock.after(Math.min(dueInMs, this.batching.until - clock.now()), () => this.alone());
-      return;
-    }
-    if (dueInMs <= 0 || (hurries && !unsynced)) void this.make();
+    const waits = unsynced !== undefined || (mayWait && inbox.submissionsOf() < this.awaited);
+    if (dueInMs <= 0 || (hurries && !waits)) void this.make();
     else this.makeWithin(dueInMs);
   }
 
@@ -197,22 +191,33 @@ export class BlockBuilder {
    */
   private awaitBatch(): void {
     const { inbox, clock, blockTimeMs } = this.options;
+    const awaited = inbox.submissionsOf() + this.lastTaken;
+    this.endWait();
     if (this.pass > 0) {
       this.pass--;
-    } else if (this.lastTaken > 0) {
+    } else if (this.lastTaken > 0 && awaited > 1) {
       const forMs = Math.min(Math.max(TIMES.batchingMs, (clock.now() - this.lastAt) / 2), blockTimeMs / 10);
-      this.batching = { until: clock.now() + forMs, submissions: inbox.submissionsOf() + this.lastTaken };
+      this.awaited = awaited;
+      // Writing the answers may use up the whole wait. The second timer lets the requests that have come be read first.
+      this.cancelWait = clock.after(forMs, () => {
+        this.cancelWait = clock.after(0, () => this.alone());
+      });
     }
+  }
+
+  private endWait(): void {
+    this.awaited = 0;
+    this.cancelWait();
   }
 
   /** The submitters did not come back in time, or only some of them did. */
   private alone(): void {
-    this.inVain =
-      this.options.inbox.submissionsOf() < this.batching.submissions - this.lastTaken / 2
-        ? Math.min(MOST_PASSED, 2 * this.inVain + 1)
-        : 0;
+    const queued = this.options.inbox.submissionsOf();
+    const isInVain = queued < this.awaited - this.lastTaken / 2;
+    this.endWait();
+    if (queued === 0) return;
+    this.inVain = isInVain ? Math.min(MOST_PASSED, 2 * this.inVain + 1) : 0;
     this.pass = this.inVain;
-    this.batching.until = -Infinity;
     this.schedule();
   }
 
@@ -307,7 +312,7 @@ export class BlockBuilder {
     });
     this.wanted = null;
     this.begun = driver;
-    this.batching.until = -Infinity;
+    this.endWait();
     this.lastTaken = inbox.submissionsOf(taken);
     if (!inbox.propose(block, taken, refused)) return;
     this.options.onProposed(block, taken - (refused?.size ?? 0));
