@@ -6,6 +6,7 @@ import { list, parseInfo, text } from './replies.js';
 import { deniedOf, grantCommand, missingRights, type RightsAsked } from './missing-rights.js';
 import { aclRule, transactionRights } from './rights.js';
 import { isErrorReply, type Wire } from './wire/wire.js';
+import { lacksCommand } from './error-replies.js';
 
 const SETTINGS = [
   'appendonly',
@@ -65,7 +66,7 @@ async function settings(client: Wire): Promise<Record<string, string> | null> {
 function lacksConfig(client: Wire): Promise<boolean> {
   return send(client, 'config', ['GET', 'save']).then(
     () => false,
-    (error: unknown) => isErrorReply(error) && /unknown command/i.test((error as Error).message),
+    (error: unknown) => lacksCommand(error, 'sent'),
   );
 }
 

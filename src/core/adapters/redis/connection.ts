@@ -7,7 +7,6 @@ import { Redis, type RedisOptions } from 'ioredis';
 import { backoffMs, type Backoff } from '../../protocol/backoff.js';
 import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
 import { fairDeadline, idleDeadline } from './deadline.js';
-import { parseErrorReply } from './error-replies.js';
 import { assertMaster, sentinelOptions, type SentinelSettings } from './sentinel.js';
 import { containSocketErrors } from './socket-errors.js';
 import { tlsCause } from '../../base/tls-causes.js';
@@ -18,6 +17,7 @@ import { isErrorReply, type Part, type Wire } from './wire/wire.js';
 import { readOrUnknown } from './replies.js';
 import { noAnswer } from '../../protocol/no-answer.js';
 import { TaggedWire } from './wire/tagged-wire.js';
+import { hasCode, needsNoPassword, parseErrorReply } from './error-replies.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -382,13 +382,13 @@ async function handshake(client: Wire, settings: ConnectionSettings): Promise<vo
  */
 function refusePassword(error: unknown, password: string, file: string | undefined): void {
   if (!isErrorReply(error)) throw error;
-  if (error.message.includes('without any password configured')) return;
-  if (error.message.startsWith('WRONGPASS') && password === '')
+  if (needsNoPassword(error)) return;
+  if (hasCode(error, 'WRONGPASS') && password === '')
     error.message =
       file === undefined
         ? 'WRONGPASS the password command prints nothing'
         : `WRONGPASS the password file is empty: ${file}`;
-  if (error.message.startsWith('WRONGPASS') && /^\s|\s$|\n/.test(password))
+  if (hasCode(error, 'WRONGPASS') && /^\s|\s$|\n/.test(password))
     error.message =
       'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines' +
       (file === undefined ? '' : `: ${file}`);

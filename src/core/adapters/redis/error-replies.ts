@@ -2,6 +2,7 @@
 // that nothing was executed. Redis 6.2, Redis 7, Redis 8 and Valkey word the same error differently. The scripts pass
 // an error on only before their first write; after it they answer `half done`, which is unknown.
 import { SERVER_REASONS, type RefusalReason, type Refused, type Unknown } from '../../protocol/types.js';
+import { isErrorReply } from './wire/wire.js';
 
 /** By the first word of the error. NOSCRIPT is handled where calls are sent. */
 const BY_FIRST_WORD: ReadonlyMap<string, RefusalReason> = new Map<string, RefusalReason>([
@@ -55,4 +56,28 @@ function unsupportedBy(line: string): Refused | null {
 
 function refusal(reason: RefusalReason, sentence: string, why?: string): Refused {
   return { outcome: 'refused', reason, detail: { message: sentence.slice(0, MOST_CHARACTERS), ...(why && { why }) } };
+}
+
+/** Whether the server has sent an error with this code, which is its first word. */
+export function hasCode(error: unknown, code: 'EXECABORT' | 'NOSCRIPT' | 'WRONGPASS' | 'WRONGTYPE'): boolean {
+  return isErrorReply(error) && error.message.startsWith(code);
+}
+
+/** The server does not have the command that was sent, or that ACL DRYRUN was asked about. */
+export function lacksCommand(error: unknown, how: 'sent' | 'tried'): boolean {
+  return isErrorReply(error) && (how === 'sent' ? /unknown command/i : /Command '.*' not found/i).test(error.message);
+}
+
+/** AUTH was sent to a server that has no password. */
+export function needsNoPassword(error: unknown): boolean {
+  return isErrorReply(error) && error.message.includes('without any password configured');
+}
+
+/** What a denial or an answer of ACL DRYRUN names. Inside a script the server names nothing. */
+export function deniedIn(message: string): { command: string } | 'key' | 'channel' | undefined {
+  const command = /to run the '([^']+)' command/.exec(message)?.[1];
+  if (command !== undefined) return { command };
+  if (/access (one of the keys|at least one of the keys|a key|the '.*' key)/.test(message)) return 'key';
+  const isChannel = /access (one of the channels|a channel|the '.*' channel)|publish to the channel/.test(message);
+  return isChannel ? 'channel' : undefined;
 }

@@ -1,6 +1,7 @@
 // Finds the ACL rights that a Redis user lacks, and builds the command that grants exactly those. Inside a script the
 // server does not say which command it denied. Each right is tried by ACL DRYRUN, which runs nothing.
 import { send } from './connection.js';
+import { deniedIn, lacksCommand } from './error-replies.js';
 import type { NodeKeys } from './keys.js';
 import { text } from './replies.js';
 import { channelsOf, keyPattern, rightsOf } from './rights.js';
@@ -22,12 +23,20 @@ export interface MissingRights {
   words: string[];
 }
 
+type Rights = ReturnType<typeof rightsOf>;
+
+interface Denial {
+  command: string;
+  /** The server's reason. Undefined: it does not know the command, so no right helps. */
+  said: string | undefined;
+}
+
 /** Before Redis 7.0 there is no DRYRUN, and the user may not be allowed to run it. */
 export async function missingRights(client: Wire, asked: RightsAsked): Promise<MissingRights> {
   const named = await whoAmI(client);
   const user = named ?? asked.user;
-  const denied = named === null ? null : await deniedOf(client, named, rightsOf(asked.keys, asked.channel));
-  return { user, denied, words: denied === null ? [] : wordsOf(denied, asked) };
+  const denials = named === null ? null : await denialsOf(client, named, rightsOf(asked.keys, asked.channel));
+  return { user, denied: denials?.map(denialText) ?? null, words: wordsOf(denials ?? [], asked) };
 }
 
 async function whoAmI(client: Wire): Promise<string | null> {
@@ -39,53 +48,51 @@ async function whoAmI(client: Wire): Promise<string | null> {
   }
 }
 
-/** The rights that user `name` lacks. Null when the server does not tell. */
-export async function deniedOf(
-  client: Wire,
-  name: string,
-  rights: ReturnType<typeof rightsOf>,
-): Promise<string[] | null> {
+/** The rights that user `name` lacks, as `command: why`. Null when the server does not tell. */
+export async function deniedOf(client: Wire, name: string, rights: Rights): Promise<string[] | null> {
+  return (await denialsOf(client, name, rights))?.map(denialText) ?? null;
+}
+
+async function denialsOf(client: Wire, name: string, rights: Rights): Promise<Denial[] | null> {
   const found = await Promise.all(
-    rights.map(async ([command, ...args]) => {
+    rights.map(async ([command, ...args]): Promise<Denial[] | null> => {
       try {
-        const reply = text(await send(client, 'acl', ['DRYRUN', name, ...command.split('|'), ...args]));
-        return reply === 'OK' ? '' : `${command}: ${reply}`;
+        const said = text(await send(client, 'acl', ['DRYRUN', name, ...command.split('|'), ...args]));
+        return said === 'OK' ? [] : [{ command, said }];
       } catch (error) {
         if (!isErrorReply(error)) throw error;
         // The command was renamed. Any other error means that DRYRUN itself is unknown or not allowed.
-        return /Command '.*' not found/i.test(error.message)
-          ? `${command}: the server does not know it (rename-command?)`
-          : null;
+        return lacksCommand(error, 'tried') ? [{ command, said: undefined }] : null;
       }
     }),
   );
   const told = found.filter((one) => one !== null);
-  return told.length < found.length ? null : told.filter((one) => one !== '');
+  return told.length < found.length ? null : told.flat();
 }
 
-/** `info: … to run the 'info' command` → `+info`; a key → the pattern of the keys; a channel → the channels. */
-function wordsOf(denied: readonly string[], { keys, channel, db }: Omit<RightsAsked, 'user'>): string[] {
-  const words = denied.flatMap((one) => {
-    if (one.includes('rename-command')) return [];
-    if (/ (key|keys)\b/.test(one.slice(one.indexOf(':')))) return [keyPattern(keys)];
-    if (/ channels?\b/.test(one.slice(one.indexOf(':')))) return channelsOf(channel, db);
-    return [`+${one.slice(0, one.indexOf(':'))}`];
+function denialText({ command, said }: Denial): string {
+  return `${command}: ${said ?? 'the server does not know it (rename-command?)'}`;
+}
+
+/** A command → `+command`; a key → the pattern of the keys; a channel → the channels. */
+function wordsOf(denials: readonly Denial[], asked: Omit<RightsAsked, 'user'>): string[] {
+  const words = denials.flatMap(({ command, said }) => {
+    if (said === undefined) return [];
+    const what = deniedIn(said);
+    return wordsFor(typeof what === 'string' ? what : { command }, asked);
   });
   return [...new Set(words)];
 }
 
-/**
- * What the server itself says of a call that it denied: `… no permissions to run the 'ping' command`. Null inside a
- * script.
- */
+/** What the server itself says of a call that it denied. Null inside a script. */
 export function wordsOfDenial(message: string, asked: Omit<RightsAsked, 'user'>): string[] | null {
-  const command = /to run the '([^']+)' command/.exec(message)?.[1];
-  if (command !== undefined) return [`+${command}`];
-  if (/access (one of the keys|at least one of the keys|a key|the '.*' key)/.test(message))
-    return [keyPattern(asked.keys)];
-  return /access (one of the channels|a channel|the '.*' channel)|publish to the channel/.test(message)
-    ? channelsOf(asked.channel, asked.db)
-    : null;
+  const what = deniedIn(message);
+  return what === undefined ? null : wordsFor(what, asked);
+}
+
+function wordsFor(what: NonNullable<ReturnType<typeof deniedIn>>, asked: Omit<RightsAsked, 'user'>): string[] {
+  if (what === 'key') return [keyPattern(asked.keys)];
+  return what === 'channel' ? channelsOf(asked.channel, asked.db) : [`+${what.command}`];
 }
 
 /** One line for a shell: `|`, `~` and `&` mean something there. */

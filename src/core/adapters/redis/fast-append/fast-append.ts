@@ -23,6 +23,7 @@ import {
   type WatchedState,
   type WriteCall,
 } from './watched-state.js';
+import { hasCode } from '../error-replies.js';
 
 /**
  * The order of the answers: PEXPIRE, XADD, HSET, EXEC; then (INFO twice, once on each connection,) WATCH, MGET, HVALS
@@ -94,10 +95,10 @@ export class FastAppend {
       if (Array.isArray(ran)) return accepted(call, watched, ran);
       // Nothing ran: a watched key has changed (null), or Redis refused the whole transaction. The script says why, or
       // writes.
-      if (ran !== null && !(ran instanceof ReplyError && ran.message.startsWith('EXECABORT'))) this.scriptsOnly = true;
+      if (ran !== null && !hasCode(ran, 'EXECABORT')) this.scriptsOnly = true;
     }
     const first = await this.script(call);
-    if (!(first instanceof ReplyError && first.message.startsWith('NOSCRIPT'))) return answered(first);
+    if (!hasCode(first, 'NOSCRIPT')) return answered(first);
     loading();
     return answered(await this.script(call, scriptText('write_block').lua));
   }

@@ -17,6 +17,7 @@ import { Connection, readAnswer, send, type ServerAccess } from '../connection.j
 import { entryFields, list, parseInfo, text, UnreadableReply } from '../replies.js';
 import { parseNodeUrl } from '../url.js';
 import { isErrorReply, type Wire } from '../wire/wire.js';
+import { hasCode } from '../error-replies.js';
 
 export interface FuelNodeOptions extends ServerAccess {
   id: string;
@@ -115,7 +116,7 @@ function read(client: Wire, command: ReadCommand, args: (string | number)[]): Pr
 
 function wrongType(key: string): (error: unknown) => WrongType {
   return (error) => {
-    if (isErrorReply(error) && error.message.startsWith('WRONGTYPE')) return new WrongType(key);
+    if (hasCode(error, 'WRONGTYPE')) return new WrongType(key);
     throw error;
   };
 }

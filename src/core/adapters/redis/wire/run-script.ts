@@ -3,7 +3,8 @@ import type { Step } from '../../../protocol/types.js';
 import { send } from '../connection.js';
 import { text } from '../replies.js';
 import type { ScriptParts, ScriptText } from '../scripts.js';
-import { isErrorReply, type Part, type Wire } from './wire.js';
+import type { Part, Wire } from './wire.js';
+import { hasCode } from '../error-replies.js';
 
 /** NOSCRIPT proves that nothing ran, so the call is made once more. `at` tells which step it waits for. */
 export async function runScript(
@@ -33,5 +34,5 @@ export async function loadScript(client: Wire, { lua, sha }: ScriptText): Promis
 }
 
 export function isNoScript(error: unknown): boolean {
-  return isErrorReply(error) && error.message.startsWith('NOSCRIPT');
+  return hasCode(error, 'NOSCRIPT');
 }
