@@ -50,10 +50,10 @@ export interface HttpCall {
 /** A call begins with `reused`, or with `connecting` (once for each of its stages) and `connected`. */
 export type CallStep = 'reused' | 'connecting' | 'connected' | 'sent' | 'continued' | 'received';
 
-/** `timedOut`: a limit has ended the call. */
+/** `timedOut`: a limit has ended the call. `untrusted`: no trusted authority has signed the server's certificate. */
 export type HttpAnswer =
   | { outcome: 'answered'; status: number; headers: IncomingHttpHeaders; body: Buffer }
-  | { outcome: 'not-sent'; why: string; timedOut?: true }
+  | { outcome: 'not-sent'; why: string; timedOut?: true; untrusted?: true }
   | { outcome: 'unknown'; why: string; timedOut?: true };
 
 /** No trusted authority has signed the certificate. Waiting does not change that. */
@@ -208,8 +208,9 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     });
     request.on('continue', () => stepped('continued'));
     request.on('error', (error: Error & { code?: string }) => {
-      const remedy = UNTRUSTED.has(error.code ?? '') ? `: ${TRUST_IT}` : '';
-      failed(`the connection to ${target.host} failed: ${error.message || error.code}${remedy}`);
+      const why = `the connection to ${target.host} failed: ${error.message || error.code}`;
+      if (UNTRUSTED.has(error.code ?? '')) settle({ outcome: 'not-sent', why: `${why}: ${TRUST_IT}`, untrusted: true });
+      else failed(why);
     });
     request.on('response', (response: IncomingMessage) => {
       const chunks: Buffer[] = [];

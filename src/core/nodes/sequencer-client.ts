@@ -27,11 +27,19 @@ export type RemoteStatus = SequencerStatus & {
 
 /**
  * `code`: a sequencer answered with this error. `stranger`: the status of a sequencer of another cluster or lane.
- * Nothing may be sent to it. `timedOut`: it was silent until a limit had passed.
+ * Nothing may be sent to it. `timedOut`: it was silent until a limit had passed. `untrusted`: see HttpAnswer.
  */
 export type StatusAnswer =
   | { url: string; answered: true; status: RemoteStatus }
-  | { url: string; answered: false; why: string; code?: string; stranger?: RemoteStatus; timedOut?: true };
+  | {
+      url: string;
+      answered: false;
+      why: string;
+      code?: string;
+      stranger?: RemoteStatus;
+      timedOut?: true;
+      untrusted?: true;
+    };
 
 const MAX_STATUS_BYTES = 256 * 1024;
 const ASK_KEY_MS = 10_000;
@@ -55,6 +63,7 @@ export async function askStatus(
     maxReplyBytes: MAX_STATUS_BYTES,
     signal,
   });
+  if ('untrusted' in answer) return { url, answered: false, why: answer.why, untrusted: true };
   if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why, timedOut: answer.timedOut };
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);

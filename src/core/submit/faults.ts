@@ -3,7 +3,6 @@
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
 import { EXIT, type ExitCode, type Fault } from '../base/errors.js';
-import { TRUST_IT } from '../base/http-call.js';
 
 export type { Fault };
 
@@ -143,12 +142,15 @@ export interface GivingUp {
   doubt: string;
   /** No sequencer has answered. */
   nobody: boolean;
+  /** No trusted authority has signed the certificate of some address. */
+  untrusted: boolean;
   statusSteps: NextStep[];
 }
 
-export function givingUpFault({ giveUpMs, sequenced, last, problem, doubt, nobody, statusSteps }: GivingUp): Fault {
+export function givingUpFault(facts: GivingUp): Fault {
+  const { giveUpMs, sequenced, last, problem, doubt, nobody, untrusted, statusSteps } = facts;
   const next = [
-    ...(problem.includes(TRUST_IT) ? [advice('the same command with --http-ca FILE')] : []),
+    ...(untrusted ? [advice('the same command with --http-ca FILE')] : []),
     advice(`the same command with --resume: it goes on after ${last}`),
     ...statusSteps,
   ];

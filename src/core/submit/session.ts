@@ -209,8 +209,9 @@ export class Session {
     const problem = whyNobody(answers);
     const lane = this.#laneNotFound(answers, problem);
     const fault = this.sequencers.hopeless(answers) ?? (lane?.retryable === false ? lane : undefined);
+    const untrusted = answers.some((one) => !one.answered && one.untrusted);
     if (fault) for (const call of [...this.#calls]) this.#fail(call, fault);
-    else await this.#setback(problem, { nobody: !answers.some(({ answered }) => answered), lane });
+    else await this.#setback(problem, { nobody: !answers.some(({ answered }) => answered), untrusted, lane });
     return undefined;
   }
 
@@ -378,10 +379,10 @@ export class Session {
   /** An attempt has failed. Calls whose time is over fail, and the others wait for the next attempt. */
   async #setback(
     problem: string,
-    how: { nobody?: boolean; lane?: Fault | undefined; leastMs?: number },
+    how: { nobody?: boolean; untrusted?: boolean; lane?: Fault | undefined; leastMs?: number },
   ): Promise<void> {
     const { giveUpMs } = this.options;
-    const { nobody = false, lane, leastMs = 0 } = how;
+    const { nobody = false, untrusted = false, lane, leastMs = 0 } = how;
     const { statusSteps } = this.sequencers;
     const now = performance.now();
     for (const call of this.#calls) {
@@ -389,7 +390,7 @@ export class Session {
       if (now - Math.max(call.startedAt, this.#progressAt) < giveUpMs) continue;
       const { sequenced, doubt } = call;
       const last = call.nameOf(call.lastNumber);
-      const facts = { giveUpMs, sequenced, last, problem, doubt, nobody, statusSteps };
+      const facts = { giveUpMs, sequenced, last, problem, doubt, nobody, untrusted, statusSteps };
       this.#fail(call, lane && doubt === '' ? lane : givingUpFault(facts));
     }
     if (this.#calls.size === 0) return;

@@ -3,6 +3,7 @@
 import type { ChildReport } from '../../base/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import { factOf, runsManyLanes } from '../../format/presence.js';
+import { saysUnconfigured } from '../../format/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
 import type { Dispute } from '../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
@@ -133,7 +134,7 @@ function unsaidObstacle(presence: Presence, level: number): string {
   if (levelKnownBy(presence) < level)
     return `it runs ${version}, and format level ${level} needs ${releasesFor(level)}`;
   const why = factOf(presence, 'why') ?? '';
-  return why.includes('--adopt-nodes') ? why : '';
+  return saysUnconfigured(why) ? why : '';
 }
 
 /**

@@ -1,8 +1,8 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
-import { isTlsFailure } from '../../base/tls-causes.js';
 import { lastingFailure, replayStep, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
+import { saysLockedOut } from '../../format/unready-words.js';
 import { inWords } from './lease.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -28,7 +28,7 @@ export const IF_IT_RUNS: NextStep = advice(
 
 /** It says that it cannot lead because nodes do not let it in. */
 export function isLockedOut({ ready, why }: SequencerRow): boolean {
-  return !ready && (/\bNO(AUTH|PERM)\b/.test(why) || isTlsFailure(why));
+  return !ready && saysLockedOut(why);
 }
 
 /** What helps sequencers that run and say that they are not ready. */
