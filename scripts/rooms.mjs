@@ -112,7 +112,8 @@ export const DOORS = {
     auto-recover members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
     operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged
-    operate/replace-node operate/stepdown operate/stepdown-plan recovery/known-stores recovery/next-steps
+    operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
+    recovery/known-stores recovery/next-steps
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
     repair/repair repair/undo roster steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',

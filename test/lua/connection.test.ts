@@ -7,7 +7,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { addressOf } from '../../src/cli/cluster/address.js';
 import type { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { scriptText } from '../../src/core/adapters/redis/scripts.js';
+import { scriptText } from '../../src/core/adapters/redis/script-texts.js';
 import type { NodeReply, Step } from '../../src/core/protocol/types.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { makeCertificates } from '../support/certificates.js';

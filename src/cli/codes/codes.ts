@@ -8,6 +8,7 @@ import { OLD_CODES } from '../../core/format/old-names.js';
 import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
+import { CALLERS } from './callers.js';
 import type { Code } from './code.js';
 import { DATA } from './data.js';
 import { FUEL, FUEL_MESSAGES } from './fuel.js';
@@ -30,6 +31,7 @@ const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['term', TERMS],
   ['command line', SHELL],
   ['data', DATA],
+  ['data', CALLERS],
   ['data', RESULTS],
   ['lab', LAB],
   ['operator', OPERATOR],
@@ -47,6 +49,7 @@ void ({
   ...TERMS,
   ...SHELL,
   ...DATA,
+  ...CALLERS,
   ...LAB,
   ...OPERATOR,
   ...LOCKS,

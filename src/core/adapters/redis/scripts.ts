@@ -1,12 +1,10 @@
 // The typed table of lua/. It has for every script its keys, its arguments by name, and the reader of its answer. A
 // test compares the header of each Lua file with this table. Numbers are sent unchecked: the script refuses a number
 // that is not whole, or not below 2^53.
-import { createHash } from 'node:crypto';
 import { genesisHash } from '../../format/block.js';
 import { familyOf } from '../../format/generation.js';
 import type { ClusterIdentity } from '../../base/ports.js';
 import { hintLaneOf } from '../../format/lock-names.js';
-import { wholeScript } from './lua-files.js';
 import { readNodeField, whyNewer } from '../../format/node-record.js';
 import { whyStray } from '../../protocol/configuration.js';
 import type {
@@ -550,38 +548,4 @@ export function keysAndArguments(call: NodeCall, context: ScriptContext): Script
   // Each sequencer has its own presence key. `inspect` gets the prefix, because it reads the keys through the index.
   if (call.script === 'announce') keys[2] = context.keys.sequencer + call.presence.id;
   return { keys, args: [context.identity.cluster, context.nodeId, ...spec.build(call, context)] };
-}
-
-export interface ScriptText {
-  lua: string;
-  sha: string;
-}
-
-const texts = new Map<string, ScriptText>();
-
-/** Reads the file once per process, when it is first needed. */
-export function scriptText(name: ScriptName): ScriptText {
-  return texts.get(name) ?? keep(name, wholeScript(name));
-}
-
-/** The script for many lanes in one call (lua/each_lane.lua). */
-export function eachLaneText(name: ScriptName): ScriptText {
-  const key = `each_lane ${name}`;
-  return texts.get(key) ?? keep(key, forEachLane(wholeScript(name)));
-}
-
-/** Passages that define what is the same for all lanes. A server would make it anew for each. */
-const DEFINITIONS =
-  /^-- (common: (node|notice|numbers|owners|hashes|refusals|run id|writes)|for all lanes)\n[^]*?^-- end .*\n/gm;
-
-function forEachLane(lua: string): string {
-  return wholeScript('each_lane')
-    .replace(/^-- its definitions$/m, () => lua.match(DEFINITIONS)?.join('') ?? '')
-    .replace(/^-- the script$/m, () => lua.replace(DEFINITIONS, '').replaceAll("redis.pcall('INFO', ", 'info_once('));
-}
-
-function keep(key: string, lua: string): ScriptText {
-  const script = { lua, sha: createHash('sha1').update(lua).digest('hex') };
-  texts.set(key, script);
-  return script;
 }

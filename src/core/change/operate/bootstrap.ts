@@ -8,7 +8,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
-import { advice, blank, redisAdmin, seq, type NextStep } from '../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { LIST_WAS_LOST, PROCESS_LANE } from '../../format/process-lane.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { forgetRecord } from '../../inspect/view/epochs.js';
@@ -27,6 +27,7 @@ import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js
 import { margin, quorumOf } from '../../protocol/quorum.js';
 import { beginRoster, runningStores } from '../roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
+import { refuseUnfit, versionOf } from './unfit-nodes.js';
 
 export interface BootstrapOptions {
   /**
@@ -70,7 +71,6 @@ interface Seen {
 
 /** How often a call is made again when no answer came. */
 const ATTEMPTS = 3;
-const OLDEST = [6, 2] as const;
 const PHASES = { 1: 'phase 1 (the nonce on every node)', 2: 'phase 2 (admission)' };
 
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
@@ -215,69 +215,6 @@ function whyOf(reply: NodeReply<unknown>): string {
   if (reply.outcome === 'accepted') return '';
   const detail = reply.detail.message ?? reply.detail.why;
   return detail ? `${reply.reason}: ${detail}` : reply.reason;
-}
-
-/** Checks the servers before anything is written to any of them. */
-export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>; view: NodeView }[]): void {
-  const byRun = new Map<string, (typeof seen)[number]>();
-  for (const one of seen) {
-    const { port, view } = one;
-    const run = serverOf(view.runId);
-    const other = run === '' ? undefined : byRun.get(run);
-    if (other !== undefined) {
-      throw unfit(
-        'SAME_SERVER',
-        `${other.port.id} (${other.port.url}) and ${port.id} (${port.url}) are one server`,
-        'they show the same run id: its vote would count twice, and a quorum would be a minority',
-        advice('name every server once'),
-      );
-    }
-    byRun.set(run, one);
-    const version = versionOf(view);
-    const [major = 0, minor = 0] = version.split('.').map(Number);
-    if (version !== '' && (major < OLDEST[0] || (major === OLDEST[0] && minor < OLDEST[1]))) {
-      throw unfit(
-        'REDIS_TOO_OLD',
-        `${port.id} (${port.url}) is Redis ${version}; ${OLDEST.join('.')} or newer is needed`,
-        'the scripts use commands that it lacks',
-        advice('install a newer redis-server there'),
-      );
-    }
-    if (view.info['cluster_enabled'] === '1' || view.info['redis_mode'] === 'cluster') {
-      throw unfit(
-        'REDIS_CLUSTER',
-        `${port.id} (${port.url}) is part of a Redis Cluster`,
-        'it spreads keys over servers and fails over on its own; the nodes of seq are plain servers',
-        advice('name independent redis-server processes'),
-      );
-    }
-    const policy = view.info['maxmemory_policy'];
-    if (policy !== undefined && policy !== 'noeviction') {
-      throw unfit(
-        'EVICTION',
-        `${port.id} (${port.url}) has maxmemory-policy ${policy}`,
-        'a server that evicts keys forgets promises, and a node that forgets can fork the chain',
-        redisAdmin(port.url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
-      );
-    }
-    if (view.info['role'] === 'slave') {
-      throw unfit(
-        'REPLICA',
-        `${port.id} (${port.url}) is a replica`,
-        'it cannot be written to, and what it holds belongs to its master',
-        advice('name masters that are independent of each other'),
-      );
-    }
-  }
-}
-
-function unfit(code: ErrorCode, message: string, why: string, next: NextStep): SeqError {
-  return new SeqError({ code, exit: EXIT.config, message, why, changed: 'nothing', next: [next] });
-}
-
-function versionOf(view: NodeView): string {
-  // Valkey keeps redis_version at 7.2.4, the version whose commands it offers.
-  return view.info['redis_version'] ?? '';
 }
 
 /** The nonce to go on with, or null for a fresh start. Throws when this set of nodes must not be touched. */

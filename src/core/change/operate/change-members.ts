@@ -24,7 +24,7 @@ import { serverOf, type Height, type NodeReply, type NodeView } from '../../prot
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { RECOVERY_NONCE } from '../recovery/stand-ins.js';
-import { refuseUnfit } from './bootstrap.js';
+import { refuseUnfit } from './unfit-nodes.js';
 import { refused, type OperatorChange } from './operator-change.js';
 import { LeaderAsker, type Wish } from './ask-leader.js';
 import {

@@ -10,7 +10,7 @@ import { describeReply } from '../../protocol/describe.js';
 import { displaced, memberOf } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
-import { refuseUnfit } from './bootstrap.js';
+import { refuseUnfit } from './unfit-nodes.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { nodeMoved, requireExpected } from '../../nodes/change-all.js';
 import type { ClusterView, LeaderRow } from '../../inspect/view/cluster-view.js';

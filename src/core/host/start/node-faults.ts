@@ -4,7 +4,7 @@ import { advice, seq } from '../../base/steps.js';
 import { cannotServe } from '../../base/unfit-server.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
-import { refuseUnfit } from '../../change/operate/bootstrap.js';
+import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
 import type { NodePort } from '../../base/ports.js';
 import { deniedText, grantOn } from '../../inspect/view/no-answer.js';
 import { refusalText } from '../../protocol/refusals.js';

@@ -6,7 +6,7 @@ import { advice, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
 import { pause } from '../../nodes/pause.js';
-import { refuseUnfit } from '../../change/operate/bootstrap.js';
+import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
 import { runningStores } from '../../change/roster.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';

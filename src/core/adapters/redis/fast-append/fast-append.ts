@@ -12,7 +12,8 @@ import { encoded, type Piece } from '../own-resp/encode.js';
 import type { OwnWire } from '../own-resp/own-wire.js';
 import { ReplyError } from '../own-resp/reply-parser.js';
 import { dataIdOf, parseInfo, resyncEndsWatch } from '../replies.js';
-import { keysAndArguments, scriptText, type ScriptContext } from '../scripts.js';
+import { scriptText } from '../script-texts.js';
+import { keysAndArguments, type ScriptContext } from '../scripts.js';
 import { TransactionEncoder } from './transaction.js';
 import {
   expectedAnswers,

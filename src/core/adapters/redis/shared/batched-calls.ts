@@ -6,7 +6,8 @@ import type { Answer, Connection } from '../connection.js';
 import { parseErrorReply } from '../error-replies.js';
 import { list, readOrUnknown, text, UnreadableReply } from '../replies.js';
 import { runScript } from '../wire/run-script.js';
-import { eachLaneText, scriptText, type ScriptParts } from '../scripts.js';
+import { eachLaneText, scriptText } from '../script-texts.js';
+import type { ScriptParts } from '../scripts.js';
 
 interface Call extends ScriptParts {
   limitMs: number;

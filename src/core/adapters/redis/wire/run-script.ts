@@ -2,7 +2,8 @@
 import type { Step } from '../../../protocol/types.js';
 import { send } from '../connection.js';
 import { text } from '../replies.js';
-import type { ScriptParts, ScriptText } from '../scripts.js';
+import type { ScriptText } from '../script-texts.js';
+import type { ScriptParts } from '../scripts.js';
 import type { Part, Wire } from './wire.js';
 import { hasCode } from '../error-replies.js';
 

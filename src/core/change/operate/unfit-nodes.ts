@@ -1,0 +1,72 @@
+// Refuses servers that cannot be nodes, by what they say of themselves. A bootstrap, a change of members and the start
+// of a sequencer all ask it.
+import type { ErrorCode } from '../../base/error-codes.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import type { NodePort } from '../../base/ports.js';
+import { advice, redisAdmin, type NextStep } from '../../base/steps.js';
+import { serverOf, type NodeView } from '../../protocol/types.js';
+
+const OLDEST = [6, 2] as const;
+
+/** Checks the servers before anything is written to any of them. */
+export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>; view: NodeView }[]): void {
+  const byRun = new Map<string, (typeof seen)[number]>();
+  for (const one of seen) {
+    const { port, view } = one;
+    const run = serverOf(view.runId);
+    const other = run === '' ? undefined : byRun.get(run);
+    if (other !== undefined) {
+      throw unfit(
+        'SAME_SERVER',
+        `${other.port.id} (${other.port.url}) and ${port.id} (${port.url}) are one server`,
+        'they show the same run id: its vote would count twice, and a quorum would be a minority',
+        advice('name every server once'),
+      );
+    }
+    byRun.set(run, one);
+    const version = versionOf(view);
+    const [major = 0, minor = 0] = version.split('.').map(Number);
+    if (version !== '' && (major < OLDEST[0] || (major === OLDEST[0] && minor < OLDEST[1]))) {
+      throw unfit(
+        'REDIS_TOO_OLD',
+        `${port.id} (${port.url}) is Redis ${version}; ${OLDEST.join('.')} or newer is needed`,
+        'the scripts use commands that it lacks',
+        advice('install a newer redis-server there'),
+      );
+    }
+    if (view.info['cluster_enabled'] === '1' || view.info['redis_mode'] === 'cluster') {
+      throw unfit(
+        'REDIS_CLUSTER',
+        `${port.id} (${port.url}) is part of a Redis Cluster`,
+        'it spreads keys over servers and fails over on its own; the nodes of seq are plain servers',
+        advice('name independent redis-server processes'),
+      );
+    }
+    const policy = view.info['maxmemory_policy'];
+    if (policy !== undefined && policy !== 'noeviction') {
+      throw unfit(
+        'EVICTION',
+        `${port.id} (${port.url}) has maxmemory-policy ${policy}`,
+        'a server that evicts keys forgets promises, and a node that forgets can fork the chain',
+        redisAdmin(port.url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
+      );
+    }
+    if (view.info['role'] === 'slave') {
+      throw unfit(
+        'REPLICA',
+        `${port.id} (${port.url}) is a replica`,
+        'it cannot be written to, and what it holds belongs to its master',
+        advice('name masters that are independent of each other'),
+      );
+    }
+  }
+}
+
+function unfit(code: ErrorCode, message: string, why: string, next: NextStep): SeqError {
+  return new SeqError({ code, exit: EXIT.config, message, why, changed: 'nothing', next: [next] });
+}
+
+export function versionOf(view: NodeView): string {
+  // Valkey keeps redis_version at 7.2.4, the version whose commands it offers.
+  return view.info['redis_version'] ?? '';
+}
