@@ -1,8 +1,8 @@
 // What a child made of a block, as the store and the backup keep it (docs/EXEC.md, "History"). A record counts only
 // for the block with its hash. A damaged record, or one of another block, reads as absent: it must accuse no child.
-import { createHash } from 'node:crypto';
 import type { Hash, Height } from '../protocol/types.js';
 import { excessOf, mostDigitsOf } from './json-text.js';
+import { sha256 } from './sha256.js';
 import type { Applied, HistoryMark, HistoryRecord, Rewrite } from '../base/state-history.js';
 
 /** A longer result is not passed on. */
@@ -31,11 +31,12 @@ export function differences(recorded: Applied, replayed: Applied): ('digest' | '
  * Each text is valid JSON. Spaces, escapes and the order of an object's fields do not count: they change with a
  * child's JSON library, and some libraries choose the order anew in every process. Stores keep this hash, so it must
  * never change. Once `MOST_SORTED_VALUES` values have been sorted, further lists and objects are left out.
+ * `values`: the same results, where they have been parsed already.
  */
-export function hashResults(texts: readonly string[]): string {
+export function hashResults(texts: readonly string[], values?: readonly unknown[]): string {
   const budget: Budget = { values: MOST_SORTED_VALUES };
-  const spellings = texts.map((json) => oneSpelling(json, budget));
-  return createHash('sha256').update(spellings.join('\n')).digest('base64url').slice(0, RESULTS_HASH_LENGTH);
+  const spellings = texts.map((json, at) => oneSpelling(json, values?.[at], budget));
+  return sha256(spellings.join('\n'), 'base64url').slice(0, RESULTS_HASH_LENGTH);
 }
 
 /** It counts the values inside lists and objects. Their number is the same in every spelling. */
@@ -43,45 +44,53 @@ interface Budget {
   values: number;
 }
 
-function oneSpelling(json: string, budget: Budget): string {
+function oneSpelling(json: string, value: unknown, budget: Budget): string {
   if (budget.values <= 0 && /^[[{]/.test(json)) return '';
   if (json.length > MAX_RESULT_BYTES || PLAIN_VALUE.test(json)) return json;
-  if (excessOf(json, { depth: MOST_SORTED_DEPTH })) return json;
-  const sorted = sortedJson(JSON.parse(json), budget);
-  return mostDigitsOf(json) < 16 ? sorted : [sorted, ...(json.match(LONG_NUMBER) ?? []).sort()].join(' ');
+  if (json.length > MOST_SORTED_DEPTH && excessOf(json, { depth: MOST_SORTED_DEPTH })) return json;
+  const sorted = sortedJson(value ?? JSON.parse(json), budget);
+  return !/\d{16}/.test(json) || mostDigitsOf(json) < 16
+    ? sorted
+    : [sorted, ...(json.match(LONG_NUMBER) ?? []).sort()].join(' ');
 }
 
 function sortedJson(value: unknown, budget: Budget): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  const inner = (one: unknown): string => {
-    budget.values -= 1;
-    return sortedJson(one, budget);
-  };
-  if (Array.isArray(value)) return `[${value.map(inner).join()}]`;
+  let text = '';
+  if (Array.isArray(value)) {
+    budget.values -= value.length;
+    for (const one of value) text += `${text && ','}${sortedJson(one, budget)}`;
+    return `[${text}]`;
+  }
   const fields = value as Record<string, unknown>;
   const names = Object.keys(fields).sort();
-  return `{${names.map((name) => `${JSON.stringify(name)}:${inner(fields[name])}`).join()}}`;
+  budget.values -= names.length;
+  for (const name of names) text += `${text && ','}${JSON.stringify(name)}:${sortedJson(fields[name], budget)}`;
+  return `{${text}}`;
 }
 
 /** A check that covers the block's hash, and then a JSON list. Height and hash themselves are not in it. */
 export function encodeHistoryRecord({ hash, digest, results, version, wakeAt }: HistoryRecord): Buffer {
   const fields = [RECORD_FORMAT, digest, results, version, wakeAt];
-  const body = Buffer.from(JSON.stringify(wakeAt === undefined ? fields.slice(0, -1) : fields));
-  return Buffer.concat([checkOf(hash, body), body]);
+  const body = JSON.stringify(wakeAt === undefined ? fields.slice(0, -1) : fields);
+  const bytes = Buffer.allocUnsafe(CHECK_BYTES + Buffer.byteLength(body));
+  bytes.write(checkOf(hash, body), 'hex');
+  bytes.write(body, CHECK_BYTES);
+  return bytes;
 }
 
 /** Undefined when the bytes are damaged, of another block, or of a later release. */
 export function decodeHistoryRecord(block: { height: Height; hash: Hash }, bytes: Buffer): HistoryRecord | undefined {
   const { height, hash } = block;
-  const body = bytes.subarray(CHECK_BYTES);
-  if (!checkOf(hash, body).equals(bytes.subarray(0, CHECK_BYTES))) return undefined;
-  const fields = (JSON.parse(body.toString()) as unknown[]).map((field) => field ?? undefined);
+  const body = bytes.toString('utf8', CHECK_BYTES);
+  if (checkOf(hash, body) !== bytes.toString('hex', 0, CHECK_BYTES)) return undefined;
+  const fields = (JSON.parse(body) as unknown[]).map((field) => field ?? undefined);
   const [format, digest, results, version, wakeAt] = fields as [number, string?, string?, string?, number?];
   return format === RECORD_FORMAT ? { height, hash, digest, results, version, wakeAt } : undefined;
 }
 
-function checkOf(hash: Hash, body: Buffer): Buffer {
-  return createHash('sha256').update(hash).update(body).digest().subarray(0, CHECK_BYTES);
+function checkOf(hash: Hash, body: string): string {
+  return sha256(hash + body, 'hex').slice(0, 2 * CHECK_BYTES);
 }
 
 export const NO_HISTORY: HistoryMark = { agreed: 0, disputed: false, revision: 0 };

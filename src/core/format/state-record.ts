@@ -1,9 +1,9 @@
 // What a sequencer tells the others about its child's state: the fact `states` of its presence record (docs/EXEC.md,
 // "Divergence"). A record of another format reads as absent, so its writer is left out of the comparison.
-import { createHash } from 'node:crypto';
 import { parseObject } from '../base/http-answer.js';
 import { STATE_STANDINGS, type Dispute, type StateVote } from '../protocol/divergence.js';
 import type { Height } from '../protocol/types.js';
+import { sha256 } from './sha256.js';
 
 export const STATE_FORMAT = 1;
 /** 30 bits. A difference that lasts is compared again at the next block. */
@@ -30,7 +30,7 @@ export interface StateRecord {
 }
 
 export function printOf(digest: string): string {
-  return createHash('sha256').update(digest).digest('base64url').slice(0, PRINT_LENGTH);
+  return sha256(digest, 'base64url').slice(0, PRINT_LENGTH);
 }
 
 export function writeStateRecord(record: StateRecord): string {

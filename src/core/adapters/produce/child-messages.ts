@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
+import { asBuffer } from '../../format/items.js';
 import { fieldOf, partsOf } from '../../format/json-text.js';
 import { hashResults } from '../../format/state-history.js';
 import type { Applied } from '../../base/state-history.js';
@@ -39,6 +40,8 @@ interface GivenResults {
   count: number;
   /** Each result as it was written. */
   texts: readonly string[];
+  /** The same as values, unless the line was too heavy to be parsed. */
+  values?: readonly unknown[];
   /** The whole `ack`, which takes less memory than `texts`. */
   line: string;
 }
@@ -230,7 +233,7 @@ export function appliedOf({ state, results, wakeAt }: Ack, items: number): Appli
   const hasResults = typeof results === 'object' && results.count === items && items > 0;
   return {
     digest: state,
-    results: hasResults ? hashResults(results.texts) : undefined,
+    results: hasResults ? hashResults(results.texts, results.values) : undefined,
     wakeAt: wakeAt ?? undefined,
   };
 }
@@ -256,7 +259,7 @@ function parseAck({ results = null, state, wakeAt }: Record<string, unknown>, li
 function givenResults(results: unknown, line: string): GivenResults | string {
   if (results instanceof CutResults) return { count: results.texts.length, texts: results.texts, line };
   if (!Array.isArray(results)) return 'no list';
-  return { count: results.length, texts: partsOf(fieldOf(line, 'results') ?? '[]'), line };
+  return { count: results.length, texts: partsOf(fieldOf(line, 'results') ?? '[]'), values: results, line };
 }
 
 /** The reasons by index, or what is wrong with them. */
@@ -273,7 +276,7 @@ function refusalsOf(refused: unknown, taken: number): Map<number, string> | stri
 }
 
 function base64(data: Uint8Array): string {
-  return Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64');
+  return asBuffer(data).toString('base64');
 }
 
 /** Strict, because Buffer skips invalid characters: half a payload would become a block. */

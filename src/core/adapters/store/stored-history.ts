@@ -18,6 +18,7 @@ const QUIET_MS = 1200;
 const AT_ONCE = 4096;
 
 const keyOf = (height: Height): Buffer => Buffer.concat([PREFIX, heightKey(height)]);
+const isRecordKey = (key: Buffer): boolean => PREFIX.equals(key.subarray(0, -8));
 
 export function readMark({ meta }: ChainFile): HistoryMark {
   return readHistoryMark(parseObject(meta.get(META.history) ?? Buffer.alloc(0)));
@@ -55,8 +56,7 @@ export async function settleRecords(environment: Environment, dir: string): Prom
 
 /** The keys of the lowest records above one height and below another. */
 export function recordKeys({ meta }: ChainFile, range: { above: Height; below: Height; limit: number }): Buffer[] {
-  const isInside = (key: Buffer): boolean =>
-    PREFIX.equals(key.subarray(0, -8)) && heightOfKey(key.subarray(-8)) < range.below;
+  const isInside = (key: Buffer): boolean => isRecordKey(key) && heightOfKey(key.subarray(-8)) < range.below;
   const keys = (limit: number): Buffer[] => meta.entries(keyOf(range.above), limit).map(({ key }) => key);
   return keys(1).some(isInside) ? keys(range.limit).filter(isInside) : [];
 }
@@ -69,6 +69,8 @@ export class StoredHistory implements StateHistory {
   private readonly unsynced = new Map<Height, { record: HistoryRecord; bytes: Buffer }>();
   /** The records on disk above this height are being removed. Nothing is written until they are gone. */
   private voidAbove = Infinity;
+  /** No block above this one has a record. So a new block costs no search in LMDB. */
+  private highest: Height;
   private flushing: Promise<void> = Promise.resolve();
   private isFlushDue = false;
   private quiet: NodeJS.Timeout | undefined;
@@ -81,10 +83,12 @@ export class StoredHistory implements StateHistory {
   ) {
     this.current = readMark(file);
     this.synced = this.current;
+    const last = file.meta.lastKey();
+    this.highest = last !== undefined && isRecordKey(last) ? heightOfKey(last.subarray(-8)) : 0;
   }
 
   get(height: Height): HistoryRecord | undefined {
-    if (this.isClosed || isDisputed(height, this.current)) return undefined;
+    if (this.isClosed || height > this.highest || isDisputed(height, this.current)) return undefined;
     const unsynced = this.unsynced.get(height)?.record;
     return (
       unsynced ?? (height > this.voidAbove ? undefined : readRecord(this.file, height, this.current, this.blockAt))
@@ -98,6 +102,7 @@ export class StoredHistory implements StateHistory {
   keep(record: HistoryRecord): void {
     if (this.isClosed) return;
     const bytes = encodeHistoryRecord(record);
+    this.highest = Math.max(this.highest, record.height);
     this.options.recent?.keep(this.options.lane, record.height, bytes);
     this.unsynced.set(record.height, { record, bytes });
     if (this.unsynced.size >= AT_ONCE) void this.flush();
