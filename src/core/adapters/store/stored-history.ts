@@ -21,7 +21,8 @@ const keyOf = (height: Height): Buffer => Buffer.concat([PREFIX, heightKey(heigh
 const isRecordKey = (key: Buffer): boolean => PREFIX.equals(key.subarray(0, -8));
 
 export function readMark({ meta }: ChainFile): HistoryMark {
-  return readHistoryMark(parseObject(meta.get(META.history) ?? Buffer.alloc(0)));
+  const bytes = meta.get(META.history);
+  return readHistoryMark(bytes && parseObject(bytes));
 }
 
 /** The block at a height of the chain. A record may reach LMDB before its block does. */
