@@ -330,6 +330,31 @@ test.each<[string, Build, Build, object]>([
   expect(await lane.results('b')).toEqual(lane.given.map(({ json }) => json));
 });
 
+test.each([
+  ['as the last item', true, 0],
+  ['under load', true, 40],
+  ['without digests', false, 0],
+])(
+  'a new version leads, and answers a new item otherwise, %s → the old one never answers it',
+  async (_, digests, more) => {
+    const next: Build = { version: '2', digests, says: (total) => (total === 100 ? -total : total) };
+    const lane = await Deployment.of('ab', { ...V1, digests });
+    await lane.add(1);
+    await lane.restart('a', next);
+    await lane.restart('b', { ...V1, digests });
+    for (let item = 0; item < more; item++) await lane.add(0);
+    const height = await lane.add(99);
+    for (let item = 0; item < more; item++) await lane.add(1);
+    await lane.pass(3000);
+    expect(await lane.findings()).toEqual([expect.stringContaining(`at height ${height}, version "1" differs`)]);
+    await lane.stop('a');
+    await lane.restart('b', { ...V1, digests });
+    expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
+    await lane.restart('b', next);
+    expect([lane.leader?.id, await lane.findings(), await lane.changedResults()]).toEqual(['b', [], []]);
+  },
+);
+
 test('a sound build starts alone, and has missed blocks → it leads, and gives their results', async () => {
   const lane = await afterMissedBlocks(V1, { version: '2' }, { items: 40, isKilled: true });
   expect([lane.leader?.id, lane.alarms]).toEqual(['b', []]);

@@ -19,30 +19,32 @@ export interface CarriedRecord {
 export interface CarriedHistory {
   /** The head of the leader's store. A node that was away holds a text with a lower one. */
   head: Height;
+  /** The blocks above this one are of its own leadership. */
+  ledAbove: Height;
   /** Of the leader's child. */
   version: string | undefined;
   records: CarriedRecord[];
 }
 
-export function writeCarriedHistory({ head, version, records }: CarriedHistory): string {
+export function writeCarriedHistory({ head, ledAbove, version, records }: CarriedHistory): string {
   const rows = records.map(({ height, hash, digest, results }) => [
     height,
     hash.slice(0, HASH_LENGTH),
     digest,
     results,
   ]);
-  return JSON.stringify({ format: CARRIED_FORMAT, head, version, records: rows });
+  return JSON.stringify({ format: CARRIED_FORMAT, head, ledAbove, version, records: rows });
 }
 
 export function readCarriedHistory(text: string): CarriedHistory | undefined {
-  const { format, head, version, records: rows } = parseObject(text) ?? {};
+  const { format, head, ledAbove, version, records: rows } = parseObject(text) ?? {};
   if (format !== CARRIED_FORMAT || !isHeight(head) || !Array.isArray(rows)) return undefined;
   const records = rows.flatMap((row: unknown): CarriedRecord[] => {
     const [height, hash, digest, results] = Array.isArray(row) ? (row as unknown[]) : [];
     if (!isHeight(height) || typeof hash !== 'string' || hash.length !== HASH_LENGTH) return [];
     return [{ height, hash, digest: textOf(digest), results: textOf(results) }];
   });
-  return { head, version: textOf(version), records };
+  return { head, ledAbove: isHeight(ledAbove) ? ledAbove : head, version: textOf(version), records };
 }
 
 const isHeight = (value: unknown): value is Height => Number.isSafeInteger(value) && (value as number) >= 0;

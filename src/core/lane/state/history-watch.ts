@@ -3,16 +3,16 @@
 // It is this replica's own word until the replicas have agreed, and it is withdrawn when this replica is outvoted.
 import type { OpenedState } from '../../base/snapshots.js';
 import type { StateHistory, Applied, HistoryMark, Rewrite } from '../../base/state-history.js';
-import { writeCarriedHistory } from '../../format/carried-history.js';
+import { writeCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
 import { describeRewrite } from '../../format/child-report.js';
 import { differences } from '../../format/state-history.js';
 import { isOpen, type Dispute } from '../../protocol/divergence.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
-import { MissedBlocks, type Shown } from './missed-blocks.js';
+import { OthersRecords, type Shown } from './others-records.js';
 import { NewestRecords } from './newest-records.js';
 
-export type HistoryOptions = Pick<SequencerOptions, 'store' | 'emit' | 'trustsState'>;
+export type HistoryOptions = Pick<SequencerOptions, 'store' | 'clock' | 'emit' | 'trustsState'>;
 
 export class HistoryWatch {
   /** With `--trust-state`: the head of the store at the start. Otherwise 0. */
@@ -33,7 +33,7 @@ export class HistoryWatch {
   /** The records were replaced before the first child said where it begins. */
   private isTrustPending: boolean;
   private newest = new NewestRecords();
-  private readonly missed: MissedBlocks;
+  private readonly others: OthersRecords;
 
   /** `changed`: the rewrite has come or gone. */
   constructor(
@@ -42,7 +42,7 @@ export class HistoryWatch {
     private readonly changed: () => void,
   ) {
     const { height } = options.store.head();
-    this.missed = new MissedBlocks(options.store);
+    this.others = new OthersRecords(options.store);
     this.trustedUpTo = options.trustsState === true ? height : 0;
     if (this.mark.agreed > height) this.withdrawFrom(height + 1);
     this.isTrustPending = this.rewrite !== undefined && this.trustedUpTo > 0;
@@ -74,25 +74,29 @@ export class HistoryWatch {
   }
 
   get isRewrittenElsewhere(): boolean {
-    return this.missed.rewrites.length > 0;
+    return this.others.rewrites.length > 0;
   }
 
   /** A state below this block has yet to meet a record that the nodes carry. */
   get uncheckedBelow(): Height {
-    return Math.max(0, ...this.missed.carriedHeights);
+    return Math.max(0, ...this.others.carriedHeights);
   }
 
   /** What a leader leaves on the nodes. Undefined: it has nothing to put in the place of what they carry. */
-  carried(version: string | undefined): string | undefined {
-    const { store } = this.options;
+  carried({
+    version,
+    ledAbove,
+    isMixed,
+  }: Pick<CarriedHistory, 'version' | 'ledAbove'> & { isMixed: boolean }): string | undefined {
+    const { store, clock } = this.options;
     const { agreed, disputed } = this.mark;
-    const { all } = this.newest;
+    const all = this.newest.toCarry(clock.now(), isMixed);
     if (all.length === 0 || this.obstacle !== undefined) return undefined;
     const records = all.flatMap((record) => {
       const hash = disputed && record.height > agreed ? undefined : store.header(record.height)?.hash;
       return hash === undefined ? [] : { ...record, hash };
     });
-    return writeCarriedHistory({ head: store.head().height, version, records });
+    return writeCarriedHistory({ head: store.head().height, ledAbove, version, records });
   }
 
   /** See `NewestRecords`. */
@@ -135,11 +139,11 @@ export class HistoryWatch {
       this.found(rewrite);
       return describeRewrite(rewrite);
     }
-    this.newest.add(height, applied);
+    this.newest.add(height, applied, this.options.clock.now());
     if (rewrite !== undefined) this.trust(rewrite);
     else if (recorded !== undefined) return this.agreeAlone(height);
     else if (this.rewrite !== undefined && height <= this.answeredUpTo) return describeRewrite(this.rewrite);
-    if (height <= this.missed.upTo) this.caughtUpTo = height;
+    if (height <= this.others.missedUpTo) this.caughtUpTo = height;
     this.recordedFrom = Math.min(this.recordedFrom, height);
     if (height >= this.suspectBelow || rewrite !== undefined) this.keep(height, applied);
     return this.agreeAlone(height);
@@ -167,12 +171,13 @@ export class HistoryWatch {
     void this.history.flush();
   }
 
-  seen(shown: Shown): void {
-    const { missed } = this;
+  seen(shown: Shown, version: string | undefined): void {
+    const { others } = this;
     // The operator has said that this build is meant to differ from what the nodes carry.
-    missed.take(this.options.trustsState === true ? { ...shown, carried: [] } : shown, this.provenUpTo);
-    for (const height of [...shown.rewrites.map((rewrite) => rewrite.height), ...missed.carriedHeights]) {
-      if (height <= this.provenUpTo || this.rewrite !== undefined) continue;
+    others.take(this.options.trustsState === true ? { ...shown, carried: [] } : shown, this.provenUpTo);
+    const ofRewrites = shown.rewrites.map((rewrite) => rewrite.height);
+    for (const height of [...ofRewrites, ...others.carriedHeights, ...others.liveHeights(version)]) {
+      if (this.rewrite !== undefined) return;
       const own = this.history.get(height);
       const shared =
         own && this.sharedRewrite(height, { digest: own.digest, results: own.results, version: own.version });
@@ -225,18 +230,25 @@ export class HistoryWatch {
   }
 
   private sharedRewrite(height: Height, replayed: Applied): Rewrite | undefined {
-    const { missed } = this;
-    if (height <= this.provenUpTo || height > missed.upTo) return undefined;
+    const { others } = this;
+    if (height > others.missedUpTo) {
+      // Other results may come from another state, which a later digest will show. That is for the vote.
+      const live = others.liveRewrite(height, replayed);
+      const hasDigests = replayed.digest !== undefined && live?.recorded.digest !== undefined;
+      return hasDigests || !this.givesDigests || height <= this.mark.agreed ? live : undefined;
+    }
+    if (height <= this.provenUpTo) return undefined;
     const isOwnWord = height < this.recordedFrom && this.history.get(height) !== undefined;
-    return missed.sharedRewrite(height, replayed) ?? (isOwnWord ? undefined : missed.carriedRewrite(height, replayed));
+    return others.sharedRewrite(height, replayed) ?? (isOwnWord ? undefined : others.carriedRewrite(height, replayed));
   }
 
   /**
-   * The record of another sequencer becomes this store's own. The difference may have begun at any missed block before
-   * it, so what this process has recorded of those is void.
+   * The record of another sequencer becomes this store's own. A difference in a missed block may have begun at any
+   * missed block before it, so what this process has recorded of those is void.
    */
   private adopt({ height, recorded }: Rewrite): void {
-    if (this.rewrite === undefined) this.forgetFrom(Math.min(height, Math.max(this.recordedFrom, this.provenUpTo + 1)));
+    const firstMissed = height > this.others.missedUpTo ? height : Math.max(this.recordedFrom, this.provenUpTo + 1);
+    if (this.rewrite === undefined) this.forgetFrom(Math.min(height, firstMissed));
     this.keep(height, recorded);
   }
 

@@ -38,6 +38,10 @@ export class StateWatch {
   private comparison: Comparison;
   private ledLast: boolean;
   private started = false;
+  /** A sequencer of another version runs. */
+  private isMixed = false;
+  /** The head of the store when its child last applied a block under another leader, or was opened. */
+  private ledAbove: Height = 0;
   private lastNews: string;
   /** Readings in a row that showed nothing new. */
   private calmReadings = Infinity;
@@ -106,6 +110,7 @@ export class StateWatch {
 
   opened(state: OpenedState): void {
     this.comparison = this.newComparison(state.height);
+    this.ledAbove = this.options.store.head().height;
     this.history?.opened(state);
   }
 
@@ -113,6 +118,7 @@ export class StateWatch {
     const { clock, timing } = this.options;
     // Every term begins with a block, so no leadership is missed.
     this.ledLast ||= this.parts.role.current === 'leader';
+    if (this.parts.role.current === 'follower') this.ledAbove = this.options.store.head().height;
     this.comparison.trail.add(height, digest, clock.now());
     if (this.parts.role.current === 'leader' && this.history?.takeUrgency(clock.now()))
       this.parts.presences.announceSoon();
@@ -134,7 +140,8 @@ export class StateWatch {
   carried(): string | undefined {
     const { current } = this.parts.role;
     const leads = current === 'leader' || (current === 'stopping' && this.ledLast);
-    return leads && !this.isUnchecked ? this.history?.carried(this.version) : undefined;
+    const { version, ledAbove, isMixed } = this;
+    return leads && !this.isUnchecked ? this.history?.carried({ version, ledAbove, isMixed }) : undefined;
   }
 
   /** Resolves when the others have been compared up to this block, or after a few polls. */
@@ -161,7 +168,9 @@ export class StateWatch {
     const others = othersOf(seen, id);
     const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
     const head = Math.max(...views.map((view) => view.head));
-    history?.seen({ head, hasLeader: leader !== null, rewrites, carried: views.flatMap((view) => view.history ?? []) });
+    const carried = views.flatMap((view) => view.history ?? []);
+    this.isMixed = [...others.children.values()].some(({ version }) => version !== this.version);
+    history?.seen({ head, hasLeader: leader !== null, rewrites, carried }, this.version);
     if (!this.isActive) return;
     comparison.take(others.records);
     this.judge(others);

@@ -52,7 +52,8 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
       `the child loses or changes data when it saves or loads a snapshot: ${earlier}, or with a mended one`,
       'if that differs too, move this snapshot out of STORE/snapshots: the child gets an older one, or the chain',
     ];
-  if (recorded?.version !== replayed?.version) return [earlier];
+  if (recorded?.version !== replayed?.version)
+    return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`];
   return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC];
 }
 
