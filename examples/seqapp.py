@@ -76,8 +76,13 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
         elif kind == "query":
             _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
         elif kind == "snapshot":
+            hashed = digest_now(state)
             _write_snapshot(message["path"], state, save)
-            _say("snapshotted", lane=lane, state=digest_now(state))
+            # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
+            written = {**message, "version": version}
+            if save and not digest and hashed and digest_now(_read_snapshot(written, load)) != hashed:
+                raise ValueError("load does not give back the state that save was given")
+            _say("snapshotted", lane=lane, state=hashed)
         elif kind == "close":
             del lanes[lane]
         elif kind in ("committed", "produce"):

@@ -9,17 +9,19 @@ interface Open {
   snapshot?: { height: number; path: string; version?: string };
 }
 
+interface Snapshot {
+  type: 'snapshot';
+  height: number;
+  path: string;
+}
+
 interface Committed extends Block {
   type: 'committed';
   items?: { key?: string; data: string }[];
 }
 
 export type Message = { lane: string } & (
-  | Open
-  | Committed
-  | { type: 'query'; id: number; query: unknown }
-  | { type: 'snapshot'; path: string }
-  | { type: 'produce' | 'close' }
+  Open | Committed | { type: 'query'; id: number; query: unknown } | Snapshot | { type: 'produce' | 'close' }
 );
 
 interface Lane {
@@ -28,6 +30,7 @@ interface Lane {
 }
 
 const NEEDS_APPLY = 'the kit applies items and makes no blocks: run it with --apply, on a lane of batches';
+const LOSSY = '"load" does not give back the state that "save" was given';
 /** The same words on every Node version, because results are compared with history. */
 const NOT_JSON = '{"error":"the value is not JSON"}';
 
@@ -59,8 +62,7 @@ export class Lanes {
       case 'query':
         return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
       case 'snapshot':
-        await writeSnapshot(this.app, lane.state, message.path);
-        return JSON.stringify({ type: 'snapshotted', lane: name, state: this.digestNow(lane.state) });
+        return this.snapshot(name, lane, message);
       case 'produce':
         throw new Error(NEEDS_APPLY);
       case 'close':
@@ -78,6 +80,21 @@ export class Lanes {
     const height = snapshot?.height ?? 0;
     const digest = snapshot && this.digestNow(state);
     return JSON.stringify({ type: 'opened', lane, height, state: digest, wakeAt: this.wakeAt(state) });
+  }
+
+  /**
+   * A `save` that loses data would show only at the next start, when `--keep` may have removed the blocks. So the
+   * snapshot is loaded once. A state with a `digest` of its own may live elsewhere, where `load` would change it.
+   */
+  private async snapshot(lane: string, { state }: Lane, { height, path }: Snapshot): Promise<string> {
+    const { app } = this;
+    const digest = this.digestNow(state);
+    await writeSnapshot(app, state, path);
+    if (app.save && !app.digest && digest !== undefined) {
+      const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
+      if (loaded === undefined || this.digestNow(loaded) !== digest) throw new Error(LOSSY);
+    }
+    return JSON.stringify({ type: 'snapshotted', lane, state: digest });
   }
 
   /** Of a state of any size, so that `seq` can compare what is loaded with what was saved. */

@@ -24,7 +24,7 @@ export async function writeSnapshot(app: App, state: object, folder: string): Pr
 export async function readSnapshot(
   app: App,
   lane: string,
-  { height, path, version }: { height: number; path: string; version?: string },
+  { height, path, version }: { height: number; path: string; version?: string | undefined },
 ): Promise<object | undefined> {
   try {
     const [file, ...others] = readdirSync(path);

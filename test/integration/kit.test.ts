@@ -163,6 +163,14 @@ for (const kit of KITS)
       expect(readdirSync(path)).toEqual([]);
     });
 
+    test('a save that loses something → the snapshot fails', async () => {
+      const { replies } = await run(
+        [open(), block(1, ['a,b']), { type: 'snapshot', height: 1, path: newHome() }],
+        kit.saves,
+      );
+      expect(replies.at(-1)).toMatchObject({ type: 'failed', reason: expect.stringContaining('does not give back') });
+    });
+
     test('a state of 100 kB → a digest at every fourth height', async () => {
       const later = [2, 3, 4, 5, 6, 7, 8].map((height) => block(height, ['y'.repeat(100)]));
       const { replies } = await run([open(), block(1, ['x'.repeat(100_000)]), ...later]);
