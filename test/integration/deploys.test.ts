@@ -163,7 +163,7 @@ test('deploy: the peers trim past a replica that restarts with a new version →
   expect(b.log.filter((line) => line.includes('"failed"'))).toEqual([]);
 });
 
-test('deploy: back to a version that declines the new snapshots → --keep spares its own last one meanwhile', async () => {
+test('deploy: back over two versions whose snapshots it declines → --keep spares its own last one meanwhile', async () => {
   const flags = ['--apply', '--retain-blocks', '2', '--keep', '2'];
   const replicas = await Replicas.make(flags, ['--dedup-items', '1'], CHILD);
   const first = await replicas.start('a');
@@ -176,8 +176,12 @@ test('deploy: back to a version that declines the new snapshots → --keep spare
     expect(await snapshot(replicas)).toMatchObject({ version: '2' });
   }
   await replicas.kill(second);
+  const third = await replicas.start('a', [], ['--version', '3']);
+  await replicas.submit(third, '6');
+  await snapshot(replicas);
+  await replicas.kill(third);
   const back = await replicas.start('a', [], ['--fault', 'slow']);
-  expect(await total(replicas, back)).toBe(15);
+  expect(await total(replicas, back)).toBe(21);
   expect(back.log.filter((line) => line.includes('"offered"')).at(-1)).toContain(`at height ${old.height} offered`);
   expect(back.log.filter((line) => line.includes('"failed"'))).toEqual([]);
 });

@@ -53,7 +53,12 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const recorded = fieldsOf(replayed.recorded);
     const now = fieldsOf({ ...replayed.replayed, version });
     const ofBlock = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
-    const hints = block ? ofBlock : [LOSSY];
+    const hints = block
+      ? ofBlock
+      : [
+          LOSSY,
+          `if the build that wrote the snapshot fails too, the snapshot is wrong: --to ${height} takes an older one`,
+        ];
     const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
     return {
       ...shared,
@@ -113,7 +118,7 @@ function whyNothing(hasBlocks: boolean, snapshot: number | undefined): string {
 }
 
 const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
-const LOSSY = 'do not deploy this build: it loses or changes data when it loads a snapshot, or the writer did';
+const LOSSY = 'do not deploy this build: it loses or changes data when it loads a snapshot';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
 

@@ -10,7 +10,7 @@ import type { Height, NodeView } from '../protocol/types.js';
 
 export const NEEDS = {
   keys: 'their keys are remembered (--dedup-window, --dedup-items)',
-  child: 'the child needs them: it takes no snapshots, or has no newer one (--snapshot-every)',
+  child: 'the child needs them: it takes no snapshots, has no newer one (--snapshot-every), or may be rolled back',
   backup: 'the backup does not hold them yet',
   nodes: 'the nodes retain them, or do not answer (--retain-blocks, --retain-bytes)',
 } as const;

@@ -38,8 +38,10 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const SPREAD = 0.1;
 /** This many failures in a row are a finding. */
 const FAILURES_TOLD = 2;
-/** For this long after a new version has started, `--keep` spares the blocks that the version before it would need. */
+/** For this long after a new version has started, `--keep` spares the blocks that the versions before it would need. */
 const WAY_BACK_MS = 60 * 60_000;
+/** A build that mends a bad one must not cost the way back to the one before that. */
+const FORMER_VERSIONS = 2;
 
 export interface SnapshotsParts {
   commits: { pipeline: { readonly height: Height } };
@@ -63,8 +65,8 @@ export class Snapshots implements SnapshotApi {
   /** Why the child could begin neither from a snapshot nor from the chain, until it has caught up. */
   private stranded: string | undefined;
   private failures = { count: 0, why: '' };
-  /** When the present version was first greeted, and the newest snapshot of another version. */
-  private wayBack: { version: string | undefined; since: number; height?: Height | undefined } | undefined;
+  /** When the present version was first greeted, and the newest snapshot of each former version. */
+  private wayBack: { version: string | undefined; since: number; heights: Height[] } | undefined;
   private attempts = 0;
   private cancelTimer: Cancel | null = null;
   /** Changes of the folder happen one after the other. */
@@ -92,9 +94,8 @@ export class Snapshots implements SnapshotApi {
   async list(): Promise<string[]> {
     await this.parts.states.stored();
     const ids = await this.ports.folder.list();
-    // A peer that is rolled back on an empty store needs the last one of the version before.
-    const former = this.wayBack?.height;
-    const heights = former !== undefined && this.canSpare(former) ? [...this.heights, former] : this.heights;
+    // A peer that is rolled back on an empty store needs the last one of its version.
+    const heights = [...this.heights, ...this.formerHeights];
     return ids.filter((id) => heights.includes(heightOfSnapshot(id)));
   }
 
@@ -117,6 +118,9 @@ export class Snapshots implements SnapshotApi {
 
   /** The lowest block that the child needs now, or at its next start. */
   neededFrom(): Height {
+    // Nobody knows yet which snapshot is sound, so every block may be needed to make the state anew.
+    if (this.parts.states.history?.obstacle !== undefined && this.fetch.awaited === 0)
+      return this.options.store.first();
     // A state that is in doubt may have to be made anew from below the difference.
     const below = this.doubtedFrom;
     const own = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
@@ -132,7 +136,7 @@ export class Snapshots implements SnapshotApi {
     const { version } = this.child;
     this.unusable.offeredTo(version);
     if (this.wayBack === undefined || this.wayBack.version !== version)
-      this.wayBack = { version, since: this.options.clock.now() };
+      this.wayBack = { version, since: this.options.clock.now(), heights: [] };
     return this.change(async () => {
       await this.ports.folder.clearDrafts().catch((error: unknown) => this.warn(error));
       await this.dropDoubted();
@@ -211,10 +215,14 @@ export class Snapshots implements SnapshotApi {
     if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
   }
 
-  /** The blocks above this one are spared for the version before. */
+  /** The blocks above this one are spared for the versions before. */
   private get sparedAbove(): Height {
-    const { since = -Infinity, height = Infinity } = this.wayBack ?? {};
-    return this.options.clock.now() - since < WAY_BACK_MS && this.canSpare(height) ? height : Infinity;
+    const { since = -Infinity } = this.wayBack ?? {};
+    return this.options.clock.now() - since < WAY_BACK_MS ? Math.min(...this.formerHeights) : Infinity;
+  }
+
+  private get formerHeights(): Height[] {
+    return this.wayBack?.heights.filter((height) => this.canSpare(height)) ?? [];
   }
 
   /**
@@ -294,7 +302,7 @@ export class Snapshots implements SnapshotApi {
     if (refusal) throw refusal;
   }
 
-  /** Keeps the newest few, one for each height; the last one below a difference; and the last of another version. */
+  /** Keeps the newest few, one for each height; the last one below a difference; and the last of former versions. */
   private async prune(taken: string): Promise<void> {
     const { folder } = this.ports;
     const held = await folder.held();
@@ -303,22 +311,23 @@ export class Snapshots implements SnapshotApi {
     const undisputed = older.find((id) => heightOfSnapshot(id) < (this.parts.states.dispute?.height ?? 0));
     const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed)];
     this.heights = kept.map(heightOfSnapshot);
-    for (const id of held) if (!kept.includes(id) && id !== former) await folder.remove(id);
+    for (const id of held) if (!kept.includes(id) && !former.includes(id)) await folder.remove(id);
   }
 
-  /** The build before this one may be unable to read this one's snapshots. Returns the id of its last one. */
-  private async findWayBack(): Promise<string | undefined> {
+  /** The builds before this one may be unable to read this one's snapshots. Returns the id of the last one of each. */
+  private async findWayBack(): Promise<string[]> {
     const { wayBack } = this;
-    if (wayBack === undefined) return undefined;
+    if (wayBack === undefined) return [];
+    const last = new Map<string | undefined, string>();
     for (const id of await this.ports.folder.held()) {
       const manifest = await this.manifestOf(id);
-      if (manifest === undefined || manifest.version === wayBack.version) continue;
-      if (manifest.height + 1 < this.options.store.first()) break;
-      wayBack.height = manifest.height;
-      return id;
+      if (manifest === undefined || manifest.version === wayBack.version || last.has(manifest.version)) continue;
+      if (manifest.height + 1 < this.options.store.first() || last.size === FORMER_VERSIONS) break;
+      last.set(manifest.version, id);
     }
-    wayBack.height = undefined;
-    return undefined;
+    const ids = [...last.values()];
+    wayBack.heights = ids.map(heightOfSnapshot);
+    return ids;
   }
 
   /** Undefined when it cannot be read. */
