@@ -94,6 +94,24 @@ describe.each([
     expect((await prune(target, 40_500)).lanes).toMatchObject([{ heightFrom: 5 }]);
   });
 
+  test.each([
+    ['among the keys', 4, 54_500, 25],
+    ['between the snapshot and the keys', 2, 44_500, 5],
+  ])(
+    'age: a file %s is cut → what lies below is restored, until the age has passed it',
+    async (_name, at, sinceMs, snapshot) => {
+      const lanes = new Lanes(['t-1'], level);
+      const target = await saved(memoryTarget(), lanes, { hasChild: true, snapshotsAt: [5, 25, 45, 55] });
+      const file = target.names(level === 3 ? /-1-\w+\.gz$/ : SEGMENT)[at]!;
+      target.files.set(file, target.files.get(file)!.subarray(0, -1));
+      await prune(target, sinceMs);
+      expect(await restoreBackup({ target, dir: join(base, 'new'), toHeight: 10 * at, ...watcher })).toMatchObject([
+        { snapshot: { height: snapshot } },
+      ]);
+      expect((await prune(target, 60_500)).lanes).toMatchObject([{ heightFrom: 55 }]);
+    },
+  );
+
   test('prune: the target forbids deleting → it says so, and the backup is as before', async () => {
     const lanes = new Lanes(['t-1'], level);
     const { files } = await saved(memoryTarget(), lanes, { snapshotsAt: [25] });

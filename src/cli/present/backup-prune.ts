@@ -14,6 +14,7 @@ const KEPT_FOR: Record<KeptFor, string> = {
   snapshot: 'the snapshot at the beginning of the age',
   child: 'its child, which has no sound snapshot that old',
   'unknown-child': 'a child that it may have: no writer has recorded that it has none',
+  damage: 'a restore below its damage: a block that the beginning of the age needs cannot be read',
 };
 const MOST_LANES_ASKED = 20;
 
@@ -52,7 +53,9 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
   // No process of a fleet knows whether the default lane has a child, and while they hold it, it hardly grows.
   const held = lanes.filter(
     ({ lane, keptFor }) =>
-      keptFor === 'child' || (keptFor === 'unknown-child' && (lane !== DEFAULT_LANE || lanes.length === 1)),
+      keptFor === 'child' ||
+      keptFor === 'damage' ||
+      (keptFor === 'unknown-child' && (lane !== DEFAULT_LANE || lanes.length === 1)),
   );
   const columns = [
     LANE,

@@ -1,17 +1,19 @@
 // Which blocks and snapshots does no restore to a time within an age need? The block at the beginning of that age must
 // be restored with its remembered keys, and a child must reach it from a snapshot. What is not known counts as needed.
+// Where that block cannot be restored, an older one may be the last that can, so nothing is given up.
 import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import type { Catalog } from './catalog.js';
 import { floorOf, withWindowOf, type Floor } from './chain-state.js';
-import { hasChild, heldOf, type BackedChain } from './holdings.js';
+import { firstOf, hasChild, heldOf, type BackedChain } from './holdings.js';
 import { damageOfSnapshot } from './prove-snapshots.js';
 import { gapsIn } from './ranges.js';
+import { readChains } from './read.js';
 import { heightsAt, keyWindows } from './search.js';
 import { BackedSnapshots } from './snapshots.js';
 
 /** Why a lane keeps its lowest block. */
-export type KeptFor = 'age' | 'keys' | 'snapshot' | 'child' | 'unknown-child';
+export type KeptFor = 'age' | 'keys' | 'snapshot' | 'child' | 'unknown-child' | 'damage';
 
 export interface Expiry {
   chain: BackedChain;
@@ -33,10 +35,22 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
     else plans.set(chain, { chain, keptFor: childOf(chain) });
   }
   const then = ends.map(({ chain, to }) => ({ chain: withWindowOf(chain, sinceMs), to }));
-  for (const [at, { from: keysFrom }] of (await keyWindows(catalog, then)).entries()) {
+  const unread: { chain: BackedChain; from: Height; to: Height }[] = [];
+  for (const [at, window] of (await keyWindows(catalog, then)).entries()) {
     const { chain, to } = ends[at]!;
-    plans.set(chain, await expiryOf(catalog, chain, { to, keysFrom: keysFrom ?? floorOf(chain) }));
+    if (window.from === undefined && window.lowest > firstOf(chain, to)) {
+      plans.set(chain, { chain, keptFor: 'damage' });
+      continue;
+    }
+    const keysFrom = window.from ?? floorOf(chain);
+    const expiry = await expiryOf(catalog, chain, { to, keysFrom });
+    plans.set(chain, expiry);
+    if (expiry.floor?.snapshot !== undefined)
+      unread.push({ chain, from: heightOfSnapshot(expiry.floor.snapshot) + 1, to: keysFrom - 1 });
   }
+  // The blocks from the snapshot up to the window. A listing does not show that one of their files is cut.
+  for await (const piece of readChains(catalog, unread))
+    if ('damage' in piece) plans.set(piece.want.chain, { chain: piece.want.chain, keptFor: 'damage' });
   return [...plans.values()];
 }
 
