@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { storeSource } from '../../src/cli/compose/backups.js';
-import { presentVerified } from '../../src/cli/present/backup.js';
+import { presentSaved, presentVerified } from '../../src/cli/present/backup.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { REGISTRY_FOLDER, ROUNDS_MARKER, chainFolder } from '../../src/core/adapters/backup/files.js';
 import { encodeNote } from '../../src/core/adapters/backup/notes.js';
@@ -134,6 +134,32 @@ describe.each([
       const { ranges, snapshots } = await restore(target);
       expect([ranges, snapshots], `at request ${at}`).toEqual([[expect.stringMatching(/ (1|45)-60$/)], [45]]);
     }
+  });
+
+  test('recovery: it has lost blocks that the backup has → those keep their generation', async () => {
+    const lanes = new Lanes(['t-1'], level).grow(20);
+    const target = memoryTarget();
+    await save(target, lanes.source());
+    const generations = [];
+    for (const head of [10, 20]) {
+      const source = lanes.source({ head });
+      source.chains[0]!.note.generation = 2;
+      await save(target, source);
+      generations.push((await requireCatalog(target)).chains[0]!.note!.generation);
+    }
+    expect(generations).toEqual([1, 2]);
+  });
+
+  test('create: lost blocks that the store lacks, too → its verdict is not OK', async () => {
+    const lanes = new Lanes(['t-1'], level).grow(20);
+    const target = memoryTarget();
+    await save(target, lanes.source());
+    await prune(target);
+    await save(target, lanes.grow(5).source());
+    remove(target, /0001-0+20-/);
+    expect(presentSaved('memory', await save(target, lanes.source({ first: 11 })))).toMatchObject({
+      verdict: { verdict: 'WARN', reasonCode: 'BACKUP_DAMAGED' },
+    });
   });
 
   test('lanes: a part of the pattern fits none → refused', async () => {

@@ -146,7 +146,8 @@ export class RunningBackup {
     facts.backupLagMs = lagMs;
     if (lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const why = this.failure.slice(0, MOST_REASON_CHARACTERS) || 'a round has not ended yet';
-      facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}`;
+      const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
+      facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;
     else facts.backupBehind = `that is whole: ${this.lacks}`;
   }

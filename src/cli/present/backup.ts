@@ -43,7 +43,13 @@ export function presentSaved(target: string, round: SavedRound): Result {
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
   };
-  if (failures[0] === undefined) return result;
+  if (failures[0] === undefined && missing.length === 0) return result;
+  if (failures[0] === undefined)
+    return {
+      ...result,
+      verdict: { verdict: 'WARN', reason: `${held}; it lacks older blocks`, reasonCode: 'BACKUP_DAMAGED' },
+      next: [seq('backup verify', target)],
+    };
   return {
     ...result,
     verdict: { verdict: 'CRIT', reason: `${failures[0].why}; ${held}`, reasonCode: failures[0].code },

@@ -166,7 +166,7 @@ class Round {
     let done = 0;
     for (const [at, pair] of this.sound().entries()) {
       this.warnOfLoss(pair, left.get(pair.chain.folder)?.last ?? 0);
-      draft.note(pair.source);
+      if (mayContinue(pair)) draft.note(pair.source);
       noteChild(draft, pair, { addsBlocks: lacking[at]! > 0 });
     }
     for (const pair of this.sound()) {
@@ -256,6 +256,11 @@ class Round {
     const [first] = this.failures.values();
     if (first && this.sound().length === 0) throw first;
   }
+}
+
+/** A recovered chain that ends below the backup's may have abandoned the rest, which must not get its generation. */
+function mayContinue({ source, chain }: Pair): boolean {
+  return source.head >= headOf(chain) || source.note.generation <= (chain.note?.generation ?? Infinity);
 }
 
 /** A sequencer trims by this. Another writer may have left a gap in the source's range since the round began. */
