@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { stepFields } from '../../src/core/base/step-lines.js';
 import type { SeqError } from '../../src/core/base/errors.js';
 import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
+import { watchTokens } from '../../src/core/adapters/serve/watch-tokens.js';
 
 test('token file: a change counts at once; an empty file in between, as cp makes it, changes nothing', () => {
   const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));
@@ -42,4 +43,31 @@ test('token file: the next command makes a missing file, and never writes over o
   writeFileSync(path, 'short\n');
   expect([run(nextCommands()), run(whenMissing)]).toEqual([[true], [false]]);
   expect(readFileSync(path, 'utf8')).toBe('short\n');
+});
+
+test.each([
+  ['a typo', 'token-of-all\n\ntoken-of-new raed:t-*\n', 'see line 3'],
+  ['no content', '', 'it has no line'],
+  ['a first token with scopes', 'token-of-all read\n', 'is not for everything'],
+  ['no file', undefined, 'cannot be read'],
+])('token file: %s while it runs → a warning each minute, until it is corrected', (_, text, said) => {
+  const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const path = join(folder, 'token');
+  writeFileSync(path, 'token-of-all\ntoken-of-old\n');
+  const lines: string[] = [];
+  onTestFinished(watchTokens(new TokenFile(path), { line: (level, message) => lines.push(`${level} ${message}`) }));
+  const within = (seconds: number): string[] => {
+    vi.advanceTimersByTime(1000 * seconds);
+    return lines.splice(0);
+  };
+  expect(within(5)).toEqual([]);
+  if (text === undefined) rmSync(path);
+  else writeFileSync(path, text);
+  const warning = expect.stringMatching(new RegExp(`^warn .*${said}`));
+  expect([within(1), within(1), within(60)]).toEqual([[], [warning], [warning]]);
+  writeFileSync(path, 'token-of-all\n');
+  expect(within(120)).toEqual([expect.stringMatching(/^info /)]);
 });

@@ -12,6 +12,7 @@ import { clusterReader } from '../../core/adapters/serve/metrics/cluster-reading
 import type { Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
 import { watchLeaders } from '../../core/adapters/serve/watch-leaders.js';
+import { watchTokens } from '../../core/adapters/serve/watch-tokens.js';
 
 /** While there is no leader, a request is kept as long as a dead leader's lease and a takeover last. */
 const HOLD_BEYOND_LEASE_MS = 1000;
@@ -49,5 +50,11 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   log.line('info', `listening on ${http.url}`, { url: http.url });
   if (http.adminUrl !== '') log.line('info', `health and metrics alone on ${http.adminUrl}`, { admin: http.adminUrl });
   const stopWatching = watchLeaders(settings, apis, facts, log);
-  return { ...http, url, close: () => (stopWatching(), http.close()) };
+  const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log);
+  const close = (): Promise<void> => {
+    stopWatching();
+    stopWatchingTokens?.();
+    return http.close();
+  };
+  return { ...http, url, close };
 }

@@ -41,7 +41,7 @@ export class TokenFile {
   private tokens: readonly [HttpToken, ...HttpToken[]];
   private version: string;
   /** A file that is of no use is not read for every request. */
-  private refused: { version: string; until: number } | undefined;
+  private refused: { version: string; until: number; problem: SeqError } | undefined;
 
   /** Throws SeqError 78. */
   constructor(private readonly path: string) {
@@ -59,10 +59,17 @@ export class TokenFile {
     if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
     try {
       this.reload();
-    } catch {
-      this.refused = { version, until: performance.now() + RETRY_MS };
+    } catch (error) {
+      this.refused = { version, until: performance.now() + RETRY_MS, problem: error as SeqError };
     }
     return this.tokens;
+  }
+
+  /** Why the file's present content is not in force. */
+  problem(): SeqError | undefined {
+    this.current();
+    const { refused } = this;
+    return refused?.version === versionOf(this.path) ? refused.problem : undefined;
   }
 
   /** Reads the file now. Throws SeqError 78, and keeps what it had. */
@@ -70,6 +77,7 @@ export class TokenFile {
     const version = versionOf(this.path);
     this.tokens = this.read();
     this.version = version;
+    this.refused = undefined;
   }
 
   private read(): [HttpToken, ...HttpToken[]] {
@@ -105,9 +113,9 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
   }
   const [first, ...others] = text
     .split('\n')
-    .map((line) => line.trim())
-    .filter((line) => line !== '' && !line.startsWith('#'))
-    .map((line): HttpToken => {
+    .map((line, at) => ({ line: line.trim(), number: at + 1 }))
+    .filter(({ line }) => line !== '' && !line.startsWith('#'))
+    .map(({ line, number }): HttpToken => {
       const [token = '', words, ...rest] = line.split(/\s+/);
       const named = words?.split(',') ?? SCOPES;
       const scopes = named.filter(isScope);
@@ -115,7 +123,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
       const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
       if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes };
       throw refuse(
-        `the token file ${path} does not hold a token in each line`,
+        `the token file ${path} does not hold a token in each line: see line ${number}`,
         `a line is at least 8 printable ASCII characters, and then, if wanted, some of ${SCOPES.join(',')}; ` +
           'submit and read may name lanes, as in submit:t-*,read:t-1',
       );
