@@ -67,6 +67,8 @@ export default class Lock extends SeqCommand {
       ]);
     if (ttlMs < SHORTEST_TTL_MS || ttlMs > LONGEST_LOCK_MS)
       throw usageError('--ttl must be from 500ms to 1m', [advice('the lease is renewed, so a command may run longer')]);
+    if (this.words.some((word) => word.includes('\ufffd')))
+      this.warning('an argument seems not to be UTF-8: the command gets U+FFFD in place of such bytes');
     const request: LockRequest = {
       name,
       ttlMs: Math.round(ttlMs),

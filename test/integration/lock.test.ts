@@ -128,6 +128,23 @@ describe('the command', () => {
     expect([await run.ended, isAlive(step!)]).toEqual([code, survives]);
   });
 
+  test('lock: a filter of its output outlives the command → it ends by itself, without a signal', async () => {
+    const filter = `(trap 'echo signalled' TERM; while kill -0 $$ 2>&-; do :; done; sleep 0.1; echo rest)`;
+    const run = lock(await cluster(), `${filter} &`);
+    expect([await run.closed, run.stdout]).toEqual([0, 'rest\n']);
+  });
+
+  test('lock: SIGUSR1 while it waits → no debugger, and it goes on', async () => {
+    const nodes = await cluster();
+    const holder = lock(nodes, 'echo held; read -r a');
+    await holder.says(/held/);
+    const waiter = lock(nodes, 'true');
+    await waiter.says(/waiting: lock job/, 'stderr');
+    waiter.kill('SIGUSR1');
+    holder.child.stdin.end('\n');
+    expect([await waiter.closed, waiter.stderr]).toEqual([0, expect.not.stringMatching(/debugger|inspector/i)]);
+  });
+
   test('lock: the command has the descriptors that it has without seq, and no others', async () => {
     const words = [process.execPath, bin, 'lock', 'job', ...flagsOf(await cluster()), ...PATIENT, '--'];
     // 5 and 6 are the two ends of one pipe, as the jobserver of make has them.
@@ -171,8 +188,10 @@ print(seen.count(b'INT'), b'got' in seen, os.waitstatus_to_exitcode(os.waitpid(p
     expect(String(ran.stdout), String(ran.stderr)).toBe('1 True 0\n');
   });
 
-  test('lock: Ctrl-C ends the command → seq dies of SIGINT, which ends the loop of a shell', async () => {
-    const terminal = `
+  test.each([[[]], [['timeout', '600']]])(
+    'lock: Ctrl-C ends the command %j → seq dies of SIGINT, which ends the loop of a shell',
+    async (before) => {
+      const terminal = `
 import os, pty, sys
 pid, fd = pty.fork()
 if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
@@ -180,11 +199,23 @@ seen = b''
 while b'ready' not in seen: seen += os.read(fd, 999)
 os.write(fd, b'\\x03')
 print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
-    const flags = [...flagsOf(await cluster()), ...PATIENT];
-    const words = [process.execPath, bin, 'lock', 'job', ...flags, '--', 'sh', '-c', 'echo ready; read -r a'];
-    const ran = spawnSync('python3', ['-c', terminal, ...words], { env: environment(newHome()), timeout: 60_000 });
-    expect(String(ran.stdout), String(ran.stderr)).toBe('-2\n');
-  });
+      const flags = [...flagsOf(await cluster()), ...PATIENT];
+      const words = [
+        process.execPath,
+        bin,
+        'lock',
+        'job',
+        ...flags,
+        '--',
+        ...before,
+        'sh',
+        '-c',
+        'echo ready; exec sleep 600',
+      ];
+      const ran = spawnSync('python3', ['-c', terminal, ...words], { env: environment(newHome()), timeout: 60_000 });
+      expect(String(ran.stdout), String(ran.stderr)).toBe('-2\n');
+    },
+  );
 
   test.each([
     [['', '--', 'true'], 'BAD_LOCK_NAME|USAGE'],

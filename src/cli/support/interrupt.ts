@@ -72,6 +72,8 @@ function dieOfSigint(target: number): void {
 
 /** `end` ends the process at once with that code. bin/run.js provides it: nothing in src ends the process. */
 export function listenForSignals(end: (code: number) => void): void {
+  // Without a listener Node opens its debugger, through which any local user could run code.
+  process.on('SIGUSR1', () => undefined);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
       sawSigint ||= name === 'SIGINT';

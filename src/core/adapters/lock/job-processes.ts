@@ -41,6 +41,12 @@ export class JobProcesses {
     this.targets('all');
   }
 
+  /** Resolves when nobody is left in the command's process group, or at this time. */
+  async groupGone(until: number): Promise<void> {
+    while (systemTime() < until && this.targets('group').length > 0)
+      await new Promise((done) => setTimeout(done, CHECK_MS));
+  }
+
   /** SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left. A second call joins the first. */
   end(killAt: () => number, reach: 'group' | 'all' = 'all'): Promise<void> {
     return (this.ending ??= this.endNow(killAt, reach));

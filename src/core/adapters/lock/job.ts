@@ -6,7 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { ancestors, processIds, readProc } from '../../base/processes.js';
+import { ancestors, processIds, readProc, statOf } from '../../base/processes.js';
 import type { GuardOrder } from './guard.js';
 import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from './job-processes.js';
 
@@ -26,7 +26,7 @@ export interface JobCommand {
 const MARK = 'SEQUENCER_JOB_';
 const GUARD = fileURLToPath(new URL('./guard.js', import.meta.url));
 const GUARD_AGAIN_MS = 100;
-/** What the command has left behind in its process group gets this long between SIGTERM and SIGKILL. */
+/** What the command has left behind gets this long between SIGTERM and SIGKILL, and after a normal exit also before. */
 const LEFTOVER_MS = 2000;
 /** A terminal sends these to its whole foreground group, so the command has got them already. */
 const FROM_TERMINAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
@@ -75,7 +75,9 @@ export class Job {
       this.received.add(signal);
       this.processes.remember();
     }
-    if (!this.isFromTerminal(signal)) send([hasGroup ? -pid : pid], signal);
+    if (!this.isFromTerminal(signal)) return send([hasGroup ? -pid : pid], signal);
+    // A command that makes a process group of its own, as timeout(1) does, gets nothing from the terminal.
+    if (statOf(pid)?.group === pid) send([-pid], signal);
   }
 
   isFromTerminal(signal: NodeJS.Signals): boolean {
@@ -102,8 +104,10 @@ export class Job {
       return { outcome: 'not-started', error: error as Error };
     }
     const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
-    const killAt = systemTime() + LEFTOVER_MS;
     const reach = isLost || wasCutOff(code, this.received) ? 'all' : 'group';
+    // A filter of its output, as in `exec > >(logger)`, ends by itself when it has read the rest.
+    if (reach === 'group') await this.processes.groupGone(systemTime() + LEFTOVER_MS);
+    const killAt = systemTime() + LEFTOVER_MS;
     await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), reach);
     return isLost ? { outcome: 'lost' } : { outcome: 'exited', code };
   }
