@@ -14,7 +14,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
   INTERRUPTED: ['make the same call again: an item is sequenced once for each key'],
   NO_SEQUENCER: ['compare `urls` with the addresses of the sequencers (--http of seq run)', 'status() tells why'],
   CERTIFICATE_NEEDED: ['pass `certificate`: a certificate of the authority that seq run has as --http-client-ca'],
-  TOKEN_NEEDED: ['pass `token`: the content of the file that seq run has as --http-token-file'],
+  TOKEN_NEEDED: ['pass `token`: one that stands in the --http-token-file of seq run'],
   TOKEN_SCOPE: ['pass another `token`, or add the scope to its line in the token file of the sequencers'],
   ITEM_SET_ASIDE: ['change the item, or fix the producer and start the sequencers again'],
   WRONG_CLUSTER: ['name sequencers of one cluster in `urls`', 'or leave out `cluster` and `lane`'],

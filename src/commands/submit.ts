@@ -135,6 +135,9 @@ export default class Submit extends SeqCommand {
   }
 }
 
+/** A token file may have comments, and a token may have scopes behind it. */
+const FIRST_TOKEN = `awk '$1 ~ /^[^#]/ {print $1; exit}'`;
+
 /** A sequencer that was named by its address need not belong to any cluster that this machine knows. */
 function readFrom(
   from: number,
@@ -149,7 +152,7 @@ function readFrom(
     ['--cert', flags['http-cert']] as const,
     ['--key', flags['http-key']] as const,
   ].flatMap(([option, file]) => (file === undefined ? [] : [`${option} ${shellWord(file)}`]));
-  const header = token === undefined ? [] : [`-H "Authorization: Bearer $(head -1 ${shellWord(token)})"`];
+  const header = token === undefined ? [] : [`-H "Authorization: Bearer $(${FIRST_TOKEN} ${shellWord(token)})"`];
   const blocks = `${withoutSecrets(url).replace(/\/+$/, '')}/v1/blocks?from=${from}&to=${to}`;
   return shellLine(['curl -fsS', ...header, ...tls, shellWord(blocks)].join(' '));
 }

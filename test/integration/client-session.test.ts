@@ -256,6 +256,15 @@ describe('plain JavaScript', () => {
     expect(await outcome(first(clientOf([url], { token: 'submits' }).follow()))).toBe('TOKEN_SCOPE nothing');
   });
 
+  test.each([
+    ['reads', 'TOKEN_SCOPE'],
+    ['was-removed', 'TOKEN_NEEDED'],
+  ])('contract: submit with a token that %s → %s, which says that the token was refused', async (token, code) => {
+    const { url } = await serve(new FakeSequencer(), { tokens: () => [{ token: 'reads', scopes: ['read'] }] });
+    const refusal = { code, exit: 77, message: `${url} refused the token` };
+    await expect(clientOf([url], { token }).submit(item('a'))).rejects.toMatchObject(refusal);
+  });
+
   test('contract: text, views and buffers → exactly their bytes; half of a surrogate pair → U+FFFD', async () => {
     const { api, client } = await start();
     const bytes = new Uint8Array([1, 255, 3]);

@@ -75,6 +75,8 @@ test.each([
   ['a cursor above the head', `after=${cursors.d.replace('-3-', '-9-')}`, undefined, 409, 'CURSOR_LOST'],
   ['a lost Last-Event-ID', 'from=1', otherHash(cursors.c), 409, 'CURSOR_LOST'],
   ['both starts', `from=1&after=${cursors.a}`, undefined, 400, 'MALFORMED'],
+  ['a cursor under another name', `cursor=${cursors.a}`, undefined, 400, 'MALFORMED'],
+  ['a start and an unknown parameter', 'from=3&_=1', undefined, 200, 'c d'],
   ['an empty cursor', 'after=', undefined, 400, 'MALFORMED'],
   ['a height as a cursor', 'after=3', undefined, 400, 'MALFORMED'],
   ['a start above the end', 'from=4', undefined, 400, 'MALFORMED'],

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { until } from '../support/fake-sequencer.js';
+import { startHttpProxy } from '../support/http-proxy.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const page = readFileSync(join(root, 'docs/HTTP.md'), 'utf8');
@@ -45,7 +46,13 @@ test.skipIf(isMissing('go') || isMissing('python3'))(
     const leader = await cluster.waitForLeader();
     const urls = [cluster.url(leader), ...cluster.sequencers.map(({ name }) => cluster.url(name))];
     const names = ['python', 'go', join(cluster.directory, 'account.db'), join(cluster.directory, 'account.json')];
-    const lines = commands.map((command, at) => [...command, names[at]!, ...urls]);
+    // Go drops the token when it follows the redirect of a process that is being drained.
+    const drained = await startHttpProxy(urls[0]!);
+    onTestFinished(() => drained.close());
+    const moved = { status: 307, headers: { location: '/elsewhere' }, body: '{"error":{"retryable":true}}\n' };
+    drained.instead = ({ path }) => (path === '/elsewhere' ? { status: 401 } : moved);
+    const before = (at: number): string[] => (at % 2 === 1 ? [drained.url] : []);
+    const lines = commands.map((command, at) => [...command, names[at]!, ...before(at), ...urls]);
     const allPrint = (programs: ReturnType<typeof start>[], count: number) =>
       until(() => programs.every(({ printed }) => printed().length >= count), `${count} lines of each program`);
 

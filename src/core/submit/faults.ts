@@ -40,6 +40,17 @@ export function otherLanesFault(by: readonly { url: string }[], lane: string | u
   };
 }
 
+/** The token is for this lane, and not for submitting. */
+export function scopeFault(url: string, why: string): Fault {
+  return {
+    code: 'TOKEN_SCOPE',
+    exit: EXIT.denied,
+    message: `${url} refused the token`,
+    why,
+    next: [advice('use a token that has the scope submit for this lane')],
+  };
+}
+
 export function laneRemovedFault(url: string): Fault {
   return {
     code: 'LANE_REMOVED',

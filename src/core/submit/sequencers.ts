@@ -191,7 +191,9 @@ export class Sequencers {
       return wrongClusterFault(whyNobody(answers), this.statusSteps);
     const { code } = silent[0]!;
     if (!silent.every((answer) => answer.code === code)) return undefined;
-    return code === 'TOKEN_SCOPE' ? otherLanesFault(silent, this.#wanted.lane) : accessFault(code, silent);
+    if (code === 'TOKEN_SCOPE') return otherLanesFault(silent, this.#wanted.lane);
+    const isRefused = code === 'TOKEN_NEEDED' && this.#credentials.token !== undefined;
+    return accessFault(code, silent, isRefused ? 'it is not in their --http-token-file, or no longer' : undefined);
   }
 
   async #probeBeforeRequest(url: string, signal: AbortSignal): Promise<StatusAnswer> {

@@ -19,6 +19,7 @@ import {
   keyConflictFault,
   laneRemovedFault,
   refusedFault,
+  scopeFault,
   type Fault,
 } from './faults.js';
 
@@ -83,6 +84,7 @@ export function faultOf({ problem, code = '', error }: Miss, call: Call, item: O
   if (code === 'BODY_TOO_LARGE') return bodyTooLargeFault(name, item.bytes, problem);
   if (code === 'ITEM_REFUSED') return itemRefusedFault(name, error?.why ?? problem);
   if (code === 'LANE_REMOVED') return laneRemovedFault(url);
+  if (code === 'TOKEN_SCOPE') return scopeFault(url, problem);
   return accessFault(code, [{ url }], problem) ?? refusedFault(url, name, code, problem, error?.facts['next']);
 }
 

@@ -93,6 +93,13 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
   const { from, after, to } = query as Record<string, unknown>;
   if (from !== undefined && after !== undefined)
     throw malformed('from and after are both given', 'a feed begins at a height, or behind a cursor');
+  // A slip such as ?cursor= would give the reader every item again.
+  const unknown = Object.keys(query as object).find((name) => name !== 'to' && name !== 'chain');
+  if (from === undefined && after === undefined && unknown !== undefined)
+    throw malformed(`${JSON.stringify(unknown.slice(0, 40))} is no parameter`, 'the feed would begin at block 1', [
+      'GET /v1/items?after=CURSOR',
+      'GET /v1/items?from=HEIGHT',
+    ]);
   const range = rangeOf(from ?? '1', to);
   // An EventSource connects again with its first URL.
   const resumed = headers['last-event-id'];

@@ -66,7 +66,7 @@ export function laneNeeded(): never {
     status: 404,
     code: 'LANE_NOT_FOUND',
     message: 'this process runs many lanes, and the path names none',
-    why: 'the default lane does not run here',
+    why: 'it answers for each lane below /v1/lanes/LANE',
     next: ['GET /v1/lanes', 'POST /v1/lanes/LANE/submit'],
     retryable: false,
   });

@@ -220,11 +220,14 @@ function handBack(
   self: string,
 ): Buffer {
   if (answered.status === 401 || answered.status === 403)
-    throw unavailable(
-      'FORWARD_DENIED',
-      `the leader ${id} refused the ${answered.status === 401 ? 'token' : 'certificate'} of ${self}`,
-      'the sequencers of one cluster need the same --http-token-file, and certificates of one --http-client-ca',
-    );
+    throw new HttpError({
+      ...unavailable(
+        'FORWARD_DENIED',
+        `the leader ${id} refused the ${answered.status === 401 ? 'token' : 'certificate'} of ${self}`,
+        'the sequencers of one cluster need the same --http-token-file, and certificates of one --http-client-ca',
+      ).failure,
+      next: [`send the same request to ${id}`, `give ${self} and ${id} the same files`],
+    });
   for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
     const value = answered.headers[name];
     if (typeof value === 'string') reply.header(name, value);
