@@ -130,7 +130,8 @@ export const DOORS = {
   'core/adapters/store': 'chain-file disk-kind lane-stores lmdb-reader migrate restore store-errors take-over-chain',
   'core/adapters/produce': 'apply batch child-host exec read-ahead replay shown-command',
   'core/adapters/snapshot': 'folder peer',
-  'core/adapters/serve': 'advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders',
+  'core/adapters/serve': `
+    advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
   'core/adapters/log': 'log',
   'core/adapters/lock': 'job job-processes',

@@ -103,7 +103,7 @@ test.each([
   },
 );
 
-test('results: repeated keys of two blocks in turns → each block is visited once, in short steps', async () => {
+test('results: repeated keys of two blocks in turns → each block is visited once, in a turn of its own', async () => {
   const places = Array.from({ length: 1000 }, (_, index) => ({ height: 1 + (index % 2), index }));
   const asked: (typeof places)[] = [];
   const results = async (some: typeof places) => {
@@ -123,6 +123,6 @@ test('results: repeated keys of two blocks in turns → each block is visited on
       .map(({ height }) => height)
       .join(''),
   ).toMatch(/^2+1+$/);
-  expect(Math.max(...asked.map((some) => some.length))).toBe(100);
+  expect(asked.map((some) => some.length)).toEqual([1, 500, 500]);
   expect(turn).toHaveBeenCalledTimes(asked.length - 1);
 });

@@ -1,7 +1,7 @@
 // Tells the log when the token file cannot be used. Its last good content stays in force, so whoever has just removed a
 // token must learn that it still works.
 import type { SeqError } from '../../base/errors.js';
-import type { SeqLog } from '../log/log.js';
+import type { HostLog } from '../../base/log.js';
 import type { TokenFile } from './tokens.js';
 
 const LOOK_MS = 1000;
@@ -9,7 +9,7 @@ const LOOK_MS = 1000;
 const LOOKS_A_WARNING = 60;
 
 /** Returns a function that stops it. */
-export function watchTokens(file: TokenFile, log: Pick<SeqLog, 'line'>): () => void {
+export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>): () => void {
   /** In a row. The first one may have met the file while it was being written. */
   let badLooks = 0;
   const warn = ({ code, message, why }: SeqError): void =>
