@@ -10,6 +10,7 @@ import { mayHang } from '../src/lab/chaos/faults/hung-disk.js';
 import { startEtcdPeer } from './client/etcd.js';
 import type { Product } from './client/product.js';
 import { warmAll } from './client/rows.js';
+import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build } from './journal/build.js';
 import { findEtcd } from './support/etcd.js';
@@ -20,6 +21,11 @@ const ADDED_US = 2000;
 const LANES = 100;
 const OLD = '0.2.0';
 const NEW = 'this build';
+const CALLERS = [
+  { what: '1 caller', callers: 1, goal: atLeast(1.6) },
+  { what: '64 callers', callers: 64, goal: atLeast(1) },
+  { what: '1,024 callers', callers: 1024, goal: atLeast(1) },
+];
 
 function sideOf(product: Product, callers: number): LoadSide {
   const clients = Array.from({ length: callers }, () => {
@@ -66,13 +72,25 @@ async function withBoth(lanes: number, measure: (builds: [Build, Build]) => Prom
   }
 }
 
-async function lone(on: Measuring, builds: [Build, Build]): Promise<void> {
+/** Returns the function that notes the processor time for an item from now on. */
+function countProcessorTime(on: Measuring, what: string, build: Build): () => void {
+  const before = build.spent();
+  return () => {
+    const { calls, cpuMs } = build.spent();
+    const parts = Object.entries(cpuMs).map(
+      ([part, ms]) => `${part} ${digits((1000 * (ms - before.cpuMs[part]!)) / (calls - before.calls))}`,
+    );
+    on.note(`${what}, ${build.name}, µs of processor time for an item: ${parts.join(', ')}.`);
+  };
+}
+
+async function oneLane(on: Measuring, builds: [Build, Build]): Promise<void> {
   await warmAll(on, builds);
-  const value = await inTurns(on, '1 caller', 1, builds);
-  on.figure({ what: `1 caller: items/s over ${OLD}`, value, unit: '×', goal: atLeast(1.6) });
-  for (const callers of [64, 1024]) {
-    const many = await inTurns(on, `${callers} callers`, callers, builds);
-    on.figure({ what: `${callers} callers: items/s over ${OLD}`, value: many, unit: '×', goal: atLeast(1) });
+  for (const { what, callers, goal } of CALLERS) {
+    const notes = builds.map((build) => countProcessorTime(on, what, build));
+    const value = await inTurns(on, what, callers, builds);
+    on.figure({ what: `${what}: items/s over ${OLD}`, value, unit: '×', goal });
+    for (const note of notes) note();
   }
   for (const build of builds) {
     const { syncs, items } = await countSyncs(build, 1);
@@ -123,7 +141,7 @@ export const bench: Bench = {
   limitS: 400,
   async run(on) {
     if (!mayHang()) return on.skip('strace is missing, or may not trace');
-    if (on.wants('callers')) await withBoth(0, (builds) => lone(on, builds));
+    if (on.wants('callers')) await withBoth(0, (builds) => oneLane(on, builds));
     if (on.wants('lanes')) await withBoth(LANES, (builds) => busyLanes(on, builds));
     if (on.wants('slow-syncs')) await slowSyncs(on);
   },

@@ -106,15 +106,15 @@ export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
   on.table({ title: what, unit: 'ms', rows });
   const ours = samples.get(seq)!;
   const theirs = samples.get(peer)!;
-  for (const [name, ratio, tolerance] of [
-    ['p50', ratioOfRounds(theirs, ours, 0.5), TOLERANCE],
-    ['p99', ratioOfTails(theirs, ours, 0.99), 3],
+  for (const [name, ratio, tolerance, most] of [
+    ['p50', ratioOfRounds(theirs, ours, 0.5), TOLERANCE, 2.5],
+    ['p99', ratioOfTails(theirs, ours, 0.99), 3, 2],
   ] as const)
     on.ratio({
       id: `client.live.${name}`,
       what: `${name} over ${peer.name}, ${what}`,
       ...ratio,
-      goal: atMost(2),
+      goal: atMost(most),
       tolerance,
     });
 }

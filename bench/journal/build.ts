@@ -10,9 +10,12 @@ import { freePorts } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { DATA, nextKey, type Product } from '../client/product.js';
 import { Servers } from '../support/lane.js';
+import { usage } from '../support/process.js';
 
 export interface Build extends Product {
   leaderPid: number;
+  /** Since the start: the calls, and the processor time of all threads of each part. */
+  spent(): { calls: number; cpuMs: Record<string, number> };
 }
 
 export interface BuildOptions {
@@ -53,13 +56,27 @@ export async function startBuild({ name, bin, node = process.execPath, lanes = 0
   const clients =
     lanes > 0 ? names.map((lane) => new SequencerClient({ urls, lane })) : [new SequencerClient({ urls })];
   let callers = 0;
+  let calls = 0;
+  const cpuMsOf = (processes: readonly { pid?: number | undefined }[]): number =>
+    processes.reduce((sum, { pid }) => sum + usage(pid!).cpuMs, 0);
   return {
     name,
     leaderPid: sequencers[0]!.pid!,
     caller() {
       const client = clients[callers++ % clients.length]!;
-      return () => client.submit({ key: nextKey(), data: DATA });
+      return () => {
+        calls += 1;
+        return client.submit({ key: nextKey(), data: DATA });
+      };
     },
+    spent: () => ({
+      calls,
+      cpuMs: {
+        leader: cpuMsOf(sequencers.slice(0, 1)),
+        follower: cpuMsOf(sequencers.slice(1)),
+        'three servers': cpuMsOf(servers.all),
+      },
+    }),
     async stop() {
       for (const client of clients) client.close();
       const ended = sequencers.filter(({ exitCode }) => exitCode === null).map((one) => once(one, 'exit'));
