@@ -62,6 +62,16 @@ export function decodePair(pair: Buffer, id: Buffer, wanted: (frame: number) => 
   return undefined;
 }
 
+/**
+ * The frame that both copies name, also when no checksum holds: its write has begun. One changed bit cannot make them
+ * agree on a frame that was never written.
+ */
+export function namedFrame(pair: Buffer, id: Buffer): number | undefined {
+  if (pair.length < PAIR_BYTES || id.compare(pair, AT.id, AT.frame) !== 0) return undefined;
+  const agree = pair.compare(pair, PAGE_BYTES + AT.id, PAGE_BYTES + AT.index, AT.id, AT.index) === 0;
+  return agree ? pair.readUIntBE(AT.frame, NUMBER_BYTES) : undefined;
+}
+
 const endOf = (page: Buffer): number => AT.payload + page.readUInt16BE(AT.length);
 
 const checksumOf = (page: Buffer): string =>

@@ -7,7 +7,7 @@ import type { Environment } from '../environment.js';
 import { acceptLossPath, damagedJournal, journalOutruns } from './errors.js';
 import { journalPath, journaledChains, readCheckpoint, type Checkpoint } from './checkpoint.js';
 import { decodeEntries, type JournalEntry } from './entries.js';
-import { JOURNAL_BYTES, PAIR_BYTES, RING_PAGES, decodePair, offsetOf } from './pages.js';
+import { JOURNAL_BYTES, PAIR_BYTES, RING_PAGES, decodePair, namedFrame, offsetOf } from './pages.js';
 
 /** Synced blocks that LMDB may lack. */
 export interface JournalTail {
@@ -162,6 +162,7 @@ class Frames {
     let newest = -1;
     for (let page = 0; page < RING_PAGES; page++) {
       const pair = this.pairAt(fd, page);
+      newest = Math.max(newest, namedFrame(pair, this.idBytes) ?? -1);
       // Twice, because a write that was torn can leave two frames in one pair.
       for (let copy = 0; copy < 2; copy++)
         newest = decodePair(pair, this.idBytes, (frame) => frame > newest)?.frame ?? newest;
