@@ -273,6 +273,12 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
     /frame 2 cannot be read/,
     1,
   ],
+  [
+    'a byte in every copy of the last two frames',
+    (at) => [4, 5, 6, 7, 8, 9].forEach((copy) => overwrite(at, copy * PAGE + 60, Buffer.from('?'))),
+    /frame 2 cannot be read, and frame 3/,
+    1,
+  ],
   ['no file', (at) => fs.rmSync(journalPath(at)), /is missing/, 0],
   ['half a file', (at) => fs.truncateSync(journalPath(at), JOURNAL_BYTES / 2), /has 4194304 bytes/, 3],
   ['a file of zeros', (at) => overwrite(at, 0, Buffer.alloc(JOURNAL_BYTES)), /not the journal of/, 0],
@@ -297,6 +303,9 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
   const accept = join(at, 'accept-journal-loss');
   expect(JSON.stringify(error.next.at(-1))).toContain(accept);
   fs.writeFileSync(accept, '');
+  const folder = openStoreFolder(at);
+  expect(folder.chainOf('')?.isLossAccepted).toBe(true);
+  await folder.close();
   const lossAccepted = vi.fn();
   const stores = await open(at, { lossAccepted });
   expect((await laneOf(stores)).head().height).toBe(left);

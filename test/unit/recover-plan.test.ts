@@ -208,6 +208,13 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
   });
 
+  test('a store whose damaged journal was accepted → a doubt that names it', () => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    const decision = decideRecovery({ nodes, stores: [{ ...store('5', 0), isLossAccepted: true }] }, 'c.1');
+    const text = expect.stringMatching(/^the store of seq-0 has a damaged journal/) as unknown;
+    expect(decision).toMatchObject({ plan: { doubts: [{ kind: 'unknown', text }] } });
+  });
+
   test.each([
     [[], /^c\.\d{4,}$/],
     [['5'], /^c\.2$/],

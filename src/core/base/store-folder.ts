@@ -21,6 +21,8 @@ export interface StoreReader {
   readonly earlierWindows?: EarlierWindow[] | undefined;
   /** Whether a sequencer of the lane had a child when this store's last looked. Undefined: it does not know. */
   readonly hasChild?: boolean | undefined;
+  /** An operator has accepted that its journal is damaged, so it may lack blocks that it has acknowledged. */
+  readonly isLossAccepted?: boolean | undefined;
   /** What the lane's child made of its blocks. */
   readonly history: HistoryReader;
   /** Which generation its head is of. */

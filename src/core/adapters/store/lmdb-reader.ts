@@ -26,6 +26,7 @@ import { readEarlierWindows } from './chain-notes.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
 import type { JournalEntry } from './journal/entries.js';
+import { acceptLossPath } from './journal/errors.js';
 import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
 import { readProof } from './proof-record.js';
 import { readRecentRecords } from './recent-records.js';
@@ -179,6 +180,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     config: file.meta.get(META.config)?.toString(),
     earlierWindows: readEarlierWindows(file),
     hasChild: child === undefined ? undefined : child !== 'no',
+    isLossAccepted: existsSync(acceptLossPath(dir)),
     history: {
       get: (height) => fresh(() => readRecord(file, height, readMark(file), blockAt, recentAt)),
       mark: () => fresh(() => readMark(file)),

@@ -48,6 +48,8 @@ export interface StoreEvidence {
   config?: string | undefined;
   /** Absent: it has not said, and its name is all that is known of its generation. */
   provenance?: Provenance | undefined;
+  /** See `StoreReader.isLossAccepted`. */
+  isLossAccepted?: boolean | undefined;
   /** It has only posted its head, so no block can be taken from it. */
   isHeadOnly?: boolean;
   /** A store that is ahead of it has the block at its head. */

@@ -244,6 +244,14 @@ function fromGenesis({ emptyChain }: Scene): Start | null {
   return { chain: { floor: 0, floorHash: emptyChain.genesis, links: [] }, source, emptyChain };
 }
 
+function damagedJournals({ stores }: Scene): Doubt[] {
+  return stores
+    .filter(({ isLossAccepted }) => isLossAccepted === true)
+    .map(({ id }) =>
+      doubt('unknown', `the store of ${id} has a damaged journal: its last acknowledged blocks may be missing`),
+    );
+}
+
 /** Sequencers that announce blocks above `height`, and whose stores could not be read. */
 function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
   const ahead = ours.flatMap(({ view }) => view.sequencers).filter((one) => one.height > height);
@@ -290,6 +298,7 @@ function planOf(
       ? [doubt('gap', 'no node and no store shows a block of this lane: it begins again at height 0')]
       : []),
     ...unseenBlocks(scene, height),
+    ...damagedJournals(scene),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
   ];
   const plan = {

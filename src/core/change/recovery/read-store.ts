@@ -41,6 +41,8 @@ export interface StoreAtHand {
   cluster: string;
   /** The configuration with the settings that its sequencer last worked by. */
   config?: string | undefined;
+  /** See `StoreReader.isLossAccepted`. */
+  isLossAccepted?: boolean | undefined;
   /** Its lowest block. Absent: 1. */
   first?(): number;
   /** See `ChainStore.keysWholeAt`. */
@@ -202,8 +204,8 @@ export function evidenceAtHand(
   blocks: StoreBlocks,
   options: StoreReading,
 ): StoreEvidence {
-  const { id, url, cluster, config } = store;
-  const none = { id, url, cluster, config, chain: null };
+  const { id, url, cluster, config, isLossAccepted } = store;
+  const none = { id, url, cluster, config, isLossAccepted, chain: null };
   try {
     const { height, hash } = store.head();
     const provenance = store.provenance?.();
