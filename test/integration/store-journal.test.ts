@@ -189,12 +189,29 @@ test('journal: the store closes while a lane is being opened → no chain says t
   expect(kept(openStoreFolder(dir)).lanes).toEqual(['late']);
 });
 
-test('journal: it has outlived its lanes.mdb → the store begins empty, as it does without one', async () => {
+test('journal: it has outlived its lanes.mdb → it is set aside, and the store begins empty', async () => {
   const { at } = await threeFrames();
   fs.rmSync(lanesPath(at));
-  const store = await laneOf(await open(at));
+  const journal = fs.readFileSync(journalPath(at));
+  const setAside = vi.fn((path: string) => fs.readFileSync(path).equals(journal));
+  const store = await laneOf(await open(at, { setAside }));
+  expect(setAside).toHaveReturnedWith(true);
   await store.append(new ChainMaker().block(keyed('anew')));
   expect(kept(openStoreReader(at)).head()).toEqual({ height: 1, hash: store.head().hash });
+});
+
+test.each([
+  ['with blocks', 1, true],
+  ['that never had a block', 0, false],
+])('journal: one %s lies beside a lanes.mdb that names none → kept only with blocks', async (_, blocks, isKept) => {
+  const store = await laneOf(await open());
+  if (blocks > 0) await store.append(new ChainMaker().block(keyed('a')));
+  const journal = fs.readFileSync(journalPath(dir));
+  await closeAll();
+  fs.writeFileSync(journalPath(dir), journal);
+  const setAside = vi.fn();
+  expect((await laneOf(await open(dir, { setAside }))).head().height).toBe(blocks);
+  expect([setAside.mock.calls.length > 0, fs.existsSync(join(dir, 'journal.damaged'))]).toEqual([isKept, isKept]);
 });
 
 describe('journal, torn or changed', () => {

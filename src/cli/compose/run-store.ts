@@ -50,9 +50,19 @@ export async function openRunStore(
       log.line('warn', text, { event: 'store', reader: pid });
     },
     lossAccepted: () =>
-      log.line('warn', `the store in ${dir} goes on without its damaged journal, and is a new store to the roster`, {
-        event: 'store',
-      }),
+      log.line(
+        'warn',
+        `the store in ${dir} goes on without its damaged journal, and is a new store to the roster: with automatic ` +
+          'recovery, it may lead only after seq store forget for its old self, which seq status names',
+        { event: 'store' },
+      ),
+    setAside: (path) =>
+      log.line(
+        'warn',
+        `the journal in ${dir} does not belong to its lanes.mdb, and is kept as ${path}: if lanes.mdb was removed or ` +
+          'replaced, the store lacks its newest blocks',
+        { event: 'store' },
+      ),
     noJournal: () =>
       log.line(
         'warn',

@@ -9,7 +9,7 @@ const REASONS = {
   moved: 'release 0.1.0 can open the store now',
   there: 'the store needs no downgrade',
   fleet: 'the store of a fleet needs no downgrade: release 0.1.0 opens it with --lanes',
-  settled: 'release 0.2.0 can open the store now',
+  settled: 'release 0.2.0 can open the store now, with all its lanes',
 };
 
 export default class StoreDowngrade extends SeqCommand {

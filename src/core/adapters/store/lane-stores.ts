@@ -12,7 +12,7 @@ import { META, claimFor, readAbout, requireOwn, verifiedHead, written, type Chai
 import { Commits } from './commits.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { markFleet } from './fleet-mark.js';
-import { settleJournal } from './journal/settle.js';
+import { setAsidePath, setAsideStray, settleJournal } from './journal/settle.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
@@ -30,6 +30,8 @@ interface StoreWatcher extends MoveWatcher {
   heldBack?: (pid: number) => void;
   /** An operator has let the store open with as much of its journal as could be read. */
   lossAccepted?: () => void;
+  /** A journal that `lanes.mdb` does not name has been moved to this path. */
+  setAside?: (path: string) => void;
   /** The disk has no room for a journal, so every block goes straight to LMDB. */
   noJournal?: () => void;
 }
@@ -78,8 +80,9 @@ export class LaneStores {
     let environment: Environment | undefined;
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
-      const settled = existsSync(lanesPath(dir)) ? await settleJournal(opened(), dir) : 'none';
+      const settled = existsSync(lanesPath(dir)) ? await settleJournal(opened(), dir) : setAsideStray(dir);
       if (settled === 'lossAccepted') watcher.lossAccepted?.();
+      if (settled === 'setAside') watcher.setAside?.(setAsidePath(dir));
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);
       const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));

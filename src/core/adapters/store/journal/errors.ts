@@ -15,7 +15,7 @@ export function damagedJournal(dir: string, damage: string): SeqError {
     next: [
       advice('if the store was copied or moved, bring the file journal along with lanes.mdb'),
       advice(
-        'otherwise check the disk, and accept the loss: the sequencer fetches the blocks if the nodes or a peer have them',
+        'otherwise check the disk, and accept the loss: the sequencer fetches what the nodes or a peer have',
       ),
       program('touch', acceptLossPath(resolve(dir))),
     ],

@@ -1,6 +1,6 @@
 // Moves the blocks of a journal that a writer has left behind into LMDB, and removes the journal. The checkpoint stays
 // until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { lastHeight, readAbout, readHeader, syncDirectory } from '../chain-file.js';
 import { Commits } from '../commits.js';
 import { laneFile, type Environment } from '../environment.js';
@@ -9,10 +9,37 @@ import { markAsCopy } from '../roster-record.js';
 import { journalPath, journaledChains, readCheckpoint, removeCheckpoint } from './checkpoint.js';
 import type { JournalEntry } from './entries.js';
 import { acceptLossPath, damagedJournal } from './errors.js';
+import { PAIR_BYTES, offsetOf } from './pages.js';
 import { JournalReader, entriesAbove } from './reader.js';
 
-/** `lossAccepted`: an operator has let the store open with as much of its journal as can be read. */
-export type Settled = 'none' | 'whole' | 'lossAccepted';
+/**
+ * `lossAccepted`: an operator has let the store open with as much of its journal as can be read. `setAside`: it had a
+ * journal that its `lanes.mdb` does not name.
+ */
+export type Settled = 'none' | 'whole' | 'lossAccepted' | 'setAside';
+
+export const setAsidePath = (dir: string): string => `${journalPath(dir)}.damaged`;
+
+/**
+ * For a journal without a checkpoint. Its `lanes.mdb` may have been moved or replaced by mistake, and then it is the
+ * only place of the newest blocks. One that never had a block is removed.
+ */
+export function setAsideStray(dir: string): Settled {
+  const path = journalPath(dir);
+  if (!existsSync(path)) return 'none';
+  // The first frame is empty.
+  const second = Buffer.alloc(PAIR_BYTES);
+  const fd = openSync(path, 'r');
+  try {
+    readSync(fd, second, 0, PAIR_BYTES, offsetOf(1));
+  } finally {
+    closeSync(fd);
+  }
+  const isUsed = second.some((byte) => byte !== 0);
+  if (isUsed) renameSync(path, setAsidePath(dir));
+  else rmSync(path);
+  return isUsed ? 'setAside' : 'none';
+}
 
 /** The caller holds the writer's lock. Throws STORE_UNREADABLE or STORE_WRITE_FAILED. */
 export async function settleJournal(environment: Environment, dir: string): Promise<Settled> {
@@ -31,12 +58,12 @@ export async function settleJournal(environment: Environment, dir: string): Prom
     await removeCheckpoint(environment, dir);
   }
   if (isAccepted) {
-    if (existsSync(path)) renameSync(path, `${path}.damaged`);
+    if (existsSync(path)) renameSync(path, setAsidePath(dir));
     rmSync(acceptLossPath(dir));
     syncDirectory(dir);
   }
+  if (!hasJournal) return setAsideStray(dir);
   rmSync(path, { force: true });
-  if (!hasJournal) return 'none';
   return isAccepted ? 'lossAccepted' : 'whole';
 }
 
