@@ -58,7 +58,8 @@ describe('repair while a leader works', () => {
     'repair: a node cut off from the leader falls behind → planned, not finished while it is cut ' +
       '(79), finished when it is back',
     async () => {
-      await withLab({ sequencers: 1, ttlMs: 2000, blockTimeMs: 100, proxies: true }, async (lab) => {
+      // The proxies run in this process, and stand still with it. A new term would make the plan stale.
+      await withLab({ sequencers: 1, ttlMs: 30_000, blockTimeMs: 100, proxies: true }, async (lab) => {
         const leader = await lab.waitForLeader();
         const height = await lab.waitForHeight(leader, 3);
         const proxy = lab.proxy(leader, 'r3');
