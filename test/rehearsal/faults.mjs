@@ -34,6 +34,7 @@ export const FAULTS = {
   'fence-follows-clocks': [
     ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
   ],
+  'empty-store-joins': [['host/recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

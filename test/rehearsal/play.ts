@@ -264,7 +264,8 @@ export class Play {
     await stage.sleep(cut.hitsSequencers ? cut.downMs : Math.min(cut.downMs, 2000));
     site.setClocksBack(site.clockBackMs + cut.clockBackMs);
     if (cut.clockBackMs > 0 && this.needsPerson) ledger.forgetFences();
-    await this.switchOn(cut, casualty);
+    const isMountedLate = cut.unmountedAt !== undefined && cut.hitsSequencers && isPromised && !casualty;
+    await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined);
     if (cut.againAfterMs !== undefined) {
       await stage.sleep(cut.againAfterMs);
       await this.switchOff(cut);
@@ -308,6 +309,7 @@ export class Play {
   private async switchOn(
     { lateNodeMs, apartMs, bootsAll, downMs }: PowerCut,
     casualty: Service | undefined,
+    unmounted?: Service,
   ): Promise<void> {
     const { site } = this;
     const names = [...site.servers.keys()];
@@ -317,12 +319,20 @@ export class Play {
     await Promise.all(names.map((name) => site.startServer(name)));
     (await this.ledger.review())();
     const lateStart = late && site.stage.sleep(lateNodeMs).then(() => site.startServer(late));
+    const mounted = unmounted?.dir;
+    if (unmounted) unmounted.dir = site.newDir('unmounted');
     for (const service of site.services) {
       if (service.state !== 'enabled' && !(service.state === 'away' && bootsAll && service !== casualty)) continue;
       site.start(service);
       await site.stage.sleep(apartMs);
     }
     await lateStart;
+    if (unmounted === undefined) return;
+    await site.stage.sleep(LEASE_MS);
+    site.note(`# ${unmounted.id} gets SIGTERM, and its disk is mounted`);
+    await site.end(unmounted, 'SIGTERM');
+    unmounted.dir = mounted!;
+    site.start(unmounted);
   }
 
   private async operate(manner: Manner): Promise<void> {

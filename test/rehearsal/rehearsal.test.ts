@@ -37,6 +37,7 @@ const MENDED = [
   ['no store that runs is a member of the roster', 3480],
   ['the only store at hand is that of a lane of cluster init --lane', 2275],
   ['dumps and stores know an earlier generation than the roster', 1395],
+  ['a sequencer first starts on an empty directory, because its disk is mounted late', 249],
 ] as const;
 
 describe('rehearsal', () => {

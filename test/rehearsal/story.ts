@@ -45,6 +45,8 @@ export interface PowerCut {
   clockBackMs: number;
   /** This sequencer's host does not boot, or boots without its disk. */
   casualty?: { at: number; is: 'away' | 'lost' | 'emptied' };
+  /** This sequencer first starts on an empty directory, because its disk is mounted some seconds late. */
+  unmountedAt?: number;
   /** Hosts that were away boot with the others. */
   bootsAll: boolean;
   /** The last node boots this much later, and the sequencers this far apart. */
@@ -136,6 +138,8 @@ export function drawStory(seed: number, isShort = false): Story {
   const events = [...drawn, 'power cut' as const].map((kind) => drawEvent(kind, random, deployment));
   if (isShort)
     for (const event of events) if (event.is === 'power cut') Object.assign(event, { downMs: 0, clockBackMs: 0 });
+  const disks = new Prng(seed, 'disks');
+  for (const event of events) if (event.is === 'power cut' && disks.chance(0.1)) event.unmountedAt = disks.int(0, 59);
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });

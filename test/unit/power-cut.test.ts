@@ -35,12 +35,21 @@ test.each([
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
-  const answer = powerCutOf({ isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
+  const answer = powerCutOf({ lane: '', isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
   expect(answer).toEqual({ recovers, why: expect.stringMatching(why) });
 });
 
+test.each([
+  ['no store has it', [], null],
+  ['a store calls it lost', ['x'], true],
+])('power cut: the nodes hold nothing of a lane, and %s', (_, lost, recovers) => {
+  const seen = seenWith({ a: { lost } });
+  const facts = { lane: 'x', isAgreed: undefined, isAnswered: true, isKnown: false, seen, nowMs: 0 };
+  expect(powerCutOf(facts).recovers).toBe(recovers);
+});
+
 test('power cut: the nodes are empty, and no store runs → unknown', () => {
-  const facts = { isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };
+  const facts = { lane: '', isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };
   expect(powerCutOf(facts).recovers).toBeNull();
 });
 

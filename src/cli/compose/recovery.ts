@@ -47,8 +47,10 @@ export async function recoveryOf(
     stores.push(atHand(folder, { id, dir }));
   }
   const access = await laneAccess(cluster);
-  const seen = await postsForRecovery(access, cluster.identity.cluster, stores);
-  const roster = rosterForRecovery(seen, cluster.identity.cluster, stores);
+  // A lane of `cluster init --lane` is a cluster of its own, so the roster on its servers is another cluster's.
+  const named = cluster.identity.cluster || (lane === DEFAULT_LANE ? '' : (stores[0]?.chainOf(lane)?.cluster ?? ''));
+  const seen = await postsForRecovery(access, named, stores);
+  const roster = rosterForRecovery(seen, named, stores);
   const given = new Map(dirs.map(({ dir }, at) => [resolve(dir), stores[at]]));
   const readHere = storesOf({ host, onClose }, await cluster.machine.storeReader(), given);
   const known = await knownStores(access, seen, readHere);

@@ -257,7 +257,8 @@ export async function changeLanes(
     noted = await noteLanes(registry, entries, at.limitMs);
   }
   if (isEnough(noted, registry)) {
-    await askToReread(registry, entries, at.limitMs);
+    const ports = [...registry.answers.values()].map(({ port }) => port);
+    if (entries[0] !== undefined) await askToReread(ports, entries[0], at.limitMs);
     return noted;
   }
   const some = noted.stored.length > 0;
@@ -274,13 +275,14 @@ export async function changeLanes(
   });
 }
 
-/** Processes read a large registry rarely. A lost order only makes them late. */
-async function askToReread({ answers }: Registry, [first]: readonly LaneEntry[], limitMs: number): Promise<void> {
-  if (first === undefined) return;
-  const ports = [...answers.values()].flatMap(({ port }) => port.inLane?.(PROCESS_LANE) ?? []);
-  await Promise.all(
-    ports.map((port) => port.call(orderCall(REREAD, first.writer, first.by), limitMs).then(() => port.close())),
-  );
+/** Processes read a large registry rarely, and pause before they try a lane again. A lost order only makes them late. */
+export async function askToReread(
+  nodes: readonly NodePort[],
+  { writer, by }: Pick<LaneEntry, 'writer' | 'by'>,
+  limitMs: number,
+): Promise<void> {
+  const ports = nodes.flatMap((node) => node.inLane?.(PROCESS_LANE) ?? []);
+  await Promise.all(ports.map((port) => port.call(orderCall(REREAD, writer, by), limitMs).then(() => port.close())));
 }
 
 function isEnough({ stored }: Noted, { members }: Registry): boolean {

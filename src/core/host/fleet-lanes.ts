@@ -60,7 +60,10 @@ export class FleetLanes implements LaneSource {
       processPort: (node) => node.inLane!(PROCESS_LANE),
       lanes: () => lanes.running().map(({ name, lane }) => ({ name, sequencer: lane.sequencer })),
       callers: () => host.server()?.callers() ?? { submissions: 0, readers: 0 },
-      reread: () => turns.soon(),
+      reread: () => {
+        lanes.endPauses();
+        turns.soon();
+      },
       handed: (lane, result) => this.tellHanded(lane, result),
       drainAsked: (by) => this.drain.order(by),
       drainUndone: (by) => this.drain.undo(by),

@@ -35,6 +35,8 @@ interface Slot<L> {
   retryAt: number;
   /** Failures in a row. */
   failures: number;
+  /** Its last start failed. */
+  isUnopened?: boolean;
 }
 
 /** Lanes that are started at once: each one asks every node, and writes its store. */
@@ -108,6 +110,11 @@ export class LaneSet<L extends RunningLane> {
     }
   }
 
+  /** An operator has changed something on the nodes, so the next `want` tries the lanes that could not be opened. */
+  endPauses(): void {
+    for (const slot of this.slots.values()) if (slot.isUnopened) slot.retryAt = 0;
+  }
+
   /** Stops all at once: each releases its lock first. It closes none. */
   async stop(code: StopCode, reason: string): Promise<void> {
     this.stopping = true;
@@ -142,7 +149,9 @@ export class LaneSet<L extends RunningLane> {
   private async begin(name: string, slot: Slot<L>): Promise<void> {
     const { start, clock, endsHost, failHost } = this.options;
     try {
+      slot.isUnopened = true;
       slot.running = await start(name);
+      slot.isUnopened = false;
       this.runningNow = null;
       slot.startedAt = clock.now();
     } catch (error) {

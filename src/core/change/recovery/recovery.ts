@@ -25,7 +25,7 @@ import {
 } from '../members/every-lane.js';
 import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
 import { isRemoved } from '../../fleet/lanes-held.js';
-import type { RegistryNodes } from '../../fleet/registry.js';
+import { askToReread, type RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
@@ -117,6 +117,12 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   const home = lanes.at(-1)!;
   if (request.home === DEFAULT_LANE && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
     warnings.push(...(await relistLanes(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
+  if (!request.vouched && plan.knownLanes.processes.size + plan.knownLanes.announcedOn.length > 0)
+    await askToReread(
+      request.access.nodes,
+      { writer: request.random.hex(8), by: request.operator.by },
+      options.access.limitMs,
+    );
   requireRecovered(lanes, request);
   if (
     !request.vouched &&

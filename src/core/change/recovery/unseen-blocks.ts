@@ -40,7 +40,17 @@ function afterDumps({ ours, quorum, stores, without = [] }: Scene, top: Height):
   const known = new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
   const read = stores.filter(({ chain }) => chain !== null).length + without.length;
   if (read >= Math.max(known.size, Math.min(top, 1))) return undefined;
-  const unread = read === 0 ? 'no store was read' : `not every store of ${namesText([...known].sort())} was read`;
+  // A store that was given by its directory does not say whose it is.
+  const unnamed = [...known]
+    .filter(
+      (id) => !without.includes(id) && !stores.some((one) => one.chain !== null && (one.seat?.name ?? one.id) === id),
+    )
+    .sort();
+  const some =
+    unnamed.length === known.size - read
+      ? `no store of ${namesText(unnamed)} was read`
+      : `not every store of ${namesText(unnamed)} was read`;
+  const unread = read === 0 ? 'no store was read' : some;
   const text = `${namesText(dumped.map(({ id }) => id))} came back from dumps, which lack later blocks, and ${unread}`;
   return doubt('unknown', text, ASK_STORES);
 }

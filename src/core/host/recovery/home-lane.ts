@@ -39,7 +39,7 @@ export class HomeLane {
     this.access = { nodes: at, limitMs, openLaneNode, clock: ports.clock, seeksNodes };
   }
 
-  private get isWhole(): boolean {
+  get isWhole(): boolean {
     return this.state === 'whole';
   }
 

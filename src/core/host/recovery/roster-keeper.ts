@@ -157,7 +157,7 @@ export class RosterKeeper {
   /** True when there is something new to post. */
   private async turn(): Promise<boolean> {
     const { own, home, rounds } = this;
-    if (own.isOutside && !this.isAccepted) return false;
+    if (own.isOutside && !(this.isAccepted && (await this.hasReasonToEnter()))) return false;
     if (own.isOutside) await own.enter();
     const before = own.now;
     const posted = rounds.post;
@@ -189,6 +189,17 @@ export class RosterKeeper {
     await rounds.turn(seen, this.over.signal);
     const { call, answer, lost } = rounds.post;
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
+  }
+
+  /**
+   * An empty store has nothing for a recovery, and would hold it up once it is gone: it may lie where the true store is
+   * not mounted yet.
+   */
+  private async hasReasonToEnter(): Promise<boolean> {
+    const folder = this.store.folder();
+    if ([...headsOf(folder, folder.lanes).values()].some(({ height }) => height > 0)) return true;
+    await this.home.follow(this.own.now.roster);
+    return this.home.isWhole;
   }
 
   private runs(): Post['runs'] {

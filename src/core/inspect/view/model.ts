@@ -118,6 +118,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     sequencers,
     absent,
     powerCut: powerCutOf({
+      lane: options.lane ?? DEFAULT_LANE,
       isAgreed: configuration?.settings.autoRecover,
       isAnswered: answers.length >= quorum,
       isKnown: own.some(({ view }) => view.cluster !== ''),

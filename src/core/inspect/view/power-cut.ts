@@ -1,5 +1,6 @@
 // Would the cluster come back by itself if everything lost power now, and all that runs now came back? It is judged by
 // the posts of the stores (docs/PROTOCOL.md section 8). Pure. What was not read is unknown, never a yes.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
@@ -11,6 +12,7 @@ export interface PowerCut {
 }
 
 export interface PowerCutFacts {
+  lane: string;
   /** The lane's agreed setting, as the nodes show it. */
   isAgreed: boolean | undefined;
   /** A quorum of the nodes has answered. */
@@ -29,9 +31,10 @@ export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
-export function powerCutOf({ isAgreed, isAnswered, isKnown, seen, nowMs }: PowerCutFacts): PowerCut {
+export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, seen, nowMs }: PowerCutFacts): PowerCut {
   if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
-  if (!isKnown && !seen?.roster.switched) return unknown('the nodes hold nothing of this lane');
+  const isOfRoster = lane === DEFAULT_LANE || seen?.posts.some(({ lost }) => lost.includes(lane));
+  if (!isKnown && !(seen?.roster.switched && isOfRoster)) return unknown('the nodes hold nothing of this lane');
   if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
   if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
   if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);

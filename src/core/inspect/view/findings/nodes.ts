@@ -1,5 +1,5 @@
 // Findings about single nodes, each with the command that helps. Pure.
-import { redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
@@ -26,7 +26,7 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
       case 'FOREIGN':
         return [foreignFinding(facts, n)];
       case 'STRANGER':
-        return warn('NOT_MEMBER', `${n.id}: ${n.note}`, seq('config show'));
+        return [warning('NOT_MEMBER', `${n.id}: ${n.note}`, [n.id], seq('config show'), unlist(n))];
       case 'EMPTY':
         return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, admit(facts, n));
       case 'OUT':
@@ -61,6 +61,10 @@ export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[]
         return warn('NODE_UNLEASED', `${n.id}: ${n.note}`, seq('status', { watch: true }));
     }
   });
+}
+
+function unlist({ id }: NodeRow): NextStep {
+  return advice(`take ${id} out of the nodes that the context, --node or SEQ_NODE names`);
 }
 
 /** Only a leader answers `node admit`. A repair takes a term of its own. */

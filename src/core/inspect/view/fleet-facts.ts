@@ -1,13 +1,13 @@
-// The processes of a fleet that should run a lane in which nobody is seen to lead. A process opens a lane some seconds
-// after it is added or recovered. An operator who is told to start a sequencer meanwhile starts one too many.
+// What the fleet knows of a lane whose own records do not explain why it stands still. It is read only then.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
+import { entriesOf } from '../../fleet/entries.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { NodeView } from '../../protocol/types.js';
-import type { ClusterView } from './cluster-view.js';
+import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 
 interface Asking {
   nodes: readonly NodePort[];
@@ -17,8 +17,32 @@ interface Asking {
   clock: Clock;
 }
 
-/** Their ids. */
-export async function fittingProcesses(view: ClusterView, asking: Asking): Promise<string[]> {
+/** Undefined: there is nothing to add. */
+export async function fleetFacts(
+  view: ClusterView,
+  asking: Asking,
+): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed'> | undefined> {
+  if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
+  const fitting = await fittingProcesses(view, asking);
+  return fitting.length > 0 ? { fitting } : undefined;
+}
+
+/** Nodes that hold nothing of a listed lane have lost it. */
+async function isListedToo(view: ClusterView, { nodes, lane, isListed, limitMs }: Asking): Promise<boolean> {
+  if (lane === DEFAULT_LANE || isListed !== undefined) return false;
+  const answering = nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state === 'EMPTY'));
+  // Only the list is wanted, so the scan ends after its first page.
+  const replies = await Promise.all(answering.flatMap((node) => node.scanLanes?.(limitMs, 0) ?? []));
+  return replies.some(
+    (reply) => reply.outcome === 'accepted' && entriesOf(reply.value.listed).get(lane)?.state === 'open',
+  );
+}
+
+/**
+ * The ids of the processes that should run the lane. A process opens a lane some seconds after it is added or recovered.
+ * An operator who is told to start a sequencer meanwhile starts one too many.
+ */
+async function fittingProcesses(view: ClusterView, asking: Asking): Promise<string[]> {
   const { nodes, lane, isListed } = asking;
   const isUnled = view.reasonCode === 'NO_LEADER' || view.reasonCode === 'LEADER_SILENT';
   if (!isUnled || view.sequencers.some(({ alive }) => alive) || isListed === false) return [];
