@@ -275,7 +275,7 @@ export async function changeLanes(
   });
 }
 
-/** Processes read a large registry rarely, and pause before they try a lane again. A lost order only makes them late. */
+/** Processes read a large registry rarely, and pause after a failed start. A lost order only makes them late. */
 export async function askToReread(
   nodes: readonly NodePort[],
   { writer, by }: Pick<LaneEntry, 'writer' | 'by'>,

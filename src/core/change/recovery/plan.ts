@@ -49,7 +49,7 @@ import {
 import { rosterDoubts } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
-import { unseenBlocks } from './unseen-blocks.js';
+import { dumpedNodes, unseenBlocks } from './unseen-blocks.js';
 
 export interface NodePlan {
   id: string;
@@ -81,6 +81,8 @@ export interface RecoveryPlan {
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
   knowsSettings: boolean;
+  /** Only dumps say which sequencers there are, and one may have started since. */
+  mayMissStores: boolean;
   /** Set when the lane begins at its genesis. */
   emptyChain?: Evidence['emptyChain'];
   /** The empty chain of the evidence. Its settings also count for a store's chain that has none. */
@@ -311,6 +313,7 @@ function planOf(
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
     configuration,
     knowsSettings: newest !== null,
+    mayMissStores: dumpedNodes(scene).length > 0 && (scene.roster?.isUnwitnessed ?? true),
     emptyChain,
     assumed: scene.emptyChain,
   };

@@ -414,6 +414,9 @@ function cautions(
   );
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   return [
+    plans.some(({ mayMissStores }) => mayMissStores) &&
+      'the nodes came back from dumps, which know no sequencer that has started since: if the plan lacks the ' +
+        'store of one, its items are lost; start it first, or give its store by --store DIR',
     guessed !== undefined &&
       `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
         `${settingsText(guessed.configuration.settings)}; seq cluster set changes them`,

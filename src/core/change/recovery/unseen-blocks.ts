@@ -5,7 +5,7 @@ import { advice } from '../../base/steps.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
-import type { AnsweringNode } from './evidence.js';
+import { topOf, type AnsweringNode } from './evidence.js';
 import type { Scene } from './scene.js';
 
 const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
@@ -16,8 +16,9 @@ export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
 }
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
-export function hasOnlyDumps({ ours, quorum, stores, roster }: Scene): boolean {
-  if (ours.filter(isFromDump).length < quorum) return false;
+export function hasOnlyDumps(scene: Scene): boolean {
+  const { stores, roster } = scene;
+  if (dumpedNodes(scene).length === 0) return false;
   return roster === undefined ? stores.every(({ chain }) => chain === null) : roster.isUnwitnessed === true;
 }
 
@@ -33,24 +34,35 @@ function interrupted({ newest, configuration }: Scene, top: Height): Doubt | und
   return doubt('outdone', text, ASK_STORES);
 }
 
-/** Dumps of one moment agree with each other, however old they are. */
-function afterDumps({ ours, quorum, stores, without = [] }: Scene, top: Height): Doubt | undefined {
-  const dumped = ours.filter(isFromDump);
-  if (dumped.length < quorum) return undefined;
-  const known = new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
-  const read = stores.filter(({ chain }) => chain !== null).length + without.length;
-  if (read >= Math.max(known.size, Math.min(top, 1))) return undefined;
-  // A store that was given by its directory does not say whose it is.
-  const unnamed = [...known]
-    .filter(
-      (id) => !without.includes(id) && !stores.some((one) => one.chain !== null && (one.seat?.name ?? one.id) === id),
-    )
-    .sort();
-  const some =
-    unnamed.length === known.size - read
-      ? `no store of ${namesText(unnamed)} was read`
-      : `not every store of ${namesText(unnamed)} was read`;
-  const unread = read === 0 ? 'no store was read' : some;
-  const text = `${namesText(dumped.map(({ id }) => id))} came back from dumps, which lack later blocks, and ${unread}`;
+/** Dumps of one moment agree with each other, however old they are. Only the stores have the blocks since. */
+function afterDumps(scene: Scene, top: Height): Doubt | undefined {
+  const dumped = dumpedNodes(scene);
+  const unread = dumped.length === 0 ? undefined : whatWasNotRead(scene, top);
+  if (unread === undefined) return undefined;
+  const text = `${namesText(dumped)} came back from dumps, which lack later blocks, and ${unread}`;
   return doubt('unknown', text, ASK_STORES);
+}
+
+/** Their ids, if they are a quorum. */
+export function dumpedNodes({ ours, quorum }: Scene): string[] {
+  const dumped = ours.filter(isFromDump).map(({ id }) => id);
+  return dumped.length < quorum ? [] : dumped;
+}
+
+function whatWasNotRead({ ours, stores, without = [] }: Scene, top: Height): string | undefined {
+  const heads = stores.flatMap(({ id, seat, chain }) => (chain ? { id: seat?.name ?? id, ...topOf(chain) } : []));
+  if (heads.length + without.length === 0) return 'no store was read';
+  // A leader syncs each block, and only the last one may have been under way.
+  if (Math.max(0, ...heads.map(({ height }) => height)) < top - 1) return `no store that was read reaches block ${top}`;
+  // An empty store may stand where the true one is not mounted.
+  const read = [
+    ...heads.flatMap(({ id, height }) => (height > 0 || top === 0 ? id : [])),
+    ...(top === 0 ? without : []),
+  ];
+  const known = new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
+  const unread = [...known].filter((id) => !read.includes(id)).sort();
+  // A store that was given by its directory does not say whose it is.
+  const given = stores.filter(({ id, seat }) => seat === undefined && !known.has(id) && read.includes(id)).length;
+  if (unread.length <= given) return undefined;
+  return `${given === 0 ? 'no store with blocks' : 'not every store'} of ${namesText(unread)} was read`;
 }

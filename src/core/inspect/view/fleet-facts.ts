@@ -39,8 +39,8 @@ async function isListedToo(view: ClusterView, { nodes, lane, isListed, limitMs }
 }
 
 /**
- * The ids of the processes that should run the lane. A process opens a lane some seconds after it is added or recovered.
- * An operator who is told to start a sequencer meanwhile starts one too many.
+ * The ids of the processes that should run the lane. A process opens a lane some seconds after it is added or
+ * recovered. An operator who is told to start a sequencer meanwhile starts one too many.
  */
 async function fittingProcesses(view: ClusterView, asking: Asking): Promise<string[]> {
   const { nodes, lane, isListed } = asking;
