@@ -68,6 +68,8 @@ test.each([
   else writeFileSync(path, text);
   const warning = expect.stringMatching(new RegExp(`^warn .*${said}`));
   expect([within(1), within(1), within(60)]).toEqual([[], [warning], [warning]]);
+  writeFileSync(path, 'short\n');
+  expect(within(2)).toEqual([expect.stringContaining('see line 1')]);
   writeFileSync(path, 'token-of-all\n');
   expect(within(120)).toEqual([expect.stringMatching(/^info /)]);
 });

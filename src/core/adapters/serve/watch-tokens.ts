@@ -12,13 +12,16 @@ const LOOKS_A_WARNING = 60;
 export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>): () => void {
   /** In a row. The first one may have met the file while it was being written. */
   let badLooks = 0;
+  let warnedOf: string | undefined;
   const warn = ({ code, message, why }: SeqError): void =>
-    log.line('warn', `${message}: ${why}. Its earlier tokens stay in force, also removed ones`, { code });
+    log.line('warn', `${message} (${why}). Its earlier tokens stay in force, also removed ones`, { code });
   const timer = setInterval(() => {
     const problem = file.problem();
     if (problem === undefined && badLooks > 1) log.line('info', 'the token file can be used again, and is in force');
     badLooks = problem === undefined ? 0 : badLooks + 1;
-    if (problem !== undefined && badLooks % LOOKS_A_WARNING === 2) warn(problem);
+    if (problem === undefined || badLooks < 2) return;
+    if (badLooks % LOOKS_A_WARNING === 2 || problem.message !== warnedOf) warn(problem);
+    warnedOf = problem.message;
   }, LOOK_MS).unref();
   return () => clearInterval(timer);
 }
