@@ -194,6 +194,19 @@ test('child: it comes after a prune → writers and verify say that the backup c
   expect(presentVerified('memory', await requireCatalog(target), [])).toMatchObject({ warnings });
 });
 
+test('age rule: a resting lane has lost all its blocks, and a busy one its oldest → a command for the rest', async () => {
+  const lanes = new Lanes(['', 't-1']).grow(4);
+  const target = memoryTarget();
+  await save(target, lanes.source());
+  const old = target.names(/^seq-backup-2/);
+  await save(target, lanes.grow(10, ['t-1']).source());
+  for (const name of old) target.files.delete(name);
+  await expect(restore(target)).rejects.toMatchObject({
+    next: expect.arrayContaining([expect.stringContaining(`--lanes '*,!default' --from-height head`)]),
+  });
+  expect((await restore(target, { lanes: '*,!default', fromHeight: Infinity })).ranges).toEqual(['t-1 10-14']);
+});
+
 test('history: its files are lost → the restore says so', async () => {
   const lanes = new Lanes(['t-1']).grow(10);
   const target = memoryTarget();

@@ -39,18 +39,26 @@ export function restoreRefused(
   const damaged = new Set(damages.map(({ lane }) => lane));
   const sound = planned.filter(({ chain }) => !damaged.has(chain.lane));
   const ofBlocks = damages.filter(({ snapshot }) => snapshot === undefined);
-  const above = heightAbove(catalog, asked, ofBlocks);
+  const heads = new Map(catalog.chains.map((chain) => [chain.lane, asked.toHeight ?? headOf(chain)]));
+  const atHead = ofBlocks.filter(({ lane, range }) => range === null || range.to >= (heads.get(lane) ?? 0));
+  const headless = new Set(atHead.map(({ lane }) => lane));
+  const belowHead = ofBlocks.filter(({ lane }) => !headless.has(lane));
+  const above = headless.size > MOST_LEFT_OUT ? undefined : heightAbove(asked, belowHead, heads.size);
+  const without = (lanes: Set<string>): StepFlags =>
+    lanes.size === 0
+      ? {}
+      : { lanes: [asked.lanes ?? '*', ...[...lanes].map((lane) => `!${lane || 'default'}`)].join() };
   // The default lane alone is of little use where the others can be had from above their damage.
   if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || (above === undefined && ofBlocks.length > 0)))
     next.push(
       damaged.size > MOST_LEFT_OUT
         ? advice(`--lanes restores the sound lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`)
-        : again({ lanes: [asked.lanes ?? '*', ...[...damaged].map((lane) => `!${lane || 'default'}`)].join() }),
+        : again(without(damaged)),
     );
   if (above !== undefined)
     next.push(
       advice('the next command leaves out the damaged blocks and those below them, and keeps the newest'),
-      again({ 'from-height': above }),
+      again({ ...without(headless), 'from-height': above }),
     );
   if (ofBlocks.length === 0)
     next.push(
@@ -75,12 +83,9 @@ function flagsOf(asked: AskedRestore): StepFlags {
   };
 }
 
-/** The `--from-height` that leaves out all the damage, if there are blocks above it. Each lane has its own heights. */
-function heightAbove({ chains }: Catalog, asked: AskedRestore, damages: Damage[]): number | 'head' | undefined {
-  const heads = new Map(chains.map((chain) => [chain.lane, asked.toHeight ?? headOf(chain)]));
-  const isBelowHead = ({ lane, range }: Damage): boolean => range !== null && range.to < (heads.get(lane) ?? 0);
-  if (!damages.every(isBelowHead)) return undefined;
+/** The `--from-height` that leaves out these damaged blocks. Each lane has its own heights. */
+function heightAbove(asked: AskedRestore, damages: Damage[], lanes: number): number | 'head' | undefined {
   const height = damages.reduce((highest, { range }) => Math.max(highest, range!.to + 1), 0);
   if ((asked.fromHeight ?? 1) >= height) return undefined;
-  return heads.size === 1 ? height : 'head';
+  return lanes === 1 ? height : 'head';
 }
