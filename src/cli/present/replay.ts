@@ -40,7 +40,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   if (replayed.end === 'through') {
     const { forOtherLanes } = replayed;
     if (forOtherLanes) warnings.push(OTHER_LANES);
-    else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, snapshot));
+    else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
     const verdict = ok(`the child got through: ${agreementText(compared)}`);
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
@@ -110,7 +110,8 @@ function agreementText({ blocks }: ReplayOutcome['compared']): string {
   return blocks === 0 ? 'nothing was compared' : `${count(blocks, 'block')} compared, all equal`;
 }
 
-function whyNothing(hasBlocks: boolean, snapshot: number | undefined): string {
+function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): string {
+  if (applied === 0) return 'the store or backup holds no block of this lane yet';
   if (hasBlocks) return 'no block has both a record in history and a digest or results from this child';
   return snapshot === undefined
     ? 'the child got no block: the state with which it began includes them all'
