@@ -153,10 +153,10 @@ export class LaneReader {
   /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
   stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
     return inLane(lane, steps).map((step) => {
-      if (this.unlisted.names.includes(lane)) return step;
+      if (!isSeq(step) || this.unlisted.names.includes(lane)) return step;
       // One recovery covers all listed lanes.
-      if (isSeq(step, 'cluster recover')) return { ...step, lane: DEFAULT_LANE };
-      if (!isSeq(step, 'run')) return step;
+      if (step.command === 'cluster recover') return { ...step, lane: DEFAULT_LANE };
+      if (step.command !== 'run') return step;
       // A process that has run before had a pattern of its own.
       const lanes = isBlank(step.flags['store']) ? blank('PATTERN') : this.options.pattern;
       return { ...step, flags: { ...step.flags, lanes } };
