@@ -2,7 +2,7 @@
 // be restored afterwards. SEQ_TEST_KILLS is the number of kills in each layout, and a tenth of it that of power cuts.
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -10,6 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
+import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { configurationAt, damagesIn, watcher } from '../support/backups.js';
@@ -19,6 +20,8 @@ import { PROGRAM, seqEnvironment } from '../support/run-seq.js';
 const KILLS = Number(process.env['SEQ_TEST_KILLS'] ?? 20);
 const LIMIT_MS = 120_000 + KILLS * 30_000;
 const LANES = ['t-1', 't-2', 't-3'];
+/** Their children leave a digest of each block, and take a snapshot of every tenth. */
+const WITH_CHILD = ['t-2', 't-3'];
 const AGE_S = 20;
 
 let base: string;
@@ -50,16 +53,25 @@ async function growStore(level: number): Promise<void> {
     LANES.map(async (lane) => {
       const store = await stores.lane({ cluster: 'c1', lane });
       store.keepSettings(configurationAt(level, { dedupItems: 20 }));
-      await stores.noteChild(lane, false);
+      await stores.noteChild(lane, WITH_CHILD.includes(lane));
       return { lane, store, maker: new ChainMaker('c1', lane) };
     }),
   );
   const grow = () =>
     Promise.all(
-      lanes.map(({ lane, store, maker }) => {
+      lanes.map(async ({ lane, store, maker }) => {
         const block = maker.block(keyed(`k${maker.height + 1}`), { timestamp: Date.now() });
         hashes.get(lane)!.push(block.hash);
-        return store.append(block);
+        await store.append(block);
+        if (!WITH_CHILD.includes(lane)) return;
+        const { height, hash } = block;
+        store.history.keep({ height, hash, digest: `d${height}` });
+        store.history.note({ agreed: height, disputed: false, revision: 0 });
+        await store.history.flush();
+        if (height % 10 > 0) return;
+        const draft = await snapshotFolder(at('store'), { cluster: 'c1', lane }).draft();
+        writeFileSync(join(draft.path, 'state'), hash);
+        await draft.publish({ height, hash, by: 'a' });
       }),
     );
   await grow();
@@ -120,7 +132,10 @@ function startJob(kind: 'prune' | 'restore', target: string, store: string) {
   return { child, ended, atWork: Promise.race([atWork, ended]) };
 }
 
-/** The store has each lane up to its claim, from the beginning of the age on, and every block is the source's. */
+/**
+ * The store has each lane up to its claim, from the beginning of the age on, and every block is the source's.
+ * A child has its digests, and a snapshot from which it reaches the head.
+ */
 async function expectRestored(dir: string, claims: ReadonlyMap<string, number>): Promise<void> {
   const folder = openStoreFolder(dir);
   for (const lane of LANES) {
@@ -129,6 +144,14 @@ async function expectRestored(dir: string, claims: ReadonlyMap<string, number>):
     expect(chain.head().height).toBeGreaterThanOrEqual(claims.get(lane)!);
     expect(blocks.map(({ hash }) => hash)).toEqual(hashes.get(lane)!.slice(chain.first() - 1, chain.head().height));
     if (chain.first() > 1) expect(blocks[0]!.timestamp).toBeLessThan(Date.now() - 1000 * AGE_S);
+    if (!WITH_CHILD.includes(lane)) continue;
+    const agreed = blocks.filter(({ height }) => height <= chain.history.mark().agreed);
+    expect(agreed.map(({ height }) => chain.history.get(height)?.digest)).toEqual(
+      agreed.map(({ height }) => `d${height}`),
+    );
+    const snapshots = snapshotFolder(dir, { cluster: 'c1', lane });
+    const [id] = await snapshots.list();
+    expect((id === undefined ? 0 : (await snapshots.prove(id)).height) + 1).toBeGreaterThanOrEqual(chain.first());
   }
   await folder.close();
   rmSync(dir, { recursive: true });
