@@ -323,12 +323,16 @@ function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSett
   const counts = new Map<string, number>();
   for (const { result } of lanes) {
     if (result?.outcome !== 'plan') continue;
-    const { fence: _ownBase, began: _ownBeginning, ...settings } = result.plan.configuration.settings;
-    const text = settingsText({ ...settings, producer: '' });
+    const text = settingsText({ ...chosenIn(result.plan.configuration.settings), producer: '' });
     counts.set(text, (counts.get(text) ?? 0) + 1);
   }
   const [most] = [...counts].sort((a, b) => b[1] - a[1]);
   return parseSettings(most?.[0] ?? '') ?? undefined;
+}
+
+/** Without what a recovery notes there of one lane. */
+function chosenIn({ fence: _base, began: _beginning, ...settings }: AgreedSettings): AgreedSettings {
+  return settings;
 }
 
 function clusterAfter(decision: LaneDecision): string {
@@ -419,7 +423,7 @@ function cautions(
         'store of one, its items are lost; start it first, or give its store by --store DIR',
     guessed !== undefined &&
       `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
-        `${settingsText(guessed.configuration.settings)}; seq cluster set changes them`,
+        `${settingsText(chosenIn(guessed.configuration.settings))}; seq cluster set changes them`,
     unset.length > 0 &&
       `no node or store knows the agreed settings of ${laneNamesText(unset)}: ` +
         'the first leader sets them by its flags, ' +
