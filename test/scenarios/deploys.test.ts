@@ -278,7 +278,7 @@ test.each([
 ])('a replica goes wrong, %s, and is fixed → its wrong digest is no history', async (_, ids, ms) => {
   const lane = await Deployment.of(ids, V1);
   await lane.add(1);
-  await lane.restart('c', { version: 'bug', adds: (item) => (item === 7 ? 0 : item) });
+  await lane.restart('c', { ...V1, adds: (item) => (item === 7 ? 0 : item) });
   const height = await lane.add(7);
   await lane.applied();
   await lane.pass(ms);
@@ -287,8 +287,33 @@ test.each([
   await lane.until(() => lane.isReady('c'));
   await lane.pass(5000);
   expect([lane.leader?.id, await lane.findings(), await lane.changedResults()]).toEqual(['a', [], []]);
-  expect(lane.running.get('c')!.store.history.get(height)?.version).not.toBe('bug');
+  expect(lane.running.get('c')!.store.history.get(height)?.digest).not.toBe('1');
 });
+
+test.each([
+  ['one standby of three', 'abc', 'c', true, true],
+  ['the only standby', 'ac', 'c', true, true],
+  ['both standbys', 'abc', 'bc', true, true],
+  ['both standbys of a lane with empty blocks', 'abc', 'bc', false, true],
+  ['three standbys of five', 'abcde', 'cde', true, true],
+  ['both standbys, and the leader stops at once', 'abc', 'bc', true, false],
+])(
+  'a roll has reached %s, and an item meets the changed logic → its result stands, and the way back is open',
+  async (_, ids, rolled, rests, leaderStays) => {
+    const lane = await Deployment.of(ids, V1, rests);
+    await lane.add(1);
+    for (const id of rolled) await lane.restart(id, { version: '2', adds: (item) => (item === 7 ? 0 : item) });
+    const height = await lane.add(7);
+    if (!leaderStays) await lane.stop('a');
+    await lane.pass(8000);
+    expect([lane.leader?.id, await lane.changedResults()]).toEqual([leaderStays ? 'a' : undefined, []]);
+    expect([...ids].filter((id) => lane.running.has(id) && !lane.isReady(id))).toEqual([...rolled]);
+    expect((await lane.findings()).join()).toContain(`at height ${height}, version "2" differs`);
+    await lane.restart(rolled, V1);
+    await lane.until(() => lane.leader !== undefined && [...lane.running.keys()].every((id) => lane.isReady(id)));
+    expect([await lane.findings(), await lane.results('c')]).toEqual([[], ['1', '8']]);
+  },
+);
 
 /** b starts with `next` on a store that lacks the last items, and a has gone. */
 async function afterMissedBlocks(first: Build, next: Build, { items = 1, empty = false, isKilled = false } = {}) {

@@ -232,9 +232,11 @@ export class HistoryWatch {
   private sharedRewrite(height: Height, replayed: Applied): Rewrite | undefined {
     const { others } = this;
     if (height > others.missedUpTo) {
-      // Other results may come from another state, which a later digest will show. That is for the vote.
       const live = others.liveRewrite(height, replayed);
-      const hasDigests = replayed.digest !== undefined && live?.recorded.digest !== undefined;
+      if (live?.recorded.version !== undefined && replayed.version !== undefined) return live;
+      // Without both versions, another state is for the vote, also where only a later digest will show it.
+      if (live?.wasAgreed !== true) return undefined;
+      const hasDigests = replayed.digest !== undefined && live.recorded.digest !== undefined;
       return hasDigests || !this.givesDigests || height <= this.mark.agreed ? live : undefined;
     }
     if (height <= this.provenUpTo) return undefined;

@@ -1,6 +1,6 @@
 // What other sequencers have recorded (docs/EXEC.md, "History"). A store that has missed blocks, such as a new one, is
-// no way around their records. The digests of blocks that all apply together are left to the vote. Their results are
-// not: callers have got those of the leader.
+// no way around their records. Replicas of one version vote on the blocks that they apply together. Another version has no
+// vote against the leader's: callers have got its results.
 import type { ChainStore } from '../../base/ports.js';
 import type { Applied, Rewrite } from '../../base/state-history.js';
 import { readCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
@@ -74,10 +74,9 @@ export class OthersRecords {
     return this.rewriteIn(this.carried, height, replayed);
   }
 
-  /** A leader of another version has given other results, and the digests do not differ. */
+  /** A leader of another version has made something else of this block. */
   liveRewrite(height: Height, replayed: Applied): Rewrite | undefined {
-    const rewrite = this.live?.version === replayed.version ? undefined : this.rewriteIn(this.live, height, replayed);
-    return rewrite?.wasAgreed === true ? rewrite : undefined;
+    return this.live?.version === replayed.version ? undefined : this.rewriteIn(this.live, height, replayed);
   }
 
   private rewriteIn(carried: CarriedHistory | undefined, height: Height, replayed: Applied): Rewrite | undefined {

@@ -22,6 +22,14 @@ export function newcomers({ comparison, agreed, version, versions }: Builds): st
   );
 }
 
+/** The replicas of another version that differ from this one, while its version leads and gives the results. */
+export function rivals({ comparison, version, versions }: Builds, leading: string | undefined): string[] {
+  if (version === undefined || version !== leading) return [];
+  return [...comparison.peers].flatMap(([id, { differsAt }]) =>
+    (versions.get(id) ?? version) !== version && differsAt !== Infinity ? id : [],
+  );
+}
+
 /** Where this replica differs from the history that one of another version stands for. */
 export function contradiction({ comparison, agreed, version, versions }: Builds): Rewrite | undefined {
   if (version === undefined) return undefined;

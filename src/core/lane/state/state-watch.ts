@@ -16,7 +16,7 @@ import type { SequencerOptions } from '../options.js';
 import { Comparison } from './comparison.js';
 import { DigestTrail } from './digest-trail.js';
 import { HistoryWatch } from './history-watch.js';
-import { contradiction, newcomers, vouchedUpTo, type Builds } from './peer-history.js';
+import { contradiction, newcomers, rivals, vouchedUpTo, type Builds } from './peer-history.js';
 
 /** A print stays in the record for this many polls: one until it is written, one until it is read, and one to spare. */
 const SHOWN_POLLS = 3;
@@ -40,6 +40,8 @@ export class StateWatch {
   private started = false;
   /** A sequencer of another version runs. */
   private isMixed = false;
+  /** A leader of another version leaves its last records after its locks. Until this time they are not replaced. */
+  private sparesUntil = 0;
   /** The head of the store when its child last applied a block under another leader, or was opened. */
   private ledAbove: Height = 0;
   private lastNews: string;
@@ -141,6 +143,7 @@ export class StateWatch {
     const { current } = this.parts.role;
     const leads = current === 'leader' || (current === 'stopping' && this.ledLast);
     const { version, ledAbove, isMixed } = this;
+    if (current === 'leader' && this.options.clock.now() < this.sparesUntil) return undefined;
     return leads && !this.isUnchecked ? this.history?.carried({ version, ledAbove, isMixed }) : undefined;
   }
 
@@ -170,10 +173,12 @@ export class StateWatch {
     const head = Math.max(...views.map((view) => view.head));
     const carried = views.flatMap((view) => view.history ?? []);
     this.isMixed = [...others.children.values()].some(({ version }) => version !== this.version);
+    if (role.current !== 'leader' && this.isMixed)
+      this.sparesUntil = this.options.clock.now() + SHOWN_POLLS * this.options.timing.pollMs;
     history?.seen({ head, hasLeader: leader !== null, rewrites, carried }, this.version);
     if (!this.isActive) return;
     comparison.take(others.records);
-    this.judge(others);
+    this.judge(others, this.ledLast ? this.version : others.children.get(leader?.id ?? '')?.version);
     const news = comparison.news(this.current);
     if (news !== this.lastNews) {
       this.calmReadings = 0;
@@ -183,7 +188,8 @@ export class StateWatch {
     this.planReading(others.isAnyMissing);
   }
 
-  private judge({ records, children }: Others): void {
+  /** `leading`: the version of the leader's child. */
+  private judge({ records, children }: Others, leading: string | undefined): void {
     const { comparison, history } = this;
     const builds: Builds = {
       comparison,
@@ -194,7 +200,7 @@ export class StateWatch {
     history?.vouchedFor(vouchedUpTo(comparison));
     if (history?.obstacle !== undefined) return;
     const voteless = newcomers(builds);
-    const dispute = comparison.judge(this.current, this.ledLast, voteless);
+    const dispute = comparison.judge(this.current, this.ledLast, [...voteless, ...rivals(builds, leading)]);
     const rewrite = dispute?.standing === 'outvoted' ? undefined : contradiction(builds);
     if (rewrite !== undefined) history?.contradicts(rewrite);
     if (history?.obstacle !== undefined) return;
