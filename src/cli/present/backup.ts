@@ -179,7 +179,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     next: [
       advice('move the damaged files out of the backup (-o wide names them); the next command writes what is missing'),
       seq('backup create', target, { store: blank('DIR') }),
-      advice('what no store has any more stays missing, until seq backup prune --keep gives up that time'),
+      advice('what no store has any more stays missing, until seq backup prune --keep can give up that time'),
       advice('after the loss of all stores, seq backup restore says what it can still restore'),
     ],
     exit: EXIT.no,

@@ -5,7 +5,7 @@ import { BlockTrimmed } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { backupForeign, laneName } from './errors.js';
 import { shortHash } from './files.js';
-import { heldOf, type BackedChain } from './holdings.js';
+import { heldOf, missingOf, type BackedChain } from './holdings.js';
 import { gapsIn, within } from './ranges.js';
 import { headersAt, type Backup } from './read.js';
 import type { SourceChain } from './source.js';
@@ -26,9 +26,12 @@ export async function compareChains(
     const { source, chain } = pair;
     const common = within(heldOf(chain), Math.max(1, source.first - 1), source.head);
     const below = gapsIn(common, source.first, source.head).map(({ from }) => from - 1);
-    return common
-      .filter(({ to }, at) => at === common.length - 1 || below.includes(to))
-      .map(({ to }) => ({ pair, chain, height: to, ends: to === chain.blocks.last ? chain.blocks.ends : undefined }));
+    const heights = common.filter(({ to }, at) => at === common.length - 1 || below.includes(to)).map(({ to }) => to);
+    // The rounds record the hash of the last block, also when its file is lost.
+    const { last, ends } = chain.blocks;
+    if (ends !== undefined && last >= source.first && last <= source.head && !heights.includes(last)) heights.push(last);
+    if (heights.length === 0 && mayBeAnother(pair)) failed(pair, unproven(backup.target.name, pair));
+    return heights.map((height) => ({ pair, chain, height, ends: height === last ? ends : undefined }));
   });
   const unknown = places.filter(({ ends }) => ends === undefined);
   for (const [at, header] of (await headersAt(backup, unknown)).entries())
@@ -40,6 +43,17 @@ export async function compareChains(
     } catch (error) {
       failed(pair, error);
     }
+}
+
+/** A recovery lies between the two, and the source would fill heights whose blocks the backup has lost. */
+function mayBeAnother({ source, chain }: Pair): boolean {
+  const isLater = source.note.generation > (chain.note?.generation ?? Infinity);
+  return isLater && within(missingOf(chain), source.first, source.head).length > 0;
+}
+
+function unproven(target: string, { chain }: Pair): SeqError {
+  const lost = `it has lost its blocks of ${laneName(chain.lane)}`;
+  return backupForeign(target, `${lost}, and nothing shows that a recovery since has kept that chain`);
 }
 
 function forked(target: string, { chain }: Pair, height: Height): SeqError {
