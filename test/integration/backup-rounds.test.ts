@@ -325,21 +325,26 @@ test.each([
   ['another chain that is longer', 40, true, 'BACKUP_FOREIGN'],
   ['another chain that is shorter', 5, true, 'BACKUP_FOREIGN'],
   ['the same chain', 40, false, undefined],
-])('rounds: all blocks of a lane are lost, and a recovered store has %s → only the same chain is written again', async (_, head, differs, code) => {
-  const target = memoryTarget();
-  const writer = newWriter();
-  const lanes = new Lanes(['t-1']);
-  for (const _ of [1, 2]) await writer.save(target, lanes.grow(10).source(), watcher);
-  const blank = new Lanes(['t-1', 't-2']).grow(1).source();
-  await writer.save(target, { ...blank, chains: blank.chains.slice(1) }, watcher);
-  for (const name of target.names(ROUND).slice(0, -1)) target.files.delete(name);
-  const other = new Lanes(['t-1']).grow(head);
-  if (differs) for (const block of other.blocks.get('t-1')!) block.hash = 'f'.repeat(64);
-  const source = other.source();
-  const chains = source.chains.map((one) => ({ ...one, note: { ...one.note, generation: 9 } }));
-  const outcome = await newWriter().save(target, { ...source, chains }, watcher).catch((error) => error);
-  expect(outcome.code).toBe(code);
-});
+])(
+  'rounds: all blocks of a lane are lost, and a recovered store has %s → only the same chain is written again',
+  async (_, head, differs, code) => {
+    const target = memoryTarget();
+    const writer = newWriter();
+    const lanes = new Lanes(['t-1']);
+    for (const _ of [1, 2]) await writer.save(target, lanes.grow(10).source(), watcher);
+    const blank = new Lanes(['t-1', 't-2']).grow(1).source();
+    await writer.save(target, { ...blank, chains: blank.chains.slice(1) }, watcher);
+    for (const name of target.names(ROUND).slice(0, -1)) target.files.delete(name);
+    const other = new Lanes(['t-1']).grow(head);
+    if (differs) for (const block of other.blocks.get('t-1')!) block.hash = 'f'.repeat(64);
+    const source = other.source();
+    const chains = source.chains.map((one) => ({ ...one, note: { ...one.note, generation: 9 } }));
+    const outcome = await newWriter()
+      .save(target, { ...source, chains }, watcher)
+      .catch((error) => error);
+    expect(outcome.code).toBe(code);
+  },
+);
 
 test('rounds: a trimmed store goes on above a gap → a store that has the gap fills it before it says saved', async () => {
   const lanes = new Lanes(['t-1']);

@@ -29,7 +29,8 @@ export async function compareChains(
     const heights = common.filter(({ to }, at) => at === common.length - 1 || below.includes(to)).map(({ to }) => to);
     // The rounds record the hash of the last block, also when its file is lost.
     const { last, ends } = chain.blocks;
-    if (ends !== undefined && last >= source.first && last <= source.head && !heights.includes(last)) heights.push(last);
+    if (ends !== undefined && last >= source.first && last <= source.head && !heights.includes(last))
+      heights.push(last);
     if (heights.length === 0 && mayBeAnother(pair)) failed(pair, unproven(backup.target.name, pair));
     return heights.map((height) => ({ pair, chain, height, ends: height === last ? ends : undefined }));
   });

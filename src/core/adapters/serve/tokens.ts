@@ -128,7 +128,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
           'submit and read may name lanes, as in submit:t-*,read:t-1',
       );
     });
-  if (first === undefined) throw refuse(`the token file ${path} does not hold a token`, 'it has no line');
+  if (first === undefined) throw refuse(`the token file ${path} is empty`, 'it needs at least one token');
   return [first, ...others];
 }
 
