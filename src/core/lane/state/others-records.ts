@@ -1,6 +1,6 @@
 // What other sequencers have recorded (docs/EXEC.md, "History"). A store that has missed blocks, such as a new one, is
-// no way around their records. Replicas of one version vote on the blocks that they apply together. Another version has no
-// vote against the leader's: callers have got its results.
+// no way around their records. Replicas of one version vote on the blocks that they apply together. Another version has
+// no vote against the leader's: callers have got its results.
 import type { ChainStore } from '../../base/ports.js';
 import type { Applied, Rewrite } from '../../base/state-history.js';
 import { readCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
