@@ -175,6 +175,7 @@ export class HistoryWatch {
     const { others } = this;
     // The operator has said that this build is meant to differ from what the nodes carry.
     others.take(this.options.trustsState === true ? { ...shown, carried: [] } : shown, this.provenUpTo);
+    this.yieldToLeader();
     const ofRewrites = shown.rewrites.map((rewrite) => rewrite.height);
     for (const height of [...ofRewrites, ...others.carriedHeights, ...others.liveHeights(version)]) {
       if (this.rewrite !== undefined) return;
@@ -203,6 +204,21 @@ export class HistoryWatch {
     if (rewrite.recorded.digest !== undefined && rewrite.recorded.digest === rewrite.replayed.digest) return;
     this.history.forgetAbove(this.mark.agreed);
     this.lift();
+  }
+
+  /** A standby may be stopped before it has read the leader's record. No caller has got the results of its own. */
+  private yieldToLeader(): void {
+    const { agreed, trustedFrom } = this.mark;
+    // An operator's word outranks what nodes still carry from before it.
+    const above = trustedFrom === undefined ? 0 : agreed;
+    const overruled = this.others.overruled((height) => (height > above ? this.history.get(height) : undefined));
+    const { rewrite } = this;
+    if (overruled === undefined || (rewrite !== undefined && rewrite.height < overruled.height)) return;
+    const { height, recorded } = overruled;
+    this.forgetFrom(height);
+    this.keep(height, recorded);
+    if (rewrite?.height === height && differences(recorded, rewrite.replayed).length === 0) this.lift();
+    else if (this.appliedUpTo >= height) this.found(overruled);
   }
 
   private get mark(): HistoryMark {

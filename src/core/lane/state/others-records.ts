@@ -25,6 +25,8 @@ export class OthersRecords {
   /** What the nodes have shown of the missed blocks, and of later ones. */
   private carried: CarriedHistory | undefined;
   private live: CarriedHistory | undefined;
+  /** The records of the blocks that the last leader has led. */
+  private led: CarriedHistory | undefined;
 
   constructor(private readonly store: Pick<ChainStore, 'header'>) {}
 
@@ -48,6 +50,7 @@ export class OthersRecords {
     const read = [...new Set(carried)].flatMap((text) => readCarriedHistory(text) ?? []);
     const [newest] = read.sort((one, other) => other.head - one.head);
     if (newest === undefined) return;
+    this.led = { ...newest, records: newest.records.filter(({ height }) => height > newest.ledAbove) };
     const records = newest.records.filter(({ height }) => height > above && height <= this.missedUpTo);
     if (records.length > 0) this.carried = { ...newest, records };
     // What the leader has made of older blocks is a replay, and no caller has got it.
@@ -77,6 +80,18 @@ export class OthersRecords {
   /** A leader of another version has made something else of this block. */
   liveRewrite(height: Height, replayed: Applied): Rewrite | undefined {
     return this.live?.version === replayed.version ? undefined : this.rewriteIn(this.live, height, replayed);
+  }
+
+  /** The first record of this store that a standby has made, where a leader of another version has made another. */
+  overruled(own: (height: Height) => Applied | undefined): Rewrite | undefined {
+    const { led } = this;
+    if (led?.version === undefined) return undefined;
+    for (const { height } of led.records) {
+      const { digest, results, version = led.version } = own(height) ?? {};
+      const rewrite = version === led.version ? undefined : this.rewriteIn(led, height, { digest, results, version });
+      if (rewrite !== undefined) return rewrite;
+    }
+    return undefined;
   }
 
   private rewriteIn(carried: CarriedHistory | undefined, height: Height, replayed: Applied): Rewrite | undefined {
