@@ -76,8 +76,11 @@ describe('identity', () => {
       ['test.1', 'r2', 'node', 'r1'],
     ] as const) {
       const stranger = nodeOf({ id, url: server.url, identity: { cluster, lane: '' } });
-      for (const call of [...NEEDS_ADMISSION, ...IDENTITY_ONLY])
-        await refusedUnchanged(stranger, redis, call, 'WRONG_CLUSTER', { why, actual });
+      // A node of an earlier generation takes a presence record (operators.test.ts).
+      const calls = [...NEEDS_ADMISSION, ...IDENTITY_ONLY].filter(
+        ({ script }) => script !== 'announce' || cluster !== 'test.2',
+      );
+      for (const call of calls) await refusedUnchanged(stranger, redis, call, 'WRONG_CLUSTER', { why, actual });
       expect((await must(stranger, { script: 'inspect' })).value).toMatchObject({
         admission: 'foreign',
         cluster: 'test.1',

@@ -43,6 +43,10 @@ export class HomeLane {
     return this.state === 'whole';
   }
 
+  get isLost(): boolean {
+    return this.state === 'lost';
+  }
+
   /** Somebody has made another cluster of the nodes. */
   get isOtherCluster(): boolean {
     return this.found.cluster !== '' && clusterIdOf(this.found.cluster) !== this.cluster;

@@ -8,7 +8,7 @@ import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
-import { LIVE_MS, RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import { absentStores, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import { isGivenUp, isOn, leaving, mayLead, type Post } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
@@ -16,7 +16,7 @@ import type { RosterStore } from '../ports.js';
 import { HomeLane } from './home-lane.js';
 import { LackingLanes } from './lacking-lanes.js';
 import { OwnMembership } from './own-membership.js';
-import { Rounds } from './rounds.js';
+import { NO_MEMBER, NO_ROSTER, Rounds } from './rounds.js';
 
 export class RosterKeeper {
   /** Its store was on no roster when the process started. */
@@ -199,7 +199,16 @@ export class RosterKeeper {
     const folder = this.store.folder();
     if ([...headsOf(folder, folder.lanes).values()].some(({ height }) => height > 0)) return true;
     await this.home.follow(this.own.now.roster);
+    if (this.home.isLost) this.tellWaiting(await this.home.withNodes((nodes) => this.posts.exchange(nodes)));
     return this.home.isWhole;
+  }
+
+  /** A member that runs says itself what its recovery waits for. */
+  private tellWaiting(seen: Posts): void {
+    if (seen.trouble !== '' || seen.posts.some(({ isLive, joined }) => isLive && joined)) return;
+    const why = absentStores(seen).map(seatText).join('; ') || (seen.roster.switched === 0 ? NO_ROSTER : NO_MEMBER);
+    const fields = { event: 'recovery', code: 'NO_QUORUM' };
+    this.host.ports.log.line('warn', `the recovery of the default lane waits: ${why}`, fields, why);
   }
 
   private runs(): Post['runs'] {

@@ -34,8 +34,8 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
-const NO_ROSTER = 'this store knows no roster yet: start a sequencer that has run before';
-const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
+export const NO_ROSTER = 'this store knows no roster yet: start a sequencer that has run before';
+export const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
 
 /** This store's part in the last call that it has answered. */
 interface Share {
