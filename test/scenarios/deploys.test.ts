@@ -318,21 +318,24 @@ test.each([
 test.each<[string, Build]>([
   ['its state', { version: '2', adds: (item) => (item === 7 ? 0 : item) }],
   ['only its results', { version: '2', says: (total) => (total > 1 ? -total : total) }],
-])('all stop in a roll, right after standbys changed %s → only the build that gave the result leads', async (_, next) => {
-  for (const isSoundFirst of [true, false]) {
-    const lane = await Deployment.of('abc', V1);
-    await lane.add(1);
-    for (const id of 'bc') await lane.restart(id, next);
-    await lane.add(7);
-    await lane.applied();
-    await lane.stop('abc');
-    for (const id of 'bc') lane.start(id, isSoundFirst ? V1 : next);
-    await lane.pass(8000);
-    expect([lane.leader !== undefined, await lane.changedResults()]).toEqual([isSoundFirst, []]);
-    await lane.restart('bc', V1);
-    expect([await lane.findings(), await lane.results(lane.leader!.id)]).toEqual([[], ['1', '8']]);
-  }
-});
+])(
+  'all stop in a roll, right after standbys changed %s → only the build that gave the result leads',
+  async (_, next) => {
+    for (const isSoundFirst of [true, false]) {
+      const lane = await Deployment.of('abc', V1);
+      await lane.add(1);
+      for (const id of 'bc') await lane.restart(id, next);
+      await lane.add(7);
+      await lane.applied();
+      await lane.stop('abc');
+      for (const id of 'bc') lane.start(id, isSoundFirst ? V1 : next);
+      await lane.pass(8000);
+      expect([lane.leader !== undefined, await lane.changedResults()]).toEqual([isSoundFirst, []]);
+      await lane.restart('bc', V1);
+      expect([await lane.findings(), await lane.results(lane.leader!.id)]).toEqual([[], ['1', '8']]);
+    }
+  },
+);
 
 /** b starts with `next` on a store that lacks the last items, and a has gone. */
 async function afterMissedBlocks(first: Build, next: Build, { items = 1, empty = false, isKilled = false } = {}) {

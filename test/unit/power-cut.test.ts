@@ -1,5 +1,7 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
+import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
@@ -46,6 +48,15 @@ test.each([
   const seen = seenWith({ a: { lost } });
   const facts = { lane: 'x', isAgreed: undefined, isAnswered: true, isKnown: false, seen, nowMs: 0 };
   expect(powerCutOf(facts).recovers).toBe(recovers);
+});
+
+test.each([
+  ['no store knows it', [], 'they are empty'],
+  ['a store calls it lost', ['x'], '1 of 1 nodes have lost their data; the sequencers are recovering them'],
+])('status of a lane on empty nodes: %s → only then it is being recovered', (_, lost, reason) => {
+  const facts = { cluster: '', lane: 'x', configured: 1, nodes: [{ id: 'r1', state: 'EMPTY', admitted: false }] };
+  const finding = crit('NO_QUORUM', 'they are empty', [], []);
+  expect(withRecovery(finding, facts as Facts, { roster: seenWith({ a: { lost } }) }).reason).toBe(reason);
 });
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {

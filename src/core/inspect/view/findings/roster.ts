@@ -20,6 +20,8 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const nodes = members(facts);
   const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
   const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
+  // A lane of `cluster init --lane` shares the servers with the roster, and no store of that knows it.
+  if (facts.cluster === '' && facts.lane !== DEFAULT_LANE && !isToldLost) return finding;
   const quorum = quorumOf(nodes.length);
   // The nodes may have a quorum in a generation that the stores have given up.
   const isGivenUp = isToldLost && (finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK');
