@@ -50,8 +50,8 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   if (isOfLoad === true)
     return [
       `the child loses or changes data when it saves or loads a snapshot: ${earlier}, or with a mended one`,
-      'if that differs too, the snapshot is wrong: move it, and the others of its version, out of STORE/snapshots. ' +
-        'The child then gets an older one, or the chain',
+      'if that differs too, the snapshot is wrong: move it, and the others of its version, out of STORE/snapshots of ' +
+        'every sequencer and out of the backup, or it is fetched again. The child then gets an older one, or the chain',
     ];
   if (recorded?.version !== replayed?.version)
     return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`];
