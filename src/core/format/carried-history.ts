@@ -8,7 +8,7 @@ const CARRIED_FORMAT = 1;
 /** 48 bits tell a block from the one that a recovery has put in its place. */
 const HASH_LENGTH = 12;
 
-export interface CarriedRecord {
+interface CarriedRecord {
   height: Height;
   /** The block's hash, or its start. */
   hash: Hash;

@@ -14,7 +14,7 @@ const HURRY = 8;
 /** Releases that know this format level say in their presence record that they run a child. */
 const REPORTING_LEVEL = 3;
 
-export interface CountedLane {
+interface CountedLane {
   name: string;
   /** Undefined: no quorum of its nodes has answered. */
   views(): Promise<readonly Pick<NodeView, 'sequencers' | 'absent'>[] | undefined>;
