@@ -22,6 +22,8 @@ interface Seen {
   startToken: string;
   /** First letter of the state as `ps` shows it: R, S, D, T, Z, … */
   letter: string;
+  /** It runs nothing and holds nothing. In a container without an init such a zombie may stay for ever. */
+  isDead: boolean;
 }
 
 const HAS_PROC = existsSync('/proc/self/stat');
@@ -30,13 +32,13 @@ let boot: string | undefined;
 /** The start token of a live process. Null when there is none (a zombie counts as none). */
 export function startTokenOf(pid: number): string | null {
   const seen = readProcess(pid);
-  return seen === null || isGone(seen.letter) ? null : seen.startToken;
+  return seen === null || seen.isDead ? null : seen.startToken;
 }
 
 /** State of exactly that process. `dead` also when its pid now belongs to another process. */
 export function stateOf(identity: ProcessIdentity): ProcessState {
   const seen = readProcess(identity.pid);
-  if (seen === null || isGone(seen.letter) || seen.startToken !== identity.startToken) return 'dead';
+  if (seen === null || seen.isDead || seen.startToken !== identity.startToken) return 'dead';
   return seen.letter === 'T' || seen.letter === 't' ? 'paused' : 'running';
 }
 
@@ -52,11 +54,6 @@ export function signalIfOurs(identity: ProcessIdentity, signal: NodeJS.Signals):
   }
 }
 
-function isGone(letter: string): boolean {
-  // A zombie runs nothing and holds nothing. In a container without an init it may stay for ever.
-  return letter === 'Z' || letter === 'X' || letter === 'x';
-}
-
 function readProcess(pid: number): Seen | null {
   if (!Number.isSafeInteger(pid) || pid <= 0) return null;
   return HAS_PROC ? readWithProc(pid) : readWithPs(pid);
@@ -64,7 +61,9 @@ function readProcess(pid: number): Seen | null {
 
 function readWithProc(pid: number): Seen | null {
   const stat = statOf(pid);
-  return stat && { letter: stat.letter, startToken: `${(boot ??= bootId() || 'boot')}:${stat.startedAt}` };
+  if (stat === null) return null;
+  boot ??= bootId() || 'boot';
+  return { letter: stat.letter, isDead: stat.isDead, startToken: `${boot}:${stat.startedAt}` };
 }
 
 /** Exported so that a test can run it on systems that have /proc. */
@@ -92,5 +91,6 @@ export function readWithPs(pid: number): Seen | null {
   }
   if (line === '') return null;
   const [letters = '', ...started] = line.split(/\s+/);
-  return { letter: letters.slice(0, 1), startToken: `ps:${started.join(' ')}` };
+  const letter = letters.slice(0, 1);
+  return { letter, isDead: letter === 'Z' || letter === 'X', startToken: `ps:${started.join(' ')}` };
 }

@@ -1,6 +1,7 @@
 // The process harness on real processes: identity, signals, lock, redis-server, and the proxy between two ends.
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -57,6 +58,22 @@ describe('processes', () => {
     );
     child.kill('SIGKILL');
   });
+
+  it.runIf(process.platform === 'linux')(
+    'identity: killed → dead only when its threads have let go of its files',
+    async () => {
+      const code = 'setInterval(() => {}, 1000); console.log("up")';
+      for (let round = 0; round < 10; round++) {
+        const child = spawn(process.execPath, ['-e', code], { stdio: ['ignore', 'pipe', 'ignore'] });
+        await once(child.stdout, 'data');
+        const identity = { pid: child.pid!, startToken: startTokenOf(child.pid!)! };
+        child.kill('SIGKILL');
+        // Without a turn of the event loop nobody collects it, so /proc goes on showing it.
+        while (stateOf(identity) !== 'dead');
+        expect(readdirSync(`/proc/${child.pid}/task`)).toEqual([String(child.pid)]);
+      }
+    },
+  );
 
   it.skipIf(spawnSync('ps', ['-p', '1']).error !== undefined)('identity: asked through ps → the same answers', () => {
     const own = readWithPs(process.pid);

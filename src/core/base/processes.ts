@@ -40,7 +40,8 @@ export function statOf(pid: number): ProcessStat | null {
   // The command in parentheses may hold anything. Behind the last parenthesis are the fields 3… of proc(5).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const letter = fields[0] ?? 'X';
-  const isDead = letter === 'Z' || letter === 'X';
+  // The letter is that of the main thread. Files, locks and ports are held until the last thread has ended.
+  const isDead = ['Z', 'X', 'x'].includes(letter) && Number(fields[17] ?? 0) <= 1;
   return {
     pid,
     letter,
