@@ -2,11 +2,20 @@
 import { expect, test, vi } from 'vitest';
 import { recoverVouched } from '../../src/core/change/recovery/unattended.js';
 import { Rounds } from '../../src/core/host/recovery/rounds.js';
+import { stateOf } from '../../src/core/host/recovery/survey.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 vi.mock(import('../../src/core/change/recovery/unattended.js'), async (original) => ({
   ...(await original()),
   recoverVouched: vi.fn(),
+}));
+vi.mock(import('../../src/core/host/recovery/survey.js'), async (original) => ({
+  ...(await original()),
+  stateOf: vi.fn(),
+}));
+vi.mock(import('../../src/core/nodes/find-lane.js'), async (original) => ({
+  ...(await original()),
+  findLane: async (_: unknown, lane: string) => ({ lane, cluster: 'c.1', configuration: null, members: [] }),
 }));
 
 const NEVER = new AbortController().signal;
@@ -65,3 +74,33 @@ test.each([
     expect(rounds.post.doubts.size).toBe(left);
   },
 );
+
+test('waiting: one of two lanes is back, and the other waits for the same reason → the log says so, once', async () => {
+  const lines: string[] = [];
+  let now = 0;
+  const roster = { ...EMPTY_ROSTER, switched: 1, stores: seats('a', 'b') };
+  const host = {
+    ports: { clock: { now: () => now }, log: { line: (_: string, text: string) => lines.push(text) } },
+    lanes: { failed: 1, get: () => undefined, restart: () => undefined },
+    turns: { soon: () => undefined },
+  };
+  const rounds = new Rounds(
+    host as never,
+    {
+      cluster: 'c',
+      own: { now: { id: 'b', joined: true, round: 1, roster } },
+      store: { folder: () => ({ lanes: ['t'], chainOf: () => ({ cluster: 'c.1', head: () => ({ height: 1 }) }) }) },
+      home: { found: { members: [] }, keepRegistry: async () => 'lost' },
+      renewing: (asking: unknown) => asking,
+    } as never,
+  );
+  for (const lost of [['', 't'], ['', 't'], ['', 't'], ['t'], ['t']]) {
+    vi.mocked(stateOf).mockImplementation(({ lane }) => (lost.includes(lane) ? 'lost' : 'whole'));
+    now += 60_000;
+    await rounds.turn({ posts: [] } as never, NEVER);
+  }
+  expect(lines).toEqual([
+    expect.stringMatching(/^the recovery of the default lane, t waits: store a /),
+    expect.stringMatching(/^the recovery of t waits: store a /),
+  ]);
+});

@@ -268,7 +268,7 @@ export class Rounds {
     return ['', ...listed.keys(), ...stored].filter((lane) => (listed.get(lane)?.state ?? 'open') === 'open');
   }
 
-  /** Logs once what a recovery waits for. */
+  /** Logs what a recovery waits for: once, and again when the reason or the lanes that wait have changed. */
   private tell(seen: Posts): void {
     const { id, roster } = this.parts.own.now;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
@@ -278,12 +278,10 @@ export class Rounds {
     const obstacle = !isOn(roster) ? whyOff : hasMember ? '' : NO_MEMBER;
     const reasons = obstacle !== '' ? [obstacle] : [...absent.map(seatText), ...this.doubts.values()];
     const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';
-    if (why !== '' && why !== this.told)
-      this.host.ports.log.line('warn', `the recovery of ${lanesText(this.lost)} waits: ${why}`, {
-        event: 'recovery',
-        code: 'NO_QUORUM',
-      });
-    this.told = why;
+    const text = why && `the recovery of ${lanesText(this.lost)} waits: ${why}`;
+    if (text !== '' && text !== this.told)
+      this.host.ports.log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' });
+    this.told = text;
   }
 }
 
