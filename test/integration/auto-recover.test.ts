@@ -72,6 +72,9 @@ test(
       const events = following('events', '-c', 'pinned');
       await Promise.all([shows(tail, /"height"/), shows(events, /\n/)]);
       await seq(lab, 'hold', '--for', '1h', '--reason', 'maintenance');
+      // A tail that has printed a block which no store had at the cut ends with CURSOR_LOST. So nobody writes then.
+      const leader = await lab.waitForLeader();
+      await lab.kill(leader, 'SIGTERM', 60_000);
       await cutPower(lab);
       for (const name of ['r1', 'r2']) lab.removeData(name);
       await powerOn(lab, ['r3']);

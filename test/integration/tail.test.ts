@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { itemText } from '../../src/cli/present/stream/tail-lines.js';
 import { makeBlock } from '../../src/core/format/block.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
@@ -346,6 +346,35 @@ describe('tail: following', () => {
     nodes[0]!.server.restart('none');
     for (let i = 0; i < 10; i++) await writer.write([], nodes.slice(1), i > 3 ? i - 2 : 0);
     await expect.poll(() => seen, { timeout: 120_000 }).toEqual(upTo(11));
+  });
+
+  test('tail: the quorum of a recovered cluster answers once, and then not for a while → it goes on', async () => {
+    const { nodes, writer } = await memory();
+    const first = await writer.write();
+    const cluster = 'c0ffee00c0ffee00.2';
+    const open = () => nodes.map(({ server }) => new MemoryNode(server, { cluster, lane: '' }, systemClock));
+    const writing = open();
+    const reading = open();
+    closers.push(() => Promise.all([...writing, ...reading].map((node) => node.close())));
+    for (const node of reading) {
+      const call = node.call.bind(node);
+      const silence = async () => ({ outcome: 'unknown', step: 'call', cause: 'silent' }) as const;
+      vi.spyOn(node, 'call').mockImplementationOnce(call).mockImplementationOnce(silence);
+    }
+    const recoveries: { nodes: NodePort[] }[] = [];
+    const { seen, done } = tailer({ nodes, to: 2, recovered: async () => recoveries.shift() ?? null });
+    await expect.poll(() => seen).toEqual([1]);
+
+    for (const { server } of nodes) server.wipe();
+    const next = new ChainWriter(writing, cluster);
+    await next.bootstrap();
+    await next.lead();
+    await next.put(first, writing);
+    Object.assign(next.chain, { height: first.height, hash: first.hash });
+    await next.write();
+    recoveries.push({ nodes: reading });
+    await done;
+    expect(seen).toEqual([1, 2]);
   });
 
   test('tail: --to ends it', async () => {

@@ -43,22 +43,45 @@ export async function* tailFromCursor(
   cursor: Cursor,
   options: Omit<TailOptions, 'from'>,
 ): AsyncGenerator<CommittedBlock> {
-  const all = { ...options, from: cursor.height };
-  const { nodes, view, committed } = await probeOrThrow(all, new TailNodes(options.nodes, options.open));
+  yield* blocksFromCursor(cursor, await begin({ ...options, from: cursor.height }));
+}
+
+export async function* tailBlocks(options: TailOptions): AsyncGenerator<CommittedBlock> {
+  yield* blocksOf(await begin(options));
+}
+
+/** The nodes of one generation, and a probe in which a quorum of them has answered. */
+interface Reading {
+  options: TailOptions;
+  members: TailNodes;
+  probe: ProbeResult;
+}
+
+async function begin(options: TailOptions): Promise<Reading> {
+  const members = new TailNodes(options.nodes, options.open);
+  return { options, members, probe: await probeOrThrow(options, members) };
+}
+
+async function* blocksFromCursor(cursor: Cursor, reading: Reading): AsyncGenerator<CommittedBlock> {
+  const { nodes, view, committed } = reading.probe;
   // The proven head alone would not do: with a node away, the newest committed block may be on one answering node.
   if (nodes.filter((node) => node.view.head < cursor.height).length >= view.quorum)
     throw cursorLost(cursor, { head: committed.height });
-  if (cursor.height > committed.height && !options.follow) throw unproven(cursor.height, view);
-  for await (const block of tailBlocks(all)) {
+  if (cursor.height > committed.height && !reading.options.follow) throw unproven(cursor.height, view);
+  for await (const block of blocksOf(startingAt(cursor.height, reading))) {
     if (block.height === cursor.height && block.hash !== cursor.hash) throw cursorLost(cursor, block);
     yield block;
   }
 }
 
-export async function* tailBlocks(options: TailOptions): AsyncGenerator<CommittedBlock> {
+function startingAt(from: Height, reading: Reading): Reading {
+  return { ...reading, options: { ...reading.options, from } };
+}
+
+async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
+  const { options, members } = reading;
   const { signal } = options;
-  const members = new TailNodes(options.nodes, options.open);
-  let probe = await probeOrThrow(options, members);
+  let { probe } = reading;
   let next = firstHeight(options, probe);
   let parent: Hash | null = null;
   const end = options.to ?? Infinity;
@@ -109,24 +132,27 @@ export async function* tailBlocks(options: TailOptions): AsyncGenerator<Committe
       if (next > end || signal?.aborted) return;
       await members.take(reached.configuration);
       const waited = await probePatiently(options, members);
-      if (!('view' in waited)) return yield* goOn({ ...options, ...waited }, next, parent);
+      if (!('view' in waited)) return yield* goOn(waited, next, parent);
       probe = waited;
     } else {
       // The range was trimmed under the reader, or nodes went away. Probe again. Without progress, end with a reason.
       fruitless = next === before ? fruitless + 1 : 0;
       if (fruitless > (options.follow ? FRUITLESS_PROBES : 2)) throw unreadable(next, probe.view);
       const waited = await (options.follow ? probePatiently : probeOrThrow)(options, members);
-      if (!('view' in waited)) return yield* goOn({ ...options, ...waited }, next, parent);
+      if (!('view' in waited)) return yield* goOn(waited, next, parent);
       probe = waited;
       if (next === before) await pause(options.clock, RETRY_MS, signal);
     }
   }
 }
 
-/** In a new generation. No store may have had the last block that was shown, so it is checked like a cursor. */
-async function* goOn(options: TailOptions, next: Height, parent: Hash | null): AsyncGenerator<CommittedBlock> {
-  if (parent === null) return yield* tailBlocks({ ...options, from: next });
-  for await (const block of tailFromCursor({ height: next - 1, index: 0, hash: parent }, options))
+/**
+ * In a new generation. No store may have had the last block that was shown, so it is checked like a cursor. It goes on
+ * from the probe that ended the wait, because the quorum may be away again for the next one.
+ */
+async function* goOn(reading: Reading, next: Height, parent: Hash | null): AsyncGenerator<CommittedBlock> {
+  if (parent === null) return yield* blocksOf(startingAt(next, reading));
+  for await (const block of blocksFromCursor({ height: next - 1, index: 0, hash: parent }, reading))
     if (block.height >= next) yield block;
 }
 
@@ -160,12 +186,12 @@ async function probeOrThrow(options: TailOptions, members: TailNodes): Promise<P
 }
 
 /** While following, a lost quorum means waiting: without a quorum, nothing new can be committed. */
-async function probePatiently(options: TailOptions, first: TailNodes): Promise<ProbeResult | Reopened> {
+async function probePatiently(options: TailOptions, first: TailNodes): Promise<ProbeResult | Reading> {
   let said = '';
   for (let members = first; ;) {
     try {
       const probe = await probeOrThrow(options, members);
-      return members === first ? probe : { nodes: members.nodes, open: members.open };
+      return members === first ? probe : { options, members, probe };
     } catch (error) {
       if (!(error instanceof SeqError) || !error.retryable || options.signal?.aborted) throw error;
       const reopened = await options.recovered?.();
