@@ -195,7 +195,7 @@ export const bench: Bench = {
         });
         on.ratio({
           id: 'failover.kill.p50',
-          what: `kill -9: expiry → next commit, over the published ${PUBLISHED_MS} ms`,
+          what: `kill -9: expiry → next commit, over fuel-core's estimate of ${PUBLISHED_MS} ms`,
           ...ratio(beyondLease, 0.5),
           goal: atMost(10 / PUBLISHED_MS),
           tolerance: 1,
@@ -236,7 +236,7 @@ export const bench: Bench = {
         });
         on.ratio({
           id: 'failover.handover.p50',
-          what: `hand-over: last → first commit, over the published ${PUBLISHED_MS} ms`,
+          what: `hand-over: last → first commit, over fuel-core's estimate of ${PUBLISHED_MS} ms`,
           ...ratio(gaps, 0.5),
           goal: atMost(10 / PUBLISHED_MS),
           tolerance: 1,
@@ -250,12 +250,16 @@ export const bench: Bench = {
           rows: [rowOf('last commit of one → first of the other', tenth(gaps), 0)],
         });
         on.figure({
-          what: 'stepdown: data.gapMs, p50 (all of it counted as beyond the block time: work waits)',
+          what: 'stepdown with items waiting: last commit → first commit, p50',
           value: quantile(gaps, 0.5),
           unit: 'ms',
           goal: atMost(30),
         });
-        on.figure({ what: 'stepdown: data.gapMs, p99', value: quantile(gaps, 0.99), unit: 'ms' });
+        on.figure({
+          what: 'stepdown with items waiting: last commit → first commit, p99',
+          value: quantile(gaps, 0.99),
+          unit: 'ms',
+        });
       }
       on.note('p99 of fewer than 100 runs is the worst run, or near it.');
     } finally {

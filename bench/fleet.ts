@@ -70,7 +70,8 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
   const before = read();
   const at = Date.now();
   // Long enough for the probes and presence records that quiet lanes repeat every few minutes.
-  await setTimeout(on.pick(180_000, 3000));
+  const watchMs = on.pick(180_000, 3000);
+  await setTimeout(watchMs);
   const after = read();
   const ms = Date.now() - at;
   const most = (part: keyof typeof after): number => Math.max(...after[part].map((one, i) => one - before[part][i]!));
@@ -86,7 +87,7 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     ['sockets of a process to a node', sockets / pids.length, '', 12],
     ['processor of a process', (most('processes') / ms) * 100, '%', 12 * scale],
     ['processor of a server', (most('servers') / ms) * 100, '%', 5 * scale],
-    ['bytes that a process writes to disk', most('written'), '', 0],
+    [`bytes that a process writes to disk in ${watchMs / 1000} s`, most('written'), '', 0],
     ['leaderships lost', fleet.linesSince(at).filter(({ event }) => event === 'leadership-ended').length, '', 0],
   ] as const)
     on.figure({ what: `${fleet.lanes.length} idle lanes: ${what}`, value, unit, goal: atMost(goal) });

@@ -103,7 +103,7 @@ export const bench: Bench = {
       });
       on.ratio({
         id: 'readmission.p99',
-        what: 'p99 likewise, over all rounds',
+        what: 'p99 of a commit while a node is filled, to that of the rounds between',
         ...ratioOfTails(well, filling, 0.99),
         goal: atMost(1.1),
         tolerance: 1,

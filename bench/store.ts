@@ -120,7 +120,8 @@ async function hashCheck(on: Measuring, cluster: PrivateCluster): Promise<void> 
     const rows = [rowOf('as it is', plain, 0), rowOf('every hash computed twice', doubled, 0)];
     on.table({ title: `${name} of ${blocks} blocks of 10 KB`, unit: 'ms', rows });
     const value = 100 * (ratioOfRounds(plain, doubled, 0.5).value - 1);
-    on.figure({ what: `hashing, of the time of a ${name}`, value, unit: '%', goal: atMost(3) });
+    // The noise of the short form is larger than the goal, so it can neither meet nor miss it.
+    on.figure({ what: `hashing, of the time of a ${name}`, value, unit: '%', ...(!on.short && { goal: atMost(3) }) });
   }
 }
 

@@ -109,10 +109,10 @@ function pageCells({ unit, rows }: Table): string[][] {
   ].map((cells) => (hasRates ? cells : cells.slice(0, -1)));
 }
 
-function missedGoals({ name, ratios, figures }: Outcome): string[] {
-  const isMissed = ({ value, goal }: Ratio | Figure): boolean => met(value, goal) === 'MISSED';
-  const names = [...ratios.filter(isMissed).map(({ id }) => id), ...figures.filter(isMissed).map(({ what }) => what)];
-  return names.length === 0 ? [] : [`- ${name}: ${names.join('; ')}`];
+function missedGoals({ name, ratios, figures }: Outcome): string[][] {
+  return [...ratios.map((ratio) => ({ ...ratio, unit: '×' })), ...figures]
+    .filter(({ value, goal }) => met(value, goal) === 'MISSED')
+    .map(({ what, value, unit, goal }) => [`${name}: ${what}`, `${digits(value)} ${unit}`.trim(), goalText(goal)]);
 }
 
 /** The sections of benches in a page, by name. */
@@ -159,7 +159,7 @@ export function markdownOf(
     '',
     '## Missed goals',
     '',
-    ...(missed.length > 0 ? missed : ['None.']),
+    missed.length > 0 ? markdown([['bench and figure', 'measured', 'goal'], ...missed]) : 'None.',
     '',
   ];
   const sections = new Map(outcomes.map((outcome) => [outcome.name, sectionOf(outcome)]));

@@ -201,7 +201,7 @@ describe('bench report', () => {
     const page = markdownOf(outcomes, { node: 'v1' });
     for (const part of [
       '| x.a: x.a | 3.00 | 3.00 … 3.00 | ≤ 1 | MISSED |',
-      '## Missed goals\n\n- x: x.a\n\n',
+      '## Missed goals\n\n| bench and figure | measured | goal |\n|---|--:|--:|\n| x: x.a | 3.00 × | ≤ 1 |\n\n',
       'Not measured: no etcd here',
       'The bench broke: boom',
       '| node | v1 |',
