@@ -54,6 +54,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): O
   return {
     lanes,
     whole: judgeWhole(lanes, null),
+    findings: [],
     margin: 1,
     restartUnsafe: '',
     manual: [],

@@ -9,7 +9,7 @@ import {
   type LaneOrder,
   type LaneRow,
 } from '../../../core/inspect/survey/overview.js';
-import { countsText, worstFirst } from '../../../core/inspect/survey/whole.js';
+import { countsText, whichLanes, worstFirst } from '../../../core/inspect/survey/whole.js';
 import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import type { Result, Table } from '../result.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
@@ -27,7 +27,7 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
 /** `brief`: for a person, who gets the worst lanes only. */
 export function fleetStatusResult(survey: Overview, brief: boolean, ofRoster: PowerCut): Result {
   const powerCut = powerCutOfAll(ofRoster, survey.manual);
-  const { whole, margin, nodes, sequencers } = survey;
+  const { whole, findings, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
@@ -41,9 +41,14 @@ export function fleetStatusResult(survey: Overview, brief: boolean, ofRoster: Po
     rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),
   };
   const result = surveyResult(survey, lanes);
+  const untold = findings.filter((one) => !whole.troubles.some(({ reasonCode }) => reasonCode === one.reasonCode));
   return {
     ...result,
-    data: { ...(result.data as object), powerCut },
+    data: { ...(result.data as object), findings, powerCut },
+    warnings: [
+      ...(result.warnings ?? []),
+      ...untold.map((one) => `${one.reasonCode} in ${whichLanes(one)}: ${one.reason}`),
+    ],
     facts: [
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
       ['margin', margin === null ? null : marginText(margin)],

@@ -1,6 +1,6 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { seq } from '../../base/steps.js';
-import { type Judgement, ok } from '../../base/verdicts.js';
+import { type Judgement, judgementOf, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
@@ -10,7 +10,8 @@ import { restartSafety } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
-import { judgeWhole, withDrains, worstFirst, type LaneVerdict, type Whole } from './whole.js';
+import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
+import type { LaneVerdict, Trouble, Whole } from './whole.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -42,6 +43,8 @@ export interface NodeShare {
 
 export interface Overview {
   whole: Whole;
+  /** Every finding of the open lanes, also those that stand behind a lane's verdict. One for each code, worst first. */
+  findings: Trouble[];
   /** By name. */
   lanes: LaneRow[];
   sequencers: Share[];
@@ -158,6 +161,7 @@ export const LANE_ORDERS = {
 export type LaneOrder = keyof typeof LANE_ORDERS;
 
 class Tally {
+  private readonly findings: LaneVerdict[] = [];
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private margin: number | null = null;
@@ -167,6 +171,9 @@ class Tally {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
     const { safe, why } = restartSafety(view);
     if (!safe) this.restartUnsafe ||= `${name}: ${why}`;
+    // A lane counts once for a code, with the first finding that has it.
+    const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
+    for (const finding of firsts.values()) this.findings.push(laneVerdict(name, judgementOf(finding)));
     if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id } of view.absent) this.share(id);
     for (const { id, alive, ready, role } of view.sequencers) {
@@ -181,9 +188,10 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'findings' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
+      findings: troublesOf(this.findings),
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
       margin: this.margin,
