@@ -2,6 +2,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { readCatalog } from '../../src/core/adapters/backup/catalog.js';
+import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import {
   endAllAfterEach,
   flagsOf,
@@ -90,6 +92,34 @@ test('backup: only a sequencer without --backup has a child → the writer recor
   const tally = join(root, 'examples/tally.mjs');
   await start('b', nodes, ['--rest', '--snapshot-every', 'never', '--apply', '--', process.execPath, tally]);
   expect(await planned('child')).toMatchObject({ heightFrom: '1', expiredBlocks: 0 });
+});
+
+test('backup: a fleet with children → its default lane is known to have none, and status names a lost target', async () => {
+  const target = join(newHome(), 'backup');
+  const nodes = await threeServers();
+  await initialise(nodes);
+  await ask('lane', 'add', 't-1', ...flagsOf(nodes));
+  writeFileSync(target, 'a file is in the way');
+  const child = ['--snapshot-every', 'never', '--apply', '--', process.execPath, join(root, 'examples/tally.mjs')];
+  const flags = ['--lanes', 't-*', '--backup', target, '--backup-every', '1s', '--rest', ...child];
+  await start('a', nodes, flags);
+  const b = await start('b', nodes, flags);
+  await until(
+    'a standby',
+    async () => (await ask('status', '--lanes', 't-*', ...flagsOf(nodes))).data?.lanes[0].sequencers === 2 || undefined,
+  );
+  b.child.kill('SIGKILL');
+  const { data, warnings } = await until('BACKUP_BEHIND behind another finding', async () => {
+    const answer = await ask('status', '--lanes', 't-*', ...flagsOf(nodes));
+    return answer.data?.reasonCode === 'NO_STANDBY' && /BACKUP_BEHIND/.test(answer.warnings) ? answer : undefined;
+  });
+  expect(warnings).toContainEqual(expect.stringMatching(/^BACKUP_BEHIND in t-1: a has written no backup/));
+  expect(data.findings).toContainEqual(expect.objectContaining({ reasonCode: 'BACKUP_BEHIND', lanes: 1 }));
+  rmSync(target);
+  await until('a record of both lanes', async () => {
+    const { chains } = await readCatalog(folderTarget(target));
+    return chains.map(({ lane, child }) => `${lane}:${child}`).join() === ':no,t-1:yes' || undefined;
+  });
 });
 
 test('backup: the target cannot be written → commits go on, status says why, and it recovers by itself', async () => {

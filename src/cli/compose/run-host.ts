@@ -71,7 +71,7 @@ export async function runHost(
       dormantLanes: store.dormantLanes,
       ...(backup && { backedBlocks: (identity) => backup.blocksOf(identity) }),
       keepRegistry: store.keepRegistry,
-      ...(settings.exec === null && { noteChild: store.noteChild }),
+      children: store.children,
       roster: store.roster,
       makeProducer: await producersOf(settings, agreed, log, store.dir),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),

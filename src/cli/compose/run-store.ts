@@ -24,7 +24,7 @@ export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
-  noteChild: LaneStores['noteChild'];
+  children: NonNullable<HostPorts['children']>;
   roster: RosterStore;
   usedBytes(): number;
   dormantLanes(): number;
@@ -83,12 +83,13 @@ export async function openRunStore(
     log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {
       code: 'STORE_ON_NETWORK',
     });
+  // A fleet only holds the default lane, without its child.
+  const hasOwnChild = (lane: string): boolean => settings.exec !== null && !(isFleet && lane === DEFAULT_LANE);
   const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, agreed) => {
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
     const store = await stores.lane(options);
-    // A fleet only holds the default lane, without its child.
-    if (settings.exec !== null && !(isFleet && lane === DEFAULT_LANE)) await stores.noteChild(lane, true);
+    if (hasOwnChild(lane)) await stores.noteChild(lane, true);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);
     if (other === dir) return store;
@@ -102,7 +103,7 @@ export async function openRunStore(
     dir,
     openStore,
     keepRegistry: (copy) => stores.keepRegistry(copy),
-    noteChild: (lane, hasChild) => stores.noteChild(lane, hasChild),
+    children: { hasOwn: hasOwnChild, note: (lane, hasChild) => stores.noteChild(lane, hasChild) },
     roster: {
       dir: resolve(dir),
       read: () => stores.readRoster(),

@@ -2,7 +2,6 @@
 import { describeDamage, describeDamages, laneName } from '../../core/adapters/backup/errors.js';
 import type { KeptFor } from '../../core/adapters/backup/expire.js';
 import type { PrunePlan, Pruned } from '../../core/adapters/backup/prune.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
 import { formatSize } from '../../core/base/units.js';
 import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
@@ -50,12 +49,8 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
   const done = apply
     ? `about ${removed} would be merged or removed; ${expired ?? 'no block'} would be given up`
     : `${removed} removed, ${written} written; ${expired ?? 'no block'} given up`;
-  // No process of a fleet knows whether the default lane has a child, and while they hold it, it hardly grows.
   const held = lanes.filter(
-    ({ lane, keptFor }) =>
-      keptFor === 'child' ||
-      keptFor === 'damage' ||
-      (keptFor === 'unknown-child' && (lane !== DEFAULT_LANE || lanes.length === 1)),
+    ({ keptFor }) => keptFor === 'child' || keptFor === 'damage' || keptFor === 'unknown-child',
   );
   const columns = [
     LANE,

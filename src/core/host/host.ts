@@ -163,10 +163,14 @@ export class Host {
 
   /** Returns the function that stops it. */
   private startCensus(): () => void {
-    const { clock, noteChild: note } = this.ports;
-    if (note === undefined) return () => undefined;
-    const lanes = () => this.lanes.running().map(({ name, lane }) => ({ name, views: () => lane.needed.views() }));
-    return watchChildren({ clock, lanes, note });
+    const { clock, children } = this.ports;
+    if (children === undefined) return () => undefined;
+    const lanes = () =>
+      this.lanes
+        .running()
+        .filter(({ name }) => !children.hasOwn(name))
+        .map(({ name, lane }) => ({ name, views: () => lane.needed.views() }));
+    return watchChildren({ clock, lanes, note: children.note });
   }
 
   private async openLane(name: string): Promise<HostedLane> {

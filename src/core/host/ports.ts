@@ -96,8 +96,8 @@ export interface HostPorts extends LanePorts {
   openStore(identity: ClusterIdentity, agreed: AgreedSettings): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */
   keepRegistry?(copy: RegistryCopy): Promise<void>;
-  /** Notes in the store whether any sequencer of the lane has a child. Absent: this host has one itself. */
-  noteChild?(lane: string, hasChild: boolean): Promise<void>;
+  /** The store notes whether any sequencer of a lane has a child. It knows already where this host has one. */
+  children?: { hasOwn(lane: string): boolean; note(lane: string, hasChild: boolean): Promise<void> };
   /** Absent: the host takes no part in automatic recovery. */
   roster?: RosterStore;
   /** Starts the HTTP server. `members`: the nodes that count now. Absent: the host has no address. */
