@@ -5,12 +5,16 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
+import { presentVerified } from '../../src/cli/present/backup.js';
+import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
+import { planPrune } from '../../src/core/adapters/backup/prune.js';
 import { PruneSchedule } from '../../src/core/adapters/backup/prune-schedule.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
 import type { SourceChain } from '../../src/core/adapters/backup/source.js';
 import { targetFailed, type BackupTarget } from '../../src/core/adapters/backup/target.js';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
+import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
 import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
@@ -226,6 +230,47 @@ test.each([
   const target = await saved(memoryTarget(), lanes, more);
   expect((await prune(target, 40_500)).lanes).toMatchObject([{ heightFrom, keptFor }]);
   expect(await rangesIn(target, lanes)).toEqual([`${heightFrom}-60`]);
+  // Only a prune that gives up blocks is named as the end of a loss.
+  const lost = { lane: 't-1', range: { from: 1, to: 2 }, file: null, why: 'lost' };
+  const { next } = presentVerified('memory', await requireCatalog(target), [lost]);
+  expect(JSON.stringify(next).includes('prune --keep')).toBe(heightFrom > 1);
+});
+
+test('half copy: any mix of the files from before and after a prune → verify, prune and restore agree', async () => {
+  const lanes = new Lanes(['t-1']);
+  const history = {
+    mark: () => ({ agreed: 60, disputed: false, revision: 0 }),
+    get: (height: number) => ({ height, hash: lanes.blocks.get('t-1')![height - 1]!.hash, digest: `d${height}` }),
+  };
+  const before = await saved(memoryTarget(), lanes, { history });
+  const after = memoryTarget(new Map(before.files));
+  await prune(after, 40_500);
+  const parts = [
+    before.names(/^seq-backup-2/).slice(0, -1),
+    before.names(/^seq-backup-2/).slice(-1),
+    after.names(SEGMENT),
+    after.names(/history/),
+  ];
+  const all = new Map([...before.files, ...after.files]);
+  const whole: number[] = [];
+  for (let lacks = 0; lacks < 2 ** parts.length; lacks++) {
+    const target = memoryTarget(new Map(all));
+    for (const name of parts.filter((_, at) => lacks & (1 << at)).flat()) target.files.delete(name);
+    const damages = await damagesIn(target);
+    expect((await planPrune(await requireCatalog(target), undefined)).missing).toEqual(damages);
+    const dir = join(base, `store-${lacks}`);
+    const restored = await restoreBackup({ target, dir, ...watcher }).catch(() => undefined);
+    expect(restored !== undefined).toBe(damages.every(({ of }) => of === 'history'));
+    if (damages.length > 0) continue;
+    whole.push(lacks);
+    const folder = openStoreFolder(dir);
+    expect([36, 60].map((height) => folder.chainOf('t-1')!.history.get(height)?.digest)).toEqual(['d36', 'd60']);
+    await folder.close();
+    await prune(target);
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['36-60']]);
+  }
+  // Those that have all the old rounds, or all the new files.
+  expect(whole).toEqual([0, 1, 2, 3, 4, 8, 12]);
 });
 
 test('age: only a standby has the child → it says so, and every block stays', async () => {

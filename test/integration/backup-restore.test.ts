@@ -105,6 +105,34 @@ describe.each([
     expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot: its child cannot replay it');
   });
 
+  test('keys: a time before the kept age → the printed command has the same lanes, at a time that suits all', async () => {
+    const lanes = new Lanes(['t-1', 't-2', 'u'], level);
+    const target = await withSnapshots(lanes);
+    await prune(target, 50_500);
+    const asked = { lanes: 't-*', toTimeMs: 46_000, acceptsMissingSnapshots: true };
+    const { code, steps } = await restore(target, asked).catch((error) => error);
+    const time = new Date(50_000).toISOString();
+    expect([code, steps[0].lane, steps[0].flags]).toMatchObject([
+      'KEYS_MISSING',
+      undefined,
+      { lanes: 't-*', 'to-time': time, 'to-height': undefined, 'accept-missing-snapshots': true },
+    ]);
+    const { ranges } = await restore(target, { ...asked, toTimeMs: Date.parse(time) });
+    expect(ranges).toEqual(['t-1 45-50', expect.stringMatching(/^t-2 \d+-50$/)]);
+  });
+
+  test('keys: one lane of a fleet lacks some at every height → a printed command restores the others', async () => {
+    const source = new Lanes(['t-1', 't-2'], level).grow(10).source();
+    Object.assign(source.chains[0]!, { first: 9, keysWholeAt: () => 14 });
+    const target = memoryTarget();
+    await save(target, source);
+    await expect(restore(target)).rejects.toMatchObject({
+      code: 'KEYS_MISSING',
+      next: expect.arrayContaining([expect.stringContaining("--lanes '*,!t-1'")]),
+    });
+    expect((await restore(target, { lanes: '*,!t-1' })).ranges).toEqual(['t-2 1-10']);
+  });
+
   test('snapshot: changed, in a target that nobody may change → the flag takes the one before, or none', async () => {
     const target = await withSnapshots(new Lanes(['t-1'], level));
     for (const [height, taken] of [

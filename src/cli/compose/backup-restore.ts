@@ -2,20 +2,13 @@
 import { eachAhead } from '../../core/adapters/backup/ahead.js';
 import { readCatalog, requireCatalog, type Catalog } from '../../core/adapters/backup/catalog.js';
 import { floorOf } from '../../core/adapters/backup/chain-state.js';
-import {
-  backupNotFound,
-  keysMissing,
-  laneName,
-  snapshotNotRestored,
-  type Damage,
-} from '../../core/adapters/backup/errors.js';
-import { headOf } from '../../core/adapters/backup/holdings.js';
+import { backupNotFound, laneName, snapshotNotRestored, type Damage } from '../../core/adapters/backup/errors.js';
 import { ListedLanes } from '../../core/adapters/backup/listed-lanes.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
 import { headersAt, readChains } from '../../core/adapters/backup/read.js';
-import { planRestore, registryAt, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
-import { restoreRefused, type AskedRestore } from '../../core/adapters/backup/restore-refusal.js';
+import { lacksKeys, planRestore, registryAt, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
+import { keysRefused, restoreRefused, type AskedRestore } from '../../core/adapters/backup/restore-refusal.js';
 import { BackedSnapshots, snapshotsAtOnce } from '../../core/adapters/backup/snapshots.js';
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
@@ -80,9 +73,7 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
     const isWanted = (name: string): boolean => (lane === undefined ? fits(name) : name === catalog.lane);
     const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted }, spoilt);
     if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
-    const short = lanes.find(({ height, keysWholeAt }) => height < keysWholeAt);
-    if (short && request.acceptsMissingKeys !== true)
-      throw keysMissing(target.name, request.dir, { ...short, lane: short.chain.lane }, headOf(short.chain));
+    if (lanes.some(lacksKeys) && request.acceptsMissingKeys !== true) throw await keysRefused(catalog, request, lanes);
     const { restoreStore } = await import('../../core/adapters/store/restore.js');
     const mayPlanAgain = plans < MOST_PLANS + spoilt.length;
     try {

@@ -7,11 +7,13 @@ import {
   childUnserved,
   firstOf,
   headOf,
+  mayHaveChild,
   missingOf,
   neverSaved,
+  type BackedChain,
 } from '../../core/adapters/backup/holdings.js';
 import { sizeOf } from '../../core/adapters/backup/ranges.js';
-import { doubtsOf, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
+import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -73,16 +75,23 @@ function damageRow(damage: ReturnType<typeof damageData>): typeof damage {
   return named(damage.of === 'history' ? { ...damage, why: `their history: ${damage.why}` } : damage);
 }
 
+const summaryOf = (chain: BackedChain) => ({
+  lane: chain.lane,
+  cluster: chain.note ? `${chain.note.cluster}.${chain.note.generation}` : null,
+  heightFrom: firstOf(chain),
+  height: headOf(chain),
+  missingBlocks: sizeOf(missingOf(chain)),
+  files: chain.files,
+  bytes: chain.bytes,
+});
+
 const lanesOf = ({ chains }: Catalog) =>
   chains.map((chain) => ({
-    lane: chain.lane,
-    cluster: chain.note ? `${chain.note.cluster}.${chain.note.generation}` : null,
-    heightFrom: firstOf(chain),
-    height: headOf(chain),
-    missingBlocks: sizeOf(missingOf(chain)),
-    files: chain.files,
-    bytes: chain.bytes,
-    snapshots: chain.snapshots,
+    ...summaryOf(chain),
+    // They may be very many, and a table shows only the newest.
+    get snapshots() {
+      return [...chain.snapshots.newestFirst()];
+    },
   }));
 
 /** The lanes share the files of rounds, so these are counted apart. */
@@ -94,8 +103,8 @@ function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } 
   };
 }
 
-const heldRows = (lanes: ReturnType<typeof lanesOf>) =>
-  lanes.map(({ snapshots, ...lane }) => named({ ...lane, snapshotHeight: snapshots[0]?.height }));
+const heldRows = ({ chains }: Catalog) =>
+  chains.map((chain) => named({ ...summaryOf(chain), snapshotHeight: chain.snapshots.newest?.height }));
 
 /** A backup that begins above block 1 has no gap. One that was continued above a gap has. */
 function warningsOf(catalog: Catalog): string[] {
@@ -136,13 +145,28 @@ export function presentCatalog(target: string, catalog: Catalog): Result {
   return {
     data: { target, ...data, lanes },
     facts,
-    tables: [{ columns: HELD, rows: heldRows(lanes) }],
+    tables: [{ columns: HELD, rows: heldRows(catalog) }],
     warnings: [
       ...catalog.damages.map(describeDamage),
       ...(absent.length === 0 ? [] : [describeDamages(absent)]),
       ...warningsOf(catalog),
     ],
   };
+}
+
+/** No prune gives up a whole lane, or a block that a child without snapshots may need. */
+function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
+  const byLane = new Map(chains.map((chain) => [chain.lane, chain]));
+  const lasting = damages.find(({ lane, of, range }) => {
+    const chain = byLane.get(lane);
+    return of === 'lane' || (chain && range && mayHaveChild(chain) && chain.snapshots.length === 0);
+  });
+  if (lasting === undefined) return ', until seq backup prune --keep can give up that time';
+  const why =
+    lasting.of === 'lane'
+      ? ''
+      : `, because a prune keeps all of ${laneName(lasting.lane)} for a child that it has or may have`;
+  return `${why}: only a backup in a new target is whole then`;
 }
 
 export function presentVerified(target: string, catalog: Catalog, found: Damage[]): Result {
@@ -152,14 +176,14 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
   const data = { target, ...whole.data, lanes, damages };
   const warnings = warningsOf(catalog);
   if (found.length === 0) {
-    const saved = sum(lanes.map(({ snapshots }) => snapshots.length));
+    const saved = sum(catalog.chains.map(({ snapshots }) => snapshots.length));
     const blocks = count(sum(lanes.map(({ heightFrom, height }) => height - heightFrom + 1)), 'block');
     return {
       data,
       verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
       warnings,
       next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
-      tables: [{ columns: HELD, rows: heldRows(lanes) }],
+      tables: [{ columns: HELD, rows: heldRows(catalog) }],
     };
   }
   const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
@@ -179,7 +203,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     next: [
       advice('move the damaged files out of the backup (-o wide names them); the next command writes what is missing'),
       seq('backup create', target, { store: blank('DIR') }),
-      advice('what no store has any more stays missing, until seq backup prune --keep can give up that time'),
+      advice(`what no store has any more stays missing${untilOf(catalog, found)}`),
       advice('after the loss of all stores, seq backup restore says what it can still restore'),
     ],
     exit: EXIT.no,
@@ -196,9 +220,7 @@ export function presentRestored(target: string, store: string, restored: Planned
   }));
   return {
     data: { target, store, lanes },
-    warnings: restored
-      .filter(({ height, keysWholeAt }) => height < keysWholeAt)
-      .map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
+    warnings: restored.filter(lacksKeys).map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
     verdict: ok(`${store} is a store of ${count(lanes.length, 'lane')}`),
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [

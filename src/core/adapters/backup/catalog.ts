@@ -1,12 +1,11 @@
-// Surveys a backup: from the names of its files, its notes and its newest round. No block is read, and no list of files
-// is kept.
+// Surveys a backup: from the names of its files, its notes and its newest round. No list of files is kept, and a whole
+// backup has none of its blocks read.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { formatNewer } from '../../format/newer.js';
-import { heightOfSnapshot } from '../../format/snapshot.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
 import { NO_CHAIN, isNewerNote, mergeStates, type ChainState } from './chain-state.js';
@@ -28,6 +27,7 @@ import {
   type SnapshotPart,
 } from './files.js';
 import { absencesOf, headOf, isUnfinished, type BackedChain, type ListedChain } from './holdings.js';
+import { countLeftOver } from './left-over.js';
 import {
   contentOfNote,
   decodeChainNote,
@@ -40,6 +40,7 @@ import { addRange } from './ranges.js';
 import { RoundListing, RoundLog } from './round-log.js';
 import { roundFileOf } from './rounds.js';
 import { listSegments, lowestStartFor } from './segments.js';
+import { SnapshotList } from './snapshot-list.js';
 import { SPARES_KEPT, isSpare, lastingPart, readSpares } from './spares.js';
 import { holdsAny, type BackupTarget, type ListedFile } from './target.js';
 
@@ -89,7 +90,10 @@ export async function readCatalog(target: BackupTarget, survey: Survey = {}): Pr
   for (let surveys = 1; ; surveys++) {
     const catalog = await surveyOnce(target, { ...survey, cache });
     const lacks = JSON.stringify([...catalog.damages, ...catalog.chains.flatMap(absencesOf)]);
-    if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) return catalog;
+    if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) {
+      if (catalog.log) await countLeftOver(catalog.log, catalog.chains);
+      return catalog;
+    }
     lackedBefore = lacks;
     cache = catalog.cache;
   }
@@ -127,7 +131,7 @@ function newListed(folder: string): ListedChain {
     lastFrom: 0,
     files: 0,
     bytes: 0,
-    snapshots: [],
+    snapshots: new SnapshotList(),
     lost: { blocks: [], history: [] },
   };
 }
@@ -174,7 +178,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   }
   // A snapshot is saved only after its block, so in layout 1 it shows how far the blocks must go.
   for (const chain of chains.values()) {
-    const height = chain.snapshots[0]?.height ?? 0;
+    const height = chain.snapshots.newest?.height ?? 0;
     if (!recorded.has(chain.folder) && height > headOf(chain)) chain.blocks = { last: height, filedTo: height };
   }
   const clusters = clustersOf([...chains.values()]);
@@ -304,9 +308,7 @@ async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<s
   const addSnapshotPart = ({ snapshots }: BackedChain, { folder, id, bytes, isIndex }: SnapshotPart): void => {
     if (snapshot?.id !== id || snapshot.folder !== folder) snapshot = { folder, id, bytes: 0 };
     snapshot.bytes += bytes;
-    if (!isIndex) return;
-    if (snapshots.at(-1)?.id === id) snapshots.pop();
-    snapshots.push({ id, height: heightOfSnapshot(id), bytes: snapshot.bytes });
+    if (isIndex) snapshots.add(snapshot);
   };
   for (const prefix of prefixes)
     for await (const listed of target.list(prefix)) {
@@ -323,7 +325,6 @@ async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<s
       if (file.kind === 'history') addRange(chain.filed.history, file);
       if (file.kind === 'snapshot') addSnapshotPart(chain, file);
     }
-  for (const { snapshots } of chains.values()) snapshots.reverse();
   return found;
 }
 

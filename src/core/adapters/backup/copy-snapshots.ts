@@ -37,6 +37,6 @@ export async function copySnapshot(
   if (isNeeded) newest = { id, height, bytes: await backed.save(source.snapshots!, id, progress) };
   const { id: held, bytes } = newest!;
   draft.update(chain, { snapshot: { id: held, bytes, turn: (recorded?.turn ?? 0) + 1 } });
-  chain.snapshots = [newest!, ...chain.snapshots.filter((one) => one.id !== held)];
+  chain.snapshots.add(newest!);
   return isNeeded ? { lane: chain.lane, height, bytes } : undefined;
 }

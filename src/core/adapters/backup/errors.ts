@@ -120,24 +120,19 @@ export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): strin
   );
 }
 
-/** `head`: of the lane in the backup. */
-export function keysMissing(target: string, store: string, short: ShortOfKeys, head: Height): SeqError {
-  const { lane, keysWholeAt } = short;
-  const later = { store, 'to-height': keysWholeAt };
+/** `next`: what can be restored with all its keys. */
+export function keysMissing(target: string, [short, ...others]: readonly ShortOfKeys[], next: NextStep[]): SeqError {
+  const { keysWholeAt } = short!;
   const known = Number.isFinite(keysWholeAt)
     ? `is known to hold every remembered key only from block ${keysWholeAt} on`
     : 'may lack remembered keys';
+  const more = others.length === 1 ? laneName(others[0]!.lane) : `${others.length} other lanes`;
   return new SeqError({
     code: 'KEYS_MISSING',
     message: `the backup in ${target} ${known}`,
-    why: describeShortOfKeys(short),
+    why: describeShortOfKeys(short!) + (others.length === 0 ? '' : `; the same holds for ${more}`),
     changed: 'nothing',
-    next: [
-      keysWholeAt <= head
-        ? { ...seq('backup restore', target, later), lane }
-        : seq('backup create', target, { store: blank('DIR') }),
-      advice('or add --accept-missing-keys, if no item of those blocks will be sent again'),
-    ],
+    next: [...next, advice('or add --accept-missing-keys, if no item of those blocks will be sent again')],
   });
 }
 

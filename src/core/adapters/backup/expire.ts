@@ -5,7 +5,7 @@ import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import type { Catalog } from './catalog.js';
 import { floorOf, withWindowOf, type Floor } from './chain-state.js';
-import { firstOf, hasChild, heldOf, type BackedChain } from './holdings.js';
+import { firstOf, hasChild, heldOf, mayHaveChild, type BackedChain } from './holdings.js';
 import { damageOfSnapshot } from './prove-snapshots.js';
 import { gapsIn } from './ranges.js';
 import { readChains } from './read.js';
@@ -31,7 +31,7 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
   for (const chain of chains) {
     const to = atTime.get(chain)!.height;
     if (to === 0) continue;
-    if (!mayHaveChild(chain) || chain.snapshots.some(({ height }) => height <= to)) ends.push({ chain, to });
+    if (!mayHaveChild(chain) || chain.snapshots.countBelow(to + 1) > 0) ends.push({ chain, to });
     else plans.set(chain, { chain, keptFor: childOf(chain) });
   }
   const then = ends.map(({ chain, to }) => ({ chain: withWindowOf(chain, sinceMs), to }));
@@ -54,7 +54,6 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
   return [...plans.values()];
 }
 
-const mayHaveChild = (chain: BackedChain): boolean => chain.child !== 'no' || hasChild(chain);
 const childOf = (chain: BackedChain): KeptFor => (hasChild(chain) ? 'child' : 'unknown-child');
 
 async function expiryOf(
@@ -70,7 +69,7 @@ async function expiryOf(
   const childFrom = snapshot === undefined ? Infinity : heightOfSnapshot(snapshot);
   const first = Math.max(floorOf(chain), Math.min(keysFrom, childFrom));
   const keptFor = childFrom < keysFrom ? 'snapshot' : keysFrom < to ? 'keys' : 'age';
-  const freesSnapshots = chain.snapshots.some(({ height }) => height < childFrom) && snapshot !== chain.floor?.snapshot;
+  const freesSnapshots = chain.snapshots.countBelow(childFrom) > 0 && snapshot !== chain.floor?.snapshot;
   if (first === floorOf(chain) && !freesSnapshots) return { chain, keptFor };
   // A longer age than an earlier prune had brings back none of the keys that this one gave up.
   return { chain, keptFor, floor: { first, keysWholeAt: Math.max(to, chain.floor?.keysWholeAt ?? 0), snapshot } };
@@ -79,8 +78,8 @@ async function expiryOf(
 /** The newest from which a child can reach block `to`. It is read whole, because older ones go on its word. */
 async function soundSnapshot(backed: BackedSnapshots, chain: BackedChain, to: Height): Promise<string | undefined> {
   const held = heldOf(chain);
-  for (const { id, height } of chain.snapshots) {
-    if (height > to || gapsIn(held, height + 1, to).length > 0) continue;
+  for (const { id, height } of chain.snapshots.newestFirst(to)) {
+    if (gapsIn(held, height + 1, to).length > 0) break;
     if ((await damageOfSnapshot(backed, { lane: chain.lane, id })) === undefined) return id;
   }
   return undefined;

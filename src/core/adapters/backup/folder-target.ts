@@ -6,6 +6,8 @@ import { ROOT_PREFIX, formatOf } from './files.js';
 import { targetFailed, type BackupTarget, type Doing, type ListedFile } from './target.js';
 
 const NAMES_AT_ONCE = 40_000;
+/** The buffer of a folder is freed only by a garbage collection, and each snapshot has a folder. */
+const ENTRIES_AT_ONCE = 128;
 
 interface Wanted {
   prefix: string;
@@ -90,7 +92,7 @@ async function* walk(root: string, folder: string, { prefix, after }: Wanted): A
 /** In order. A folder of very many files is read several times, each time for the next part of its names. */
 async function* namesIn(root: string, folder: string, isWanted: (name: string) => boolean): AsyncGenerator<string> {
   for (let given = ''; ;) {
-    const entries = await opendir(join(root, folder), { bufferSize: 1024 }).catch(unlessMissing);
+    const entries = await opendir(join(root, folder), { bufferSize: ENTRIES_AT_ONCE }).catch(unlessMissing);
     let names: string[] = [];
     let highest: string | undefined;
     for await (const entry of entries ?? []) {

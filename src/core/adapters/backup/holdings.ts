@@ -8,28 +8,24 @@ import { floorOf, type ChainState, type Track } from './chain-state.js';
 import { laneName, type Damage } from './errors.js';
 import type { ChainNote } from './files.js';
 import { gapsIn, rangeAt, union, within, without, type Range } from './ranges.js';
+import type { SnapshotList } from './snapshot-list.js';
 
 export const NOT_HELD = 'no file holds them';
-
-export interface BackedSnapshot {
-  id: string;
-  height: Height;
-  /** Of its files in the backup. */
-  bytes: number;
-}
 
 /** What a listing shows of a chain's folder. */
 export interface ListedChain {
   folder: string;
   lane: string;
   filed: Record<Track, Range[]>;
+  /** Some of `filed` lies only in rounds that a prune has merged already (left-over.ts). */
+  hasLeftOver?: boolean;
   /** The first height of the segment that reaches highest. */
   lastFrom: Height;
   /** Its segments. */
   files: number;
   bytes: number;
-  /** Those that have an index, the newest first. */
-  snapshots: BackedSnapshot[];
+  /** Those that have an index. */
+  snapshots: SnapshotList;
   /** What missing rounds held. */
   lost: Record<Track, Range[]>;
 }
@@ -80,7 +76,7 @@ export function keysWholeAt(chain: BackedChain, from: Height): Height {
 
 /** The ids of the recorded snapshots that a listing does not show whole. */
 export function missingSnapshots({ snapshot, floor, snapshots }: BackedChain): string[] {
-  const lacks = (id: string, bytes = 0): boolean => !snapshots.some((one) => one.id === id && one.bytes >= bytes);
+  const lacks = (id: string, bytes = 0): boolean => (snapshots.get(id)?.bytes ?? -1) < bytes;
   const missing = new Set<string>();
   if (snapshot && lacks(snapshot.id, snapshot.bytes)) missing.add(snapshot.id);
   if (floor?.snapshot !== undefined && lacks(floor.snapshot)) missing.add(floor.snapshot);
@@ -93,10 +89,15 @@ export function hasChild({ child, snapshots, snapshot, note }: BackedChain): boo
   return child === 'yes' || snapshots.length > 0 || snapshot !== undefined || isProduced;
 }
 
+export const mayHaveChild = (chain: BackedChain): boolean => chain.child !== 'no' || hasChild(chain);
+
 /** A warning, where no restore could bring up the lane's child: it came after a prune, or the store was trimmed. */
 export function childUnserved(chain: BackedChain): string[] {
   const first = firstOf(chain);
-  const newest = Math.max(chain.snapshots[0]?.height ?? 0, chain.snapshot ? heightOfSnapshot(chain.snapshot.id) : 0);
+  const newest = Math.max(
+    chain.snapshots.newest?.height ?? 0,
+    chain.snapshot ? heightOfSnapshot(chain.snapshot.id) : 0,
+  );
   if (newest + 1 >= first || !hasChild(chain)) return [];
   return [
     `${laneName(chain.lane)} has a child, and begins at block ${first} without a snapshot: save a store that has a ` +

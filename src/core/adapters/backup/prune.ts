@@ -56,7 +56,7 @@ export async function planPrune(catalog: Catalog, sinceMs: number | undefined): 
       heightFrom: Math.max(firstOf(chain), floorOf({ floor })),
       height: headOf(chain),
       expiredBlocks: sizeOf(within(heldOf(chain), 1, floorOf({ floor }) - 1)),
-      expiredSnapshots: floor === chain.floor ? 0 : chain.snapshots.filter(({ height }) => height < kept).length,
+      expiredSnapshots: floor === chain.floor ? 0 : chain.snapshots.countBelow(kept),
       keptFor,
     };
   });

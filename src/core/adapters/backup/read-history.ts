@@ -26,7 +26,7 @@ export async function* readHistory<Wanted extends Want>(
 ): AsyncGenerator<Piece<Wanted>> {
   const endOf = ({ chain, to }: Want): Height => Math.min(to, chain.history.last);
   const saved = wants.filter((want) => want.from <= endOf(want));
-  const inRounds = saved.filter((want) => endOf(want) > want.chain.history.filedTo);
+  const inRounds = saved.filter((want) => endOf(want) > want.chain.history.filedTo || want.chain.hasLeftOver);
   if (log && inRounds.length > 0) yield* fromRounds(log, inRounds, endOf);
   const spans = saved.flatMap((want) => inSpans({ from: want.from, to: endOf(want) }).map((span) => ({ want, span })));
   const limits = {

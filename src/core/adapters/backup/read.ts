@@ -23,7 +23,7 @@ const IDLE_PASSES = 2;
 export type Backup = Pick<Catalog, 'target' | 'log'>;
 
 export interface Want extends Range {
-  chain: ChainState & Pick<BackedChain, 'folder' | 'lane'>;
+  chain: ChainState & Pick<BackedChain, 'folder' | 'lane' | 'hasLeftOver'>;
   /** The hash of the block below `from`, where the caller has it. */
   parent?: Hash | undefined;
   /** It ends before the first block with a later timestamp. */

@@ -26,12 +26,12 @@ import {
   notHeld,
   snapshotMissing,
   type BackedChain,
-  type BackedSnapshot,
   type NotedChain,
 } from './holdings.js';
-import { rangeAt, within } from './ranges.js';
+import { rangeAt, within, type Range } from './ranges.js';
 import { headersAt } from './read.js';
 import { heightsAt, keyWindows, type AtTime, type KeyWindow } from './search.js';
+import type { BackedSnapshot } from './snapshot-list.js';
 
 export interface RestoreWish {
   isWanted(lane: string): boolean;
@@ -51,6 +51,8 @@ export interface PlannedLane {
   keysWholeAt: Height;
   snapshot?: BackedSnapshot | undefined;
 }
+
+export const lacksKeys = ({ height, keysWholeAt }: PlannedLane): boolean => height < keysWholeAt;
 
 export interface RestorePlan {
   lanes: PlannedLane[];
@@ -175,7 +177,7 @@ function planLane(
   const lacking = [...missing.map((id) => snapshotMissing(lane, id)), ...spoilt];
   const isUsable = ({ id, height }: BackedSnapshot): boolean =>
     !missing.includes(id) && !spoilt.some((damage) => damage.snapshot === height);
-  const snapshot = chain.snapshots.find((one) => one.height <= to && one.height + 1 >= lowest && isUsable(one));
+  const snapshot = newestUsable(chain, { from: lowest - 1, to }, isUsable);
   const first = Math.max(lowest, Math.min(fromHeight, window?.from ?? lowest, (snapshot?.height ?? to) + 1));
   const gaps = within(missingOf(chain), first, to).map((range) => notHeld(lane, range));
   const lost = lacking.filter((damage) => damage.snapshot! <= to && damage.snapshot! >= (snapshot?.height ?? 0));
@@ -192,6 +194,15 @@ function planLane(
     plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot: its child cannot replay it`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
   plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole });
+}
+
+function newestUsable(
+  { snapshots }: BackedChain,
+  { from, to }: Range,
+  isUsable: (snapshot: BackedSnapshot) => boolean,
+): BackedSnapshot | undefined {
+  for (const snapshot of snapshots.newestFirst(to)) if (snapshot.height >= from && isUsable(snapshot)) return snapshot;
+  return undefined;
 }
 
 const someOf = (names: readonly string[]): string =>

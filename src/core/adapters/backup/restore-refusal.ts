@@ -1,12 +1,13 @@
-// Refuses the restore of a damaged backup, and says what can still be restored. No store may be left to mend the
-// backup from. Nothing is left out of a store unless the operator has asked for that.
+// Refuses the restore of a backup that is damaged or lacks keys, and says what can still be restored. No store may be
+// left to mend the backup from. Nothing is left out of a store unless the operator has asked for that.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
-import { advice, seq, type NextStep, type StepFlags } from '../../base/steps.js';
+import { advice, blank, seq, type NextStep, type StepFlags } from '../../base/steps.js';
 import type { Catalog } from './catalog.js';
-import { backupDamaged, type Damage } from './errors.js';
+import { backupDamaged, keysMissing, type Damage } from './errors.js';
 import { headOf } from './holdings.js';
-import type { PlannedLane, RestoreWish } from './restore-plan.js';
+import { headersAt } from './read.js';
+import { lacksKeys, type PlannedLane, type RestoreWish } from './restore-plan.js';
 
 /** More damaged lanes than these are not left out by a printed command. */
 const MOST_LEFT_OUT = 50;
@@ -44,21 +45,13 @@ export function restoreRefused(
   const headless = new Set(atHead.map(({ lane }) => lane));
   const belowHead = ofBlocks.filter(({ lane }) => !headless.has(lane));
   const above = headless.size > MOST_LEFT_OUT ? undefined : heightAbove(asked, belowHead, heads.size);
-  const without = (lanes: Set<string>): StepFlags =>
-    lanes.size === 0
-      ? {}
-      : { lanes: [asked.lanes ?? '*', ...[...lanes].map((lane) => `!${lane || 'default'}`)].join() };
   // The default lane alone is of little use where the others can be had from above their damage.
   if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || (above === undefined && ofBlocks.length > 0)))
-    next.push(
-      damaged.size > MOST_LEFT_OUT
-        ? advice(`--lanes restores the sound lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`)
-        : again(without(damaged)),
-    );
+    next.push(onlySound(name, asked, { sound, leftOut: damaged }));
   if (above !== undefined)
     next.push(
       advice('the next command leaves out the damaged blocks and those below them, and keeps the newest'),
-      again({ ...without(headless), 'from-height': above }),
+      again({ ...without(asked, headless), 'from-height': above }),
     );
   if (ofBlocks.length === 0)
     next.push(
@@ -68,6 +61,59 @@ export function restoreRefused(
   if (damages.some(({ range }) => range !== null && range.from > 1))
     next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
   return backupDamaged(name, damages, next);
+}
+
+/** `planned`: all lanes that were asked for. The steps keep them, or say which they leave out. */
+export async function keysRefused(
+  catalog: Catalog,
+  asked: AskedRestore,
+  planned: readonly PlannedLane[],
+): Promise<SeqError> {
+  const { name } = catalog.target;
+  const short = planned.filter(lacksKeys);
+  const sound = planned.filter((one) => !lacksKeys(one));
+  const later = await laterEnd(catalog, asked, short);
+  const next: NextStep[] = [
+    later ? seq('backup restore', name, flagsOf(asked), later) : seq('backup create', name, { store: blank('DIR') }),
+  ];
+  if (later === undefined && sound.some(({ chain }) => chain.lane !== DEFAULT_LANE))
+    next.push(
+      advice('where no store has those blocks, the other lanes can be restored alone'),
+      onlySound(name, asked, { sound, leftOut: new Set(short.map(({ chain }) => chain.lane)) }),
+    );
+  return keysMissing(
+    name,
+    short.map((one) => ({ ...one, lane: one.chain.lane })),
+    next,
+  );
+}
+
+/** The flag for the earliest end at which all these lanes are known to have their keys. */
+async function laterEnd(
+  catalog: Catalog,
+  { toTimeMs }: AskedRestore,
+  short: readonly PlannedLane[],
+): Promise<StepFlags | undefined> {
+  if (short.some(({ chain, keysWholeAt }) => keysWholeAt > headOf(chain))) return undefined;
+  // A height was given, so it is a single lane.
+  if (toTimeMs === undefined) return { 'to-height': short[0]!.keysWholeAt };
+  const places = short.map(({ chain, keysWholeAt }) => ({ chain, height: keysWholeAt }));
+  const headers = await headersAt(catalog, places);
+  const timeMs = headers.reduce((latest, header) => Math.max(latest, header?.timestamp ?? Infinity), 0);
+  return Number.isFinite(timeMs) ? { 'to-time': new Date(timeMs).toISOString() } : undefined;
+}
+
+function onlySound(
+  target: string,
+  asked: AskedRestore,
+  { sound, leftOut }: { sound: readonly PlannedLane[]; leftOut: ReadonlySet<string> },
+): NextStep {
+  if (leftOut.size <= MOST_LEFT_OUT) return seq('backup restore', target, flagsOf(asked), without(asked, leftOut));
+  return advice(`--lanes restores the sound lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`);
+}
+
+function without({ lanes = '*' }: AskedRestore, leftOut: ReadonlySet<string>): StepFlags {
+  return leftOut.size === 0 ? {} : { lanes: [lanes, ...[...leftOut].map((lane) => `!${lane || 'default'}`)].join() };
 }
 
 function flagsOf(asked: AskedRestore): StepFlags {

@@ -51,7 +51,7 @@ export class RoundLog {
   /** Files that the record should include, and that cannot be read. */
   unreadable: { file: RoundFile; why: string }[] = [];
   /** As of the last survey. */
-  surveyed = { files: 0, bytes: 0, holes: [] as Range[], losses: new Map() as Losses };
+  surveyed = { files: 0, bytes: 0, holes: [] as Range[], losses: new Map() as Losses, hasLeftOver: false };
   /** By name: the records that were used last. */
   private records = new Map<string, RoundRecord>();
 
@@ -88,7 +88,8 @@ export class RoundLog {
     );
     const isAsBefore = JSON.stringify(holes) === JSON.stringify(this.surveyed.holes);
     const losses = isAsBefore ? this.surveyed.losses : await this.lossesIn(holes);
-    this.surveyed = { files: listing.files, bytes: listing.bytes, holes, losses };
+    const hasLeftOver = (listing.numbers[0]?.from ?? keptFrom) < keptFrom;
+    this.surveyed = { files: listing.files, bytes: listing.bytes, holes, losses, hasLeftOver };
   }
 
   /** Learns what others have added. False: rounds have disappeared, and only a survey can tell what is left. */

@@ -24,7 +24,7 @@ import {
   pack,
   unpack,
 } from './files.js';
-import type { BackedSnapshot } from './holdings.js';
+import type { BackedSnapshot } from './snapshot-list.js';
 import type { BackupTarget, ListedFile } from './target.js';
 
 const SMALL_SNAPSHOT_BYTES = 64 * 1024;
@@ -32,9 +32,9 @@ const FILE = new RegExp(`^(${SNAPSHOT_ID})/((?:index-)?[0-9a-f]{32}\\.(?:gz|json
 const isIndex = (file: string): boolean => file.startsWith('index-');
 
 /** Small snapshots cost round trips, and large ones memory. */
-export function snapshotsAtOnce(target: BackupTarget, snapshots: readonly { bytes: number }[]): number {
-  const areSmall = snapshots.every(({ bytes }) => bytes < SMALL_SNAPSHOT_BYTES);
-  return Math.min(target.atOnce, areSmall ? 32 : 4);
+export function snapshotsAtOnce(target: BackupTarget, snapshots: Iterable<{ bytes: number }>): number {
+  for (const { bytes } of snapshots) if (bytes >= SMALL_SNAPSHOT_BYTES) return Math.min(target.atOnce, 4);
+  return Math.min(target.atOnce, 32);
 }
 
 interface Opened {

@@ -14,22 +14,30 @@ import { addRange, within, without, type Range } from './ranges.js';
 import { NOT_LINKED, readChains } from './read.js';
 import { GONE } from './round-log.js';
 import { decodeBlocks, decodeSegment, hashIn } from './segments.js';
+import type { BackedSnapshot } from './snapshot-list.js';
 import { BackedSnapshots, snapshotsAtOnce } from './snapshots.js';
 import type { Watcher } from './target.js';
+
+const HASH_BYTES = 32;
 
 /** What the files that were read so far say of one chain. */
 class ChainCheck {
   readonly sound: Range[] = [];
   /** Of files that are named as damaged. */
   readonly named: Range[] = [];
-  /** The hashes of the blocks at which snapshots were taken. */
-  readonly atSnapshots = new Map<Height, Hash | undefined>();
+  /** In the order of the snapshots: the hash of each one's block. Zeros: it was not read. */
+  private readonly atSnapshots: Buffer;
   /** The hashes at the ends of the ranges that are linked so far. */
   private readonly ends = new Map<Height, Hash>();
 
   constructor(readonly chain: BackedChain) {
     if (chain.note) this.ends.set(0, genesisHash(chain.note.cluster, chain.lane));
-    for (const { height } of chain.snapshots) this.atSnapshots.set(height, undefined);
+    this.atSnapshots = Buffer.alloc(chain.snapshots.length * HASH_BYTES);
+  }
+
+  hashAtSnapshot(index: number): Hash | undefined {
+    const hash = this.atSnapshots.subarray(index * HASH_BYTES, (index + 1) * HASH_BYTES);
+    return hash.some(Boolean) ? hash.toString('hex') : undefined;
   }
 
   /** False: the blocks contradict those of an earlier file. */
@@ -42,7 +50,9 @@ class ChainCheck {
     for (const height of met) if (height > 0) this.ends.delete(height);
     if (met.length === 0) this.ends.set(from - 1, blocks[0]!.parent);
     this.ends.set(to, hash);
-    for (const block of blocks) if (this.atSnapshots.has(block.height)) this.atSnapshots.set(block.height, block.hash);
+    const { snapshots } = this.chain;
+    for (let index = snapshots.countBelow(from), end = snapshots.countBelow(to + 1); index < end; index++)
+      this.atSnapshots.write(hashIn(blocks, snapshots.at(index).height)!, index * HASH_BYTES, 'hex');
     addRange(this.sound, { from, to });
     return true;
   }
@@ -78,7 +88,10 @@ export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<
         notHeld(piece.damage.lane, { from: Math.max(piece.want.from, piece.damage.range!.from), to: piece.want.to }),
       );
   const isStillThere = ({ lane, snapshot }: Damage): boolean =>
-    now.chains.some((chain) => chain.lane === lane && chain.snapshots.some(({ height }) => height === snapshot));
+    now.chains.some(
+      ({ lane: own, snapshots }) =>
+        own === lane && snapshots.countBelow(snapshot! + 1) > snapshots.countBelow(snapshot!),
+    );
   const named = ofSnapshots.filter(isStillThere);
   const isNamed = (absent: Damage): boolean =>
     named.some(({ lane, snapshot }) => lane === absent.lane && snapshot === absent.snapshot);
@@ -151,12 +164,16 @@ async function* checkRounds(
 async function checkSnapshots(catalog: Catalog, checks: readonly ChainCheck[], read: () => void): Promise<Damage[]> {
   const damages: Damage[] = [];
   const withSnapshots = checks.filter(({ chain }) => chain.snapshots.length > 0);
-  const all = withSnapshots.flatMap(({ chain }) => chain.snapshots);
-  await eachAhead(withSnapshots, snapshotsAtOnce(catalog.target, all), async ({ chain, atSnapshots }) => {
+  function* all(): Generator<BackedSnapshot> {
+    for (const { chain } of withSnapshots) yield* chain.snapshots.newestFirst();
+  }
+  await eachAhead(withSnapshots, snapshotsAtOnce(catalog.target, all()), async (check) => {
+    const { chain } = check;
     const backed = new BackedSnapshots(catalog.target, chain.folder);
-    for (const { id, height } of chain.snapshots) {
+    for (let index = chain.snapshots.length - 1; index >= 0; index--) {
       read();
-      const damage = await damageOfSnapshot(backed, { lane: chain.lane, id, blockHash: atSnapshots.get(height) });
+      const { id } = chain.snapshots.at(index);
+      const damage = await damageOfSnapshot(backed, { lane: chain.lane, id, blockHash: check.hashAtSnapshot(index) });
       if (damage) damages.push(damage);
     }
   });
