@@ -18,6 +18,7 @@ const ONLY_LONG = [
   'A quorum lost its data',
   'A wrong epoch',
   'A pending block',
+  'No standby',
 ];
 const chosen = process.env['SEQ_TEST_LONG'] === '1' ? pages : pages.filter(({ title }) => !ONLY_LONG.includes(title));
 

@@ -18,6 +18,7 @@ import { newHome } from '../support/spawn-seq.js';
 const RAISED: Record<string, string[]> = {
   'No leader': ['SeqUnknown', 'SeqSequencerDown'],
   'No quorum': ['SeqNoQuorum'],
+  'A power cut': ['SeqNoQuorum', 'SeqSequencerDown'],
   'A quorum lost its data': ['SeqNoQuorum'],
   'A divergent node': ['SeqStreamDamaged'],
   // No sequencer runs in these states, so none can tell more than that.
@@ -26,6 +27,7 @@ const RAISED: Record<string, string[]> = {
   Flapping: ['SeqFlapping'],
   'A slow or hanging node': ['SeqNodeDown'],
   'A wrong epoch': ['SeqUnknown', 'SeqSequencerDown'],
+  'No standby': ['SeqNoStandby', 'SeqSequencerDown'],
   'Planned maintenance of a sequencer': [],
   'A rolling restart of Redis': [],
   // The leader fills it within seconds: shorter than any alert waits.

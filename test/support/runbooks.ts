@@ -171,6 +171,12 @@ async function clockOf(extra: Record<string, string>, ttlMs: number): Promise<vo
   }
 }
 
+async function ledBySeqA(): Promise<void> {
+  const { leader } = (await data('status -c lab')) as unknown as { leader: { id: string } | null };
+  if (leader?.id !== 'seq-a')
+    await done('stepdown -c lab --to seq-a --yes --timeout 30s', 'wait -c lab --for healthy --timeout 1m');
+}
+
 /** Brings a healthy lab into the state that the page is about. */
 export const STATES: Record<string, () => Promise<unknown>> = {
   'No leader': () => done(...SEQUENCERS.map((name) => `lab kill ${name}`)).then(() => noLeader()),
@@ -212,11 +218,14 @@ export const STATES: Record<string, () => Promise<unknown>> = {
     await noLeader();
     await onNode('r3', (redis) => redis.incrby('seq:epoch:token', 5));
   },
-  'Planned maintenance of a sequencer': async () => {
-    const { leader } = (await data('status -c lab')) as unknown as { leader: { id: string } | null };
-    if (leader?.id !== 'seq-a')
-      await done('stepdown -c lab --to seq-a --yes --timeout 30s', 'wait -c lab --for healthy --timeout 1m');
+  'No standby': async () => {
+    await ledBySeqA();
+    await done('lab kill seq-b');
+    await waitUntil({ what: 'seq-b to be missed', timeoutMs: 120_000, everyMs: 200 }, async () =>
+      JSON.stringify((await data('status'))['findings']).includes('NO_STANDBY') ? true : undefined,
+    );
   },
+  'Planned maintenance of a sequencer': ledBySeqA,
   'A rolling restart of Redis': () => Promise.resolve(),
   'A node was wiped, or restored from an old dump': () => done('lab wipe r3'),
   'A node is out of memory': () => onNode('r3', (redis) => redis.config('SET', 'maxmemory', '1mb')),
