@@ -180,6 +180,12 @@ async function manifest() {
   for (const { flags } of Object.values(commands))
     for (const flag of Object.values(flags))
       if (flag.exclusive) flag.exclusive = flag.exclusive.filter((name) => Object.hasOwn(flags, name));
+  // The commands share the flag --timeout, but not its default.
+  for (const { flags, deadline, ownTimeoutMs } of Object.values(commands)) {
+    if (ownTimeoutMs !== undefined) flags.timeout.description = `how long the command waits (${ownTimeoutMs / 1000}s)`;
+    else if (deadline === false && !flags.timeout.hidden)
+      flags.timeout.description = 'time limit of the whole command (none)';
+  }
   // One command a line: a diff shows which ones changed.
   const lines = Object.entries(commands)
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -134,6 +134,8 @@ export function commandReference({ commands: byId }, topics) {
     '',
     '## On every command',
     '',
+    'Where a command lists one of these flags itself, its own row holds.',
+    '',
     ...flagTable(Object.values(shared)),
     '',
     'Topics: ',

@@ -34,9 +34,11 @@ export default class Lock extends SeqCommand {
     ttl: durationFlag({ description: 'the lease: how long others wait for a holder that died, 500ms to 1m (10s)' }),
     wait: durationFlag({ description: 'give up after this time (never)' }),
     'no-wait': Flags.boolean({ exclusive: ['wait'], description: 'give up at once when somebody holds the lock' }),
+    // It is refused below, with what to use instead.
+    timeout: durationFlag({ hidden: true }),
   };
   static override strict = false;
-  static override ownsTimeout = true;
+  static override deadline = false;
   /** An attempt that is interrupted gives back what it has taken. */
   static override graceMs = 2500;
   protected readonly kind = 'lock';

@@ -3,7 +3,6 @@ import { ChangeCommand } from '../cli/command/change-command.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
 import { freedLocksResult, freeLocksEffect, stepdownEffect, stepdownResult } from '../cli/present/cluster/stepdown.js';
 import type { Result } from '../cli/present/result.js';
-import { asDuration } from '../cli/config/settings.js';
 import { startCommands } from '../cli/compose/target.js';
 import { freeLocks } from '../core/change/operate/free-locks.js';
 import { stepDown } from '../core/change/operate/stepdown.js';
@@ -23,7 +22,7 @@ export default class Stepdown extends ChangeCommand {
     '<%= config.bin %> stepdown --to seq-b --yes --reason "kernel update"',
     '<%= config.bin %> stepdown --revoke --expect-leader seq-a --yes',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 10_000;
   static override flags = {
     ...ACT_FLAGS,
     to: Flags.string({
@@ -36,7 +35,7 @@ export default class Stepdown extends ChangeCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Stepdown);
-    const { value: timeoutMs, origin } = await this.setting('timeout', asDuration, 10_000);
+    const { value: timeoutMs, origin } = await this.ownTimeout();
     const cluster = await this.cluster();
     const common = {
       ...this.changeOptions(flags, cluster),

@@ -4,7 +4,6 @@ import { advice, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
-import { asDuration } from '../cli/config/settings.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
 import { LANES_FLAG } from '../cli/support/flags.js';
 import { formatDuration } from '../cli/support/units.js';
@@ -31,7 +30,7 @@ export default class Wait extends SeqCommand {
     '<%= config.bin %> wait --for height=1000',
     '<%= config.bin %> wait --for "epoch>7" && echo moved',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 10_000;
   static override flags = {
     for: Flags.string({ required: true, helpValue: 'CONDITION', description: CONDITIONS.join(' | ') }),
     ...LANES_FLAG,
@@ -46,7 +45,7 @@ export default class Wait extends SeqCommand {
         `--for '${flags.for}' is no condition`,
         CONDITIONS.map((text) => advice(`--for '${text}'`)),
       );
-    const timeoutMs = (await this.setting('timeout', asDuration, 10_000)).value;
+    const timeoutMs = (await this.ownTimeout()).value;
     const onChange = (text: string): void => {
       if (flags.verbose) this.note(text);
     };

@@ -58,3 +58,13 @@ test('help: every flag with a value names it, as CAPITALS or as its choices', ()
   );
   expect(wrong).toEqual([]);
 });
+
+test.each([
+  ['status', 'time limit of the whole command (10s)'],
+  ['run', 'time limit of the whole command (none)'],
+  ['backup:restore', 'time limit of the whole command (none)'],
+  ['lane:rm', 'how long the command waits (30s)'],
+  ['lane:drain', 'how long the command waits (60s)'],
+])('help: --timeout of %s → its own default', (id, description) => {
+  expect(commands.find((command) => command.id === id)?.flags['timeout']).toMatchObject({ description });
+});

@@ -57,8 +57,8 @@ export abstract class SeqCommand extends Command {
   static override baseFlags = GLOBAL_FLAGS;
   /** false: no --timeout unless one is given (run, submit, tail --follow, watch, lab, chaos, bench). */
   static deadline = true;
-  /** true: --timeout is part of what the command does (wait, stepdown), and the command applies it itself. */
-  static ownsTimeout = false;
+  /** Where --timeout is part of what the command does (wait, stepdown): its default. The command applies it itself. */
+  static ownTimeoutMs: number | undefined;
   /** false: a config file that cannot be read does not stop the command (explain, context, config validate). */
   static needsConfig = true;
   /** true: it can read the streams of the other dialect as well (`await this.fuel()`). */
@@ -227,6 +227,11 @@ export abstract class SeqCommand extends Command {
     return setting((await this.surroundings()).sources, flag, parse, fallback);
   }
 
+  /** The --timeout of a command that has `ownTimeoutMs`. */
+  protected ownTimeout(): Promise<Setting<number>> {
+    return this.setting('timeout', asDuration, this.own.ownTimeoutMs ?? DEFAULT_TIMEOUT_MS);
+  }
+
   /** How this command calls sequencers over HTTP. It has the flags of support/caller.ts. Throws SeqError 78. */
   protected async callerAccess(): Promise<CallerAccess> {
     const { readCallerFiles } = await import('../compose/caller.js');
@@ -392,7 +397,7 @@ export abstract class SeqCommand extends Command {
   }
 
   private async timeoutMs(): Promise<number | null> {
-    if (this.own.ownsTimeout) return null;
+    if (this.own.ownTimeoutMs !== undefined) return null;
     const flag = this.given['timeout'] as number | undefined;
     if (flag !== undefined) return flag;
     if (!this.own.deadline || this.watches || this.given['follow']) return null;

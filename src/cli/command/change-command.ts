@@ -3,7 +3,6 @@
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { askOptions } from '../compose/target.js';
-import { asDuration } from '../config/settings.js';
 import { confirmChange, givenCommand, type Asking, type Change } from '../support/confirm.js';
 import { expectationOf } from '../support/expectation.js';
 import { operatorOf } from '../support/operator.js';
@@ -61,7 +60,7 @@ export abstract class ChangeCommand extends SeqCommand {
   protected async lanesOptions(flags: ChangeFlags & LanesFlags, cluster: Cluster) {
     return {
       ...this.changeOptions(flags, cluster),
-      timeoutMs: (await this.setting('timeout', asDuration, 60_000)).value,
+      timeoutMs: (await this.ownTimeout()).value,
       pattern: flags.lanes,
       leavesLanes: Boolean(flags['leave-lanes']),
       command: this.asGiven,

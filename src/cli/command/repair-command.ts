@@ -19,7 +19,6 @@ import { LANES_FLAG } from '../support/flags.js';
 import { operatorOf } from '../support/operator.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
 import type { Result } from '../present/result.js';
-import { asDuration } from '../config/settings.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
 import type { ChangeFlags } from './change-command.js';
@@ -78,8 +77,6 @@ export type ApplyFlags = RepairFlags & ChangeFlags;
 
 type Against = NonNullable<Change['against']>;
 
-const TIMEOUT_MS = 60_000;
-
 export abstract class RepairCommand extends SeqCommand {
   static override deadline = false;
 
@@ -124,7 +121,7 @@ export abstract class RepairCommand extends SeqCommand {
     flags: ApplyFlags,
     against: Against | null,
   ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
-    const timeoutMs = (await this.setting('timeout', asDuration, TIMEOUT_MS)).value;
+    const timeoutMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster();
     const command = givenCommand(this.id ?? '', this.argv);
     const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);

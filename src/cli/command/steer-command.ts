@@ -1,7 +1,6 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { refuseLaneFlag } from './lane-names.js';
-import { asDuration } from '../config/settings.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand } from './change-command.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -11,11 +10,11 @@ export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.
 export abstract class SteerCommand extends ChangeCommand {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
 
   protected async steering(flags: { lane?: string | undefined; reason?: string | undefined; 'dry-run'?: boolean }) {
     refuseLaneFlag(flags);
-    const timeoutMs = (await this.setting('timeout', asDuration, 60_000)).value;
+    const timeoutMs = (await this.ownTimeout()).value;
     await this.surroundings();
     const cluster = await this.cluster({ lane: DEFAULT_LANE });
     return { ...this.changeOptions(flags, cluster), ...(await fleetOf(cluster)), timeoutMs, command: this.asGiven };

@@ -26,7 +26,7 @@ export default class ClusterResize extends ChangeCommand {
     '<%= config.bin %> cluster resize --remove r4 --yes --reason "back to three"',
     "<%= config.bin %> cluster resize --add r4=redis://10.0.0.4:6379 --lanes 'tile-*' --yes",
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,

@@ -24,7 +24,7 @@ export default class ClusterSet extends ChangeCommand {
     '--auto-recover on needs format level 2. The stores of the sequencers that run become the first roster.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster set --dedup-window 48h --yes'];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = {
     ...ACT_FLAGS,
     lanes: Flags.string({
@@ -38,7 +38,9 @@ export default class ClusterSet extends ChangeCommand {
     'auto-recover': Flags.string({
       helpValue: 'on|off',
       options: ['on', 'off'],
-      description: 'whether the sequencers recover the nodes by themselves after a power cut; for all lanes',
+      description:
+        'whether the sequencers recover the nodes by themselves after a power cut; ' +
+        'for the default lane and those of seq lane add',
       exclusive: ['lane', 'lanes', 'dedup-window', 'dedup-items', 'max-block-bytes', 'producer'],
     }),
     producer: Flags.string({

@@ -1,6 +1,5 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf, laneAccess } from '../../core/fleet/lane-access.js';
-import { asDuration } from '../../cli/config/settings.js';
 import { upgradeQuestion, upgradeResult } from '../../cli/present/cluster/upgrade.js';
 import type { Result } from '../../cli/present/result.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
@@ -20,13 +19,13 @@ export default class ClusterUpgrade extends ChangeCommand {
       'same command again to continue.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster upgrade --dry-run', '<%= config.bin %> cluster upgrade --yes'];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
   protected readonly kind = 'cluster.upgrade';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterUpgrade);
-    const timeoutMs = (await this.setting('timeout', asDuration, 60_000)).value;
+    const timeoutMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster();
     const home = cluster.identity.lane;
     const access = await laneAccess(cluster);

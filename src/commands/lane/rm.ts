@@ -1,7 +1,6 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
-import { asDuration } from '../../cli/config/settings.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
@@ -22,7 +21,7 @@ export default class LaneRm extends ChangeCommand {
     '<%= config.bin %> lane rm tile-7 tile-8 --confirm 1a2b3c4d --reason "season is over"',
   ];
   static override strict = false;
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 30_000;
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],
     confirm: ACT_FLAGS.confirm,
@@ -34,7 +33,7 @@ export default class LaneRm extends ChangeCommand {
     const { flags, argv } = await this.parse(LaneRm);
     refuseLaneFlag(flags);
     const names = laneNames(argv as string[], undefined);
-    const timeoutMs = (await this.setting('timeout', asDuration, 30_000)).value;
+    const timeoutMs = (await this.ownTimeout()).value;
     await this.surroundings();
     const cluster = await this.cluster({ lane: DEFAULT_LANE });
     const { ...fleet } = await fleetOf(cluster);

@@ -6,7 +6,6 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { usageError } from '../../cli/support/failure.js';
 import type { Result } from '../../cli/present/result.js';
-import { asDuration } from '../../cli/config/settings.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { scopeOf } from '../../core/change/members/cluster-change.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
@@ -31,7 +30,7 @@ export default class NodeAdmit extends ChangeCommand {
     '<%= config.bin %> node admit -c prod --timeout 2m',
     '<%= config.bin %> node admit --on r2 --damaged --yes --reason "stream verify"',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 10_000;
   static override flags = {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,
@@ -44,7 +43,7 @@ export default class NodeAdmit extends ChangeCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(NodeAdmit);
-    const limitMs = (await this.setting('timeout', asDuration, 10_000)).value;
+    const limitMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
     if (flags.damaged) {
       if (flags.on === undefined)

@@ -26,7 +26,7 @@ export default class NodeReplace extends ChangeCommand {
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --confirm 1a2b3c4d --reason "new hardware"',
     "<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --lanes 'tile-*' --dry-run",
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,

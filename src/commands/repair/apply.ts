@@ -16,7 +16,7 @@ export default class RepairApply extends RepairCommand {
     '<%= config.bin %> repair apply --confirm 1a2b3c4d',
     '<%= config.bin %> repair apply --choose-block 9f3c21aa --confirm 1a2b3c4d --reason "r3 was edited by hand"',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = { ...ACT_FLAGS, ...REPAIR_FLAGS };
   protected readonly kind = 'repair.apply';
 

@@ -16,7 +16,7 @@ export default class Repair extends RepairCommand {
     '<%= config.bin %> repair --dry-run',
     '<%= config.bin %> repair --confirm 1a2b3c4d --reason "r2 was cut off"',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = { ...ACT_FLAGS, ...REPAIR_FLAGS };
   protected readonly kind = 'repair';
 

@@ -21,7 +21,7 @@ export default class RepairUndo extends RepairCommand {
     '<%= config.bin %> repair undo --dry-run',
     '<%= config.bin %> repair undo --replace-committed --confirm 1a2b3c4d',
   ];
-  static override ownsTimeout = true;
+  static override ownTimeoutMs = 60_000;
   static override flags = {
     ...ACT_FLAGS,
     peer: REPAIR_FLAGS.peer,

@@ -24,7 +24,7 @@ export default class StoreForget extends ChangeCommand {
     '<%= config.bin %> store forget seq-c --yes --reason "its disk has failed"',
   ];
   static override strict = false;
-  static override ownsTimeout = true;
+  static override deadline = false;
   static override args = { store: Args.string({ description: 'one or more stores' }) };
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
   protected kind = 'store.forget';
