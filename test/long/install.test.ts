@@ -50,7 +50,7 @@ test.each(WAYS)(
     };
     expect(lines).not.toEqual([]);
     for (const line of lines) {
-      const typed = line.replace('/path/to/seq', repository);
+      const typed = line.replace('/path/to/seq', repository).replace('/usr/local', prefix);
       const { status, stderr } = spawnSync('sh', ['-c', typed], { cwd: project, env, encoding: 'utf8' });
       expect(status, `${typed}\n${stderr}`).toBe(0);
     }
