@@ -2,7 +2,7 @@
 // (docs/decisions/0015). So an open entry names a lane that exists. Many lanes are added in batches. After an
 // interruption the same command continues: it finds the lanes that were made, and skips those that are listed.
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
-import { requireNewName } from '../operate/bootstrap.js';
+import { requireNewName } from '../operate/bootstrap-refusals.js';
 import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';

@@ -1,0 +1,243 @@
+// May a bootstrap touch these nodes? Only if they are empty or bear the marks of one unfinished bootstrap, and nothing
+// shows that they have had a chain (docs/PROTOCOL.md section 8). Reads only.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { advice, blank, seq, type NextStep } from '../../base/steps.js';
+import { LIST_WAS_LOST, PROCESS_LANE } from '../../format/process-lane.js';
+import type { ErrorCode } from '../../base/error-codes.js';
+import { forgetRecord } from '../../inspect/view/epochs.js';
+import { EXIT, SeqError } from '../../base/errors.js';
+import { familyOf } from '../../format/generation.js';
+import type { Clock, NodePort } from '../../base/ports.js';
+import type { NodeView } from '../../protocol/types.js';
+import { runningStores } from '../roster.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { refuseUnfit } from './unfit-nodes.js';
+
+/** The chain that a bootstrap is to begin. */
+export interface NewChain {
+  /**
+   * All N configured nodes, opened under the identity that the cluster will have (or has, when a bootstrap is being
+   * finished).
+   */
+  nodes: readonly NodePort[];
+  cluster: string;
+  /** The lane that an operator initialises. Signs that it existed before stop the bootstrap. */
+  lane?: string;
+  /** A context gave the name. It was not drawn for this bootstrap, so a chain of that name may exist. */
+  isNamed?: boolean;
+  limitMs: number;
+  clock: Clock;
+}
+
+export interface Seen {
+  port: NodePort;
+  view: NodeView;
+}
+
+/** The nonce to go on with, or null for a fresh start. Throws when this set of nodes must not be touched. */
+export async function nonceToFinish(seen: readonly Seen[], options: NewChain, quorum: number): Promise<string | null> {
+  refuseUnfit(seen);
+  const found = findNonce(seen, quorum);
+  if (found === null && options.isNamed && !(await isLaneOfLivingCluster(options))) throw nameIsUsed(options.cluster);
+  if (found === null && options.lane === DEFAULT_LANE) await refuseFleet(options);
+  if (found === null && options.lane) await refuseFormerLane(options.lane, options);
+  return found;
+}
+
+/** A name that looks like a flag is a slip, and no command line could name that lane. Throws BAD_LANE. */
+export function requireNewName(lane: string): void {
+  if (!lane.startsWith('-')) return;
+  throw new SeqError({
+    code: 'BAD_LANE',
+    message: `'${lane}' cannot be the name of a new lane: it looks like a flag`,
+    why: 'the name of a new lane begins with a letter or a digit',
+    changed: 'nothing',
+    next: [advice('choose another name, or take the flag out of the list of names')],
+  });
+}
+
+function findNonce(seen: readonly Seen[], quorum: number): string | null {
+  const refuse = (code: ErrorCode, message: string, why: string, next: readonly NextStep[]): SeqError =>
+    new SeqError({ code, exit: EXIT.precondition, message, why, changed: 'nothing', next });
+  const of = (state: string): Seen[] => seen.filter(({ view }) => view.admission === state);
+  const names = (some: readonly Seen[]): string => some.map(({ port }) => port.id).join(', ');
+
+  const foreign = of('foreign');
+  if (foreign.length > 0) {
+    throw refuse(
+      'WRONG_CLUSTER',
+      `${names(foreign)} already ${foreign.length === 1 ? 'belongs' : 'belong'} to something else: ` +
+        `${foreign.map(({ port, view }) => `${port.id}: ${view.admissionWhy || view.cluster}`).join('; ')}`,
+      'a node serves one cluster under one id and is never taken over',
+      [
+        advice('leave that node out, or name it by the id it was given'),
+        seq('status', { node: foreign.map(({ port }) => port.url) }),
+      ],
+    );
+  }
+  const admitted = of('admitted');
+  if (admitted.length === seen.length && admitted.length > 0) {
+    throw refuse(
+      'ALREADY_INITIALISED',
+      `${seen.length === 1 ? `${names(seen)} is` : `all ${seen.length} nodes are`} admitted ` +
+        `to cluster ${admitted[0]?.view.cluster}`,
+      'there is nothing left to initialise',
+      [seq('status')],
+    );
+  }
+  const other = seen.filter(
+    ({ view }) =>
+      !['admitted', 'pristine', 'bootstrap'].includes(view.admission) &&
+      !(view.admission === 'admitting' && admitted.length >= quorum),
+  );
+  if (other.length > 0) {
+    throw refuse(
+      'NOT_PRISTINE',
+      `${names(other)} ${other.length === 1 ? 'is' : 'are'} not empty: ` +
+        other
+          .map(({ port, view: { admission, admissionWhy: why } }) => `${port.id} is ${admission}${why && ` (${why})`}`)
+          .join('; '),
+      'a node that held data may have promised something; only a leader or a recovery may judge that',
+      [seq('status'), seq('cluster recover', { 'dry-run': true })],
+    );
+  }
+  const begun = of('bootstrap');
+  const used = admitted.filter(({ view }) => view.epoch > 0 || view.head > 0);
+  if (admitted.length > 0 && (used.length > 0 || begun.length + admitted.length < seen.length)) {
+    const few = admitted.length < quorum;
+    throw refuse(
+      'ALREADY_INITIALISED',
+      `cluster ${admitted[0]?.view.cluster} exists: ${names(admitted)} ` +
+        `${admitted.length === 1 ? 'is' : 'are'} admitted, ` +
+        `${names(seen.filter((s) => !admitted.includes(s)))} not`,
+      few
+        ? `${admitted.length} of the ${quorum} nodes needed count, so no leader can admit the others; ` +
+            'whether one ever did, and what they forgot since, a recovery judges'
+        : begun.length > 0
+          ? `the cluster is in use, so ${names(begun)} cannot be initialised any more: the leader admits ` +
+            'it, as it admits any empty node'
+          : 'a node that lost its data is re-admitted by the leader, never initialised again',
+      few ? [seq('cluster recover', { 'dry-run': true }), seq('status')] : [seq('status')],
+    );
+  }
+  if (admitted.length === 0) refuseLiving(seen);
+  const nonces = new Set([...begun, ...admitted].map(({ view }) => nonceOf(markOf(view))));
+  if (nonces.size > 1) {
+    throw refuse(
+      'BOOTSTRAP_MIXED',
+      'two bootstraps met: ' +
+        [...nonces]
+          .map((nonce) => `${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))} show ${nonce}`)
+          .join('; '),
+      'neither can be finished, and neither has admitted every node',
+      begun
+        .filter(({ view }) => nonceOf(markOf(view)) !== [...nonces][0])
+        .map(({ port }) => forgetRecord(port.url, port.lane ?? DEFAULT_LANE)),
+    );
+  }
+  return [...nonces][0] ?? null;
+}
+
+/**
+ * Sequencers announce themselves on empty nodes, too. One that has blocks has them from these nodes: they lost their
+ * data, and a new cluster on them would be another chain beside the old one.
+ */
+function refuseLiving(seen: readonly Seen[]): void {
+  const blocks = new Map<string, { height: number; url: string }>();
+  for (const { view } of seen)
+    for (const { id, height, url } of view.sequencers)
+      if (height > (blocks.get(id)?.height ?? 0)) blocks.set(id, { height, url });
+  if (blocks.size === 0) return;
+  const who = [...blocks].map(([id, { height, url }]) => `${id}${url && ` (${url})`} runs with ${height} blocks`);
+  throw chainExists([...blocks.keys()], who.join(', '));
+}
+
+function chainExists(ids: readonly string[], who: string): SeqError {
+  return new SeqError({
+    code: 'CHAIN_EXISTS',
+    message: `the nodes are empty, but ${who}`,
+    why: 'the nodes have lost their incarnation: a new cluster on them would be another chain beside the old one',
+    changed: 'nothing',
+    next: [
+      seq('cluster recover', { 'dry-run': true }),
+      advice(`or stop ${ids.join(', ')} and try again, when the old chain is not wanted any more`),
+    ],
+  });
+}
+
+/** A process of many lanes starts only in a cluster, whether or not it has a block of the default lane. */
+async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
+  const ports = nodes.flatMap((node) => node.inLane?.(PROCESS_LANE) ?? []);
+  const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
+    limitMs,
+    clock,
+  });
+  await Promise.all(ports.map((port) => port.close()));
+  const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
+  // The id of an operator's order begins with `!`.
+  const ids = [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' || id.startsWith('!') ? [] : id)))];
+  if (ids.length > 0) throw chainExists(ids, `${ids.join(', ')} runs lanes on them`);
+  // A lane that was given up for a recovery does not announce itself, but its store still posts.
+  const waiting = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name);
+  if (waiting.length > 0) throw chainExists(waiting, `${waiting.join(', ')} waits for their recovery`);
+}
+
+/** A further lane may take the name of a cluster whose default lane stands on these nodes. */
+async function isLaneOfLivingCluster({ nodes, lane, cluster, limitMs, clock }: NewChain): Promise<boolean> {
+  const ports = lane ? nodes.flatMap((node) => node.inLane?.('') ?? []) : [];
+  const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
+    limitMs,
+    clock,
+  });
+  await Promise.all(ports.map((port) => port.close()));
+  return replies.some((reply) => reply.outcome === 'accepted' && reply.value.cluster === cluster);
+}
+
+/** A listed lane has a chain somewhere. After a lost list, any name may have one under the id of the default lane. */
+async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: NewChain): Promise<void> {
+  for (const node of nodes) {
+    const scanned = await node.scanLanes?.(limitMs);
+    const listed = scanned?.outcome === 'accepted' ? scanned.value.listed.map(({ name }) => name) : [];
+    if (listed.includes(lane)) throw laneLost(lane);
+    const home = listed.includes(LIST_WAS_LOST) ? node.inLane?.('') : undefined;
+    const reply = await home?.call({ script: 'inspect', brief: true }, limitMs);
+    await home?.close();
+    if (reply?.outcome === 'accepted' && familyOf(reply.value.cluster) === familyOf(cluster)) throw laneLost(lane);
+  }
+}
+
+export function laneLost(name: string): SeqError {
+  return new SeqError({
+    code: 'LANE_LOST',
+    message: `lane ${name} is or may have been listed, and no node holds anything of it`,
+    why: 'its chain is in the stores of its sequencers; an empty lane of this name would sequence its keys again',
+    changed: 'nothing',
+    next: [
+      seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
+      advice(`only if no store has its chain: seq lane add ${name} --anew begins a new one`),
+    ],
+  });
+}
+
+/** `<nonce>.<call>` as the node shows it: the mark that it waits with, or the one that it was admitted by. */
+export function markOf({ pending, incarnation }: NodeView): string {
+  return pending.replace(/^bootstrap:/, '') || incarnation;
+}
+
+export function nonceOf(mark: string): string {
+  return mark.replace(/\..*$/, '');
+}
+
+/** A new cluster always draws its id. Under a known one it would be a second chain that passes for the first. */
+function nameIsUsed(cluster: string): SeqError {
+  return new SeqError({
+    code: 'ALREADY_INITIALISED',
+    message: `the nodes are empty, but the context names the cluster ${cluster}`,
+    why: 'its chain may be in the stores of its sequencers, and a new cluster of that name would pass for it',
+    changed: 'nothing',
+    next: [
+      seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
+      advice("for a new cluster, take the name out of the context first: seq context set NAME --cluster ''"),
+    ],
+  });
+}
