@@ -166,7 +166,7 @@ export function requireQuorum(registry: Registry): Registry {
         `${answers.size - forgot.length} of ${members} nodes remember the list of lanes, ${quorum} are needed; ` +
         `${forgot.join(', ')} lost their data since` +
         (silent.length === 0 ? '' : `, and ${saidBy(silent)}`),
-      why: 'lanes that were added, and names that were used, may have been known to the lost incarnations alone',
+      why: 'lanes that were added, and names that were used, may have been recorded only in the data that was lost',
       changed: 'nothing',
       next: [
         ...(silent.length === 0 ? [] : [advice('bring back the silent nodes: they may remember it')]),

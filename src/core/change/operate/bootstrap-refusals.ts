@@ -156,7 +156,7 @@ function chainExists(ids: readonly string[], who: string): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
     message: `the nodes are empty, but ${who}`,
-    why: 'the nodes have lost their incarnation: a new cluster on them would be another chain beside the old one',
+    why: 'the nodes have lost their data: a new cluster on them would be another chain beside the old one',
     changed: 'nothing',
     next: [
       seq('cluster recover', { 'dry-run': true }),
