@@ -1,4 +1,5 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
+import { setFlagsFromString } from 'node:v8';
 import { Args } from '@oclif/core';
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { openTarget } from '../compose/backups.js';
@@ -8,12 +9,21 @@ export const TARGET_ARG = {
   target: Args.string({ required: true, description: 'a directory, or s3://BUCKET[/PREFIX]' }),
 };
 
+/**
+ * On a large machine V8 collects only when the heap has four times its live size. These commands keep little and read
+ * much, so most of their memory would be garbage, often beside a sequencer.
+ */
+const HEAP_GROWTH = '--heap-growing-percent=100';
+
 export abstract class BackupCommand extends SeqCommand {
   static override deadline = false;
 
-  protected openTarget(name: string): Promise<BackupTarget> {
+  protected async openTarget(name: string): Promise<BackupTarget> {
     this.step('listing the backup');
-    return openTarget(name, this.signal, (close) => this.onClose(close));
+    const target = await openTarget(name, this.signal, (close) => this.onClose(close));
+    // After the SDK is loaded: code that was compiled and cached under other flags is not used.
+    setFlagsFromString(HEAP_GROWTH);
+    return target;
   }
 
   protected watcher(what: string, unit: string): Watcher {
