@@ -16,7 +16,7 @@ import { GONE } from './round-log.js';
 import { decodeBlocks, decodeSegment, hashIn } from './segments.js';
 import type { BackedSnapshot } from './snapshot-list.js';
 import { BackedSnapshots, snapshotsAtOnce } from './snapshots.js';
-import type { Watcher } from './target.js';
+import type { BackupTarget, Watcher } from './target.js';
 
 const HASH_BYTES = 32;
 
@@ -167,11 +167,17 @@ async function checkSnapshots(catalog: Catalog, checks: readonly ChainCheck[], r
   function* all(): Generator<BackedSnapshot> {
     for (const { chain } of withSnapshots) yield* chain.snapshots.newestFirst();
   }
+  const counted: BackupTarget = {
+    ...catalog.target,
+    async read(name) {
+      read();
+      return catalog.target.read(name);
+    },
+  };
   await eachAhead(withSnapshots, snapshotsAtOnce(catalog.target, all()), async (check) => {
     const { chain } = check;
-    const backed = new BackedSnapshots(catalog.target, chain.folder);
+    const backed = new BackedSnapshots(counted, chain.folder);
     for (let index = chain.snapshots.length - 1; index >= 0; index--) {
-      read();
       const { id } = chain.snapshots.at(index);
       const damage = await damageOfSnapshot(backed, { lane: chain.lane, id, blockHash: check.hashAtSnapshot(index) });
       if (damage) damages.push(damage);
