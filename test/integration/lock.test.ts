@@ -1,5 +1,7 @@
 // `seq lock` with real servers, processes and signals (docs/LOCKS.md). No sequencer runs, unless a test says so.
 import { spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   afterTest,
@@ -188,10 +190,8 @@ print(seen.count(b'INT'), b'got' in seen, os.waitstatus_to_exitcode(os.waitpid(p
     expect(String(ran.stdout), String(ran.stderr)).toBe('1 True 0\n');
   });
 
-  test.each([[[]], [['timeout', '600']]])(
-    'lock: Ctrl-C ends the command %j → seq dies of SIGINT, which ends the loop of a shell',
-    async (before) => {
-      const terminal = `
+  test('lock: Ctrl-C ends a command under timeout → seq dies of SIGINT, which ends the loop of a shell', async () => {
+    const terminal = `
 import os, pty, sys
 pid, fd = pty.fork()
 if pid == 0: os.execvp(sys.argv[1], sys.argv[1:])
@@ -199,23 +199,43 @@ seen = b''
 while b'ready' not in seen: seen += os.read(fd, 999)
 os.write(fd, b'\\x03')
 print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
-      const flags = [...flagsOf(await cluster()), ...PATIENT];
-      const words = [
-        process.execPath,
-        bin,
-        'lock',
-        'job',
-        ...flags,
-        '--',
-        ...before,
-        'sh',
-        '-c',
-        'echo ready; exec sleep 600',
-      ];
-      const ran = spawnSync('python3', ['-c', terminal, ...words], { env: environment(newHome()), timeout: 60_000 });
-      expect(String(ran.stdout), String(ran.stderr)).toBe('-2\n');
-    },
-  );
+    const flags = [...flagsOf(await cluster()), ...PATIENT];
+    const words = [
+      process.execPath,
+      bin,
+      'lock',
+      'job',
+      ...flags,
+      '--',
+      'timeout',
+      '600',
+      'sh',
+      '-c',
+      'echo ready; exec sleep 600',
+    ];
+    const ran = spawnSync('python3', ['-c', terminal, ...words], { env: environment(newHome()), timeout: 60_000 });
+    expect(String(ran.stdout), String(ran.stderr)).toBe('-2\n');
+  });
+
+  test('lock: Ctrl-C just before the command starts → it is not started, and the lock is released', async () => {
+    const nodes = await cluster();
+    const home = newHome();
+    // The key is pressed while the guard starts, so the command cannot get its signal.
+    const preload = `
+      import children from 'node:child_process';
+      import { syncBuiltinESMExports } from 'node:module';
+      const { spawn } = children;
+      children.spawn = (program, words, options) => {
+        if (words[0].endsWith('guard.js')) process.kill(process.pid, 'SIGINT');
+        else console.log('started');
+        return spawn(program, words, options);
+      };
+      syncBuiltinESMExports();`;
+    writeFileSync(join(home, 'preload.mjs'), preload);
+    const run = lock(nodes, 'exec sleep 600', [], 'job', { NODE_OPTIONS: `--import=${join(home, 'preload.mjs')}` });
+    expect([await run.closed, run.stdout]).toEqual([130, '']);
+    await fenceOf(lock(nodes, FENCE, ['--no-wait']));
+  });
 
   test.each([
     [['', '--', 'true'], 'BAD_LOCK_NAME|USAGE'],

@@ -7,7 +7,7 @@ import { bin, environment, newHome } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
-/** Runs a script in a terminal, presses Ctrl-C when a text has appeared, and prints what follows and how bash ended. */
+/** Runs a script in a terminal, presses Ctrl-C when a given text has appeared, and prints all and how bash ended. */
 const TERMINAL = `
 import os, pty, signal, sys
 pid, fd = pty.fork()
@@ -16,7 +16,7 @@ if pid == 0:
     os.execvp('bash', ['bash', '-c'] + sys.argv[2:])
 seen = b''
 while sys.argv[1].encode() not in seen: seen += os.read(fd, 9999)
-os.write(fd, b'\\x03')
+if sys.argv[1]: os.write(fd, b'\\x03')
 try:
     while True: seen += os.read(fd, 9999)
 except OSError: print(seen.decode(errors='replace'), 'bash:', os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
@@ -26,12 +26,16 @@ const STOPS = /bash: -2\n$/;
 // prettier-ignore
 test.each([
   ['a lock that waits',      'seq lock held -- true',                                 'waiting', STOPS],
+  ['a job under a lock',     'seq lock job -- cat /proc/version -',                   'Linux',   STOPS],
   ['behind a wrapper',       'timeout --foreground 600 "$0" "$1" lock held -- true',  'waiting', STOPS],
   ['a screen in raw mode',   'seq watch',                                             'quit',    STOPS],
   ['a screen as lines',      'seq watch -o plain',                                    'verdict', /run seq watch again[^]*bash: -2\n$/],
   ['a question in raw mode', 'seq lane add a >/dev/null; seq lane rm a',              'to go on', STOPS],
   ['a sequencer exits with 0', 'seq run --id a --ttl 20s',                                      'epoch',   /next step after 0/],
   ['a sequencer and a trap', 'trap "exit 130" INT; seq run --id a --ttl 20s',                   'epoch',   /bash: 130\n$/],
+  // The signal of Ctrl-C reaches the script and the job, and seq has not seen its own when it ends.
+  ['a signal that comes late', `seq lock job -- sh -c 'kill -INT $0 $$; sleep 600' $$`, '',      STOPS],
+  ['no Ctrl-C, but a job that dies of SIGINT', `seq lock job -- sh -c 'kill -INT $$'`, '',       /next step after 130/],
   ['a script with a trap',   'trap : INT; seq lock held -- true',                     'waiting', /next step after 130/],
 ])('Ctrl-C in a bash script: %s', async (_, command, prompt, end) => {
   const nodes = { r1: await redis() };

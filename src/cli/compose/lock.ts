@@ -13,7 +13,7 @@ import type { Operator } from '../../core/nodes/audit-record.js';
 import { pause } from '../../core/nodes/pause.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { givenDescriptors, givenEnvironment } from '../support/environment.js';
-import { divertSignals, endAsInterrupted } from '../support/interrupt.js';
+import { divertSignals, endAsInterrupted, noteSigint } from '../support/interrupt.js';
 import { requireCluster, acceptedViews } from '../../core/nodes/found-cluster.js';
 import type { Cluster } from './open-cluster.js';
 
@@ -94,6 +94,8 @@ export async function runLocked(
   const released = await lease.release();
   restore();
   if (sawCtrlC && end.outcome === 'exited' && end.code === EXIT.sigint) endAsInterrupted();
+  // Any thread may take the signal of Ctrl-C. On a busy machine, that thread may not run again before the exit.
+  if (end.outcome === 'exited' && end.signal === 'SIGINT' && job.isFromTerminal(end.signal)) noteSigint();
   await finish(nodes, signal);
   return { ...end, released };
 }

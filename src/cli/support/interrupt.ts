@@ -46,6 +46,11 @@ export function divertSignals(names: readonly NodeJS.Signals[], listener: (name:
 let sawSigint = false;
 let readCtrlC = false;
 
+/** A child's death shows that SIGINT was sent, whether or not this process has seen its own yet. */
+export function noteSigint(): void {
+  sawSigint = true;
+}
+
 /** Ctrl-C was read as a key. A terminal in raw mode sends no signal, so the calling script has got none. */
 export function noteCtrlCKey(): void {
   readCtrlC = true;

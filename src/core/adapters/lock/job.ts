@@ -5,14 +5,20 @@ import { spawn, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto';
 import { closeSync, constants as files, openSync } from 'node:fs';
 import { constants } from 'node:os';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { ancestors, processIds, readProc, statOf } from '../../base/processes.js';
 import type { GuardOrder } from './guard.js';
 import { isInForeground, JobProcesses, send, systemTime, type Deadlines } from './job-processes.js';
 
-/** `code` is as a shell gives it: 128 + the number of a signal. */
-export type JobEnd =
-  { outcome: 'exited'; code: number } | { outcome: 'lost' } | { outcome: 'not-started'; error: Error };
+/** `code` is as a shell gives it: 128 + the number of `signal`, where the command died of one. */
+interface Exit {
+  outcome: 'exited';
+  code: number;
+  signal?: NodeJS.Signals;
+}
+
+export type JobEnd = Exit | { outcome: 'lost' } | { outcome: 'not-started'; error: Error };
 
 export interface JobCommand {
   words: readonly string[];
@@ -70,11 +76,9 @@ export class Job {
   /** Passes on a signal that `seq` has got. */
   forward(signal: NodeJS.Signals): void {
     const { pid, hasGroup } = this.processes.identity;
+    if (signal !== 'SIGWINCH') this.received.add(signal);
     if (pid === 0 || this.isOver) return;
-    if (signal !== 'SIGWINCH') {
-      this.received.add(signal);
-      this.processes.remember();
-    }
+    if (signal !== 'SIGWINCH') this.processes.remember();
     if (!this.isFromTerminal(signal)) return send([hasGroup ? -pid : pid], signal);
     // A command that makes a process group of its own, as timeout(1) does, gets nothing from the terminal.
     if (statOf(pid)?.group === pid) send([-pid], signal);
@@ -86,12 +90,16 @@ export class Job {
 
   private async run({ words: [command, ...args], env, descriptors, owner }: JobCommand): Promise<JobEnd> {
     const { identity } = this.processes;
-    let code: number;
+    let exit: Exit;
     try {
       // The guard comes first, so that the command is never without one.
       const guard = this.startGuard();
       if (guard.pid === undefined) await exitOf(guard);
-      if (systemTime() >= this.deadlines.stopAt) return { outcome: 'lost' };
+      // A Ctrl-C from before the command's start never reaches it.
+      await readSignals();
+      const [early] = this.received;
+      if (early !== undefined) return deathBy(early);
+      if (this.isLost || systemTime() >= this.deadlines.stopAt) return { outcome: 'lost' };
       const child = spawn(command!, args, {
         stdio: stdioWith(descriptors),
         detached: identity.hasGroup,
@@ -99,17 +107,17 @@ export class Job {
       });
       identity.pid = child.pid ?? 0;
       this.watch();
-      code = await exitOf(child);
+      exit = await exitOf(child);
     } catch (error) {
       return { outcome: 'not-started', error: error as Error };
     }
     const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
-    const reach = isLost || wasCutOff(code, this.received) ? 'all' : 'group';
+    const reach = isLost || wasCutOff(exit.code, this.received) ? 'all' : 'group';
     // A filter of its output, as in `exec > >(logger)`, ends by itself when it has read the rest.
     if (reach === 'group') await this.processes.groupGone(systemTime() + LEFTOVER_MS);
     const killAt = systemTime() + LEFTOVER_MS;
     await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), reach);
-    return isLost ? { outcome: 'lost' } : { outcome: 'exited', code };
+    return isLost ? { outcome: 'lost' } : exit;
   }
 
   private watch(): void {
@@ -181,10 +189,20 @@ function stdioWith(descriptors: readonly number[]): StdioOptions {
   return Array.from({ length }, (_, number) => (number <= 2 || descriptors.includes(number) ? number : 'ignore'));
 }
 
-function exitOf(child: ChildProcess): Promise<number> {
+/** Node reads signals once in each turn of its event loop. The turn that is under way may have done so already. */
+async function readSignals(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
+}
+
+function deathBy(signal: NodeJS.Signals): Exit {
+  return { outcome: 'exited', code: 128 + constants.signals[signal], signal };
+}
+
+function exitOf(child: ChildProcess): Promise<Exit> {
   return new Promise((resolve, reject) => {
     child.once('error', reject);
-    child.once('exit', (code, signal) => resolve(code ?? 128 + constants.signals[signal!]));
+    child.once('exit', (code, signal) => resolve(code === null ? deathBy(signal!) : { outcome: 'exited', code }));
   });
 }
 
