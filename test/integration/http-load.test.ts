@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Pace } from '../../src/core/adapters/serve/pace.js';
+import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import { SlowLink, startTcpProxy } from '../../src/lab/tcp-proxy.js';
@@ -79,7 +79,7 @@ test('load: requests want the results of two blocks, mixed and repeated → each
   };
   const places = Array.from({ length: 4000 }, (_, at) => ({ height: 1 + (at % 2), index: at % 1000 }));
   const receipts = places.map(({ height, index }) => `{"height":${height},"index":${index},"epoch":1}\n`).join('');
-  const pace = new Pace(0);
+  const pace = new Pace(0, new Rest());
   const ask = () => withResults(receipts, { machine: { results } } as never, { query: {}, headers: {} } as never, pace);
   for (const answer of await Promise.all([ask(), ask()]))
     expect(linesOf(answer).map(({ result }) => result)).toEqual(places.map((one) => `${one.height}/${one.index}`));
@@ -87,7 +87,7 @@ test('load: requests want the results of two blocks, mixed and repeated → each
 });
 
 test('pace: three workers that never wait → they take turns, and the event loop turns between them', async () => {
-  const pace = new Pace(0);
+  const pace = new Pace(0, new Rest());
   const order: string[] = [];
   let isOver = false;
   const turn = (): void => {
@@ -106,10 +106,55 @@ test('pace: three workers that never wait → they take turns, and the event loo
   expect(order.join('')).toBe('a|b|c|a|b|c');
 });
 
+test('pace: work in steps → the event loop turns between them, and nobody overtakes it', async () => {
+  const pace = new Pace(0, new Rest());
+  const order: string[] = [];
+  function* steps() {
+    for (const step of ['a', 'b']) {
+      order.push(step);
+      setImmediate(() => order.push('|'));
+      yield;
+    }
+    order.push('c');
+  }
+  expect(pace.turn()).toBeUndefined();
+  await Promise.all([pace.inSteps(steps()), pace.turn()!.then(() => order.push('later'))]);
+  expect(order.join('')).toBe('a|b|clater');
+});
+
+test('load: a large batch → it is parsed in steps, and taken whole', async () => {
+  const api = new FakeSequencer();
+  const { url } = await serveLanes(api);
+  const inSteps = vi.spyOn(Pace.prototype, 'inSteps');
+  onTestFinished(() => inSteps.mockRestore());
+  const texts = Array.from({ length: 2500 }, (_, at) => String(at));
+  const body = texts.map((data) => JSON.stringify({ data })).join('\n');
+  const headers = { 'content-type': 'application/x-ndjson', 'idempotency-key': 'k' };
+  expect((await fetch(`${url}/v1/submit`, { method: 'POST', headers, body })).status).toBe(200);
+  expect(inSteps).toHaveBeenCalledOnce();
+  expect(api.calls.map((items) => items.map(({ data }) => Buffer.from(data).toString()))).toEqual([texts]);
+});
+
+test('pace: a turn of the event loop was long → work of any kind rests half as long', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const rest = new Rest();
+  expect(new Pace(5, rest).turn()).toBeUndefined();
+  vi.advanceTimersByTime(600);
+  await new Promise(setImmediate);
+  const worked = vi.fn();
+  const next = new Pace(5, rest).turn()!.then(worked);
+  await vi.advanceTimersByTimeAsync(280);
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+  expect(worked).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(20);
+  await next;
+});
+
 test('pace: a turn of the event loop was long → the next work waits until the loop is free', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const pace = new Pace(5);
+  const pace = new Pace(5, new Rest());
   const worked = vi.fn();
   expect(pace.turn()).toBeUndefined();
   vi.advanceTimersByTime(300);
@@ -119,7 +164,7 @@ test('pace: a turn of the event loop was long → the next work waits until the 
     for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
     expect(worked).not.toHaveBeenCalled();
   }
-  vi.runAllTimers();
+  await vi.runAllTimersAsync();
   await next;
 });
 

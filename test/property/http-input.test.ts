@@ -22,6 +22,7 @@ import { HttpError } from '../../src/core/adapters/serve/envelope.js';
 import { blockLine } from '../../src/core/adapters/serve/feed.js';
 import { httpLimits } from '../../src/core/adapters/serve/limits.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
+import { atOnce } from '../../src/core/base/interruptible.js';
 import { parseLines, parseSingle } from '../../src/core/adapters/serve/submission.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
@@ -74,7 +75,7 @@ describe('fuzz: submissions', () => {
     );
     fc.assert(
       fc.property(body, (bytes) => {
-        const items = refusedOr(() => parseLines(bytes, limits));
+        const items = refusedOr(() => atOnce(parseLines(bytes, limits)));
         if (!items) return;
         for (const one of items) {
           expect(one.key === undefined || keyProblem(one.key) === null).toBe(true);

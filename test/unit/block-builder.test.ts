@@ -5,6 +5,7 @@ import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { BlockBuilder, type BlockBuilderOptions } from '../../src/core/lane/lead/block-builder.js';
 import type { TermDriver } from '../../src/core/lane/lead/term-driver.js';
 import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { Beats } from '../../src/core/host/fleet/beats.js';
 import { BlockTurns } from '../../src/core/host/fleet/block-turns.js';
 import { keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
@@ -261,7 +262,7 @@ test.each([
 });
 
 test('production: twelve lanes have a full block each → one at a time, and small ones before a lease suffers', async () => {
-  const turns = new BlockTurns(clock);
+  const turns = new BlockTurns(clock, () => 0);
   const items = Array.from({ length: 20_000 }, () => ({ data: Buffer.alloc(0) }));
   const bytes = 1024 * 1024;
   for (const queued of [...new Array<number>(12).fill(items.length), 100]) {
@@ -284,4 +285,45 @@ test('production: twelve lanes have a full block each → one at a time, and sma
   await clock.advance(1000);
   const small = new Array<string>(9).fill('128 at 125');
   expect(proposed).toEqual(['100 at 0', '16384 at 0', '16384 at 50', '16384 at 100', ...small]);
+});
+
+test('production: the event loop is slow → large blocks shrink to 1,024 items, and grow again when it is free', () => {
+  let now = 0;
+  let endRound: (() => void) | undefined;
+  const after = (_ms: number, run: () => void) => {
+    endRound = run;
+    return () => {};
+  };
+  const turns = new BlockTurns({ now: () => now, wall: () => now, after }, () => 0);
+  const granted: number[] = [];
+  for (let lane = 0; lane < 6; lane++) turns.take(16_384, (items) => granted.push(items));
+  const round = (ms: number) => {
+    const end = endRound!;
+    endRound = undefined;
+    now += ms;
+    end();
+  };
+  for (const ms of [200, 900, 900, 50, 199]) round(ms);
+  expect(granted).toEqual([16_384, 4096, 1024, 1024, 2048, 3072]);
+  while (endRound) round(50);
+  turns.take(16_384, (items) => granted.push(items));
+  expect(granted.at(-1)).toBe(16_384);
+});
+
+test.each([
+  [199, [16_384]],
+  [200, []],
+])('production: a renewal has waited %i ms for the event loop → blocks at once: %j', async (lateMs, atOnce) => {
+  let stalledMs = 0;
+  const stalling = { now: () => clock.now() + stalledMs, wall: () => 0, after: clock.after.bind(clock) };
+  const beats = new Beats(stalling, 100, 100);
+  const turns = new BlockTurns(stalling, () => beats.overdueMs());
+  expect(beats.overdueMs()).toBe(0);
+  beats.next()(() => {});
+  stalledMs = 100 - (clock.now() % 100) + lateMs;
+  const granted: number[] = [];
+  turns.take(16_384, (items) => granted.push(items));
+  expect(granted).toEqual(atOnce);
+  await clock.advance(50);
+  expect(granted).toEqual(atOnce.length > 0 ? atOnce : [4096]);
 });

@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { parseChildLine, readChildLine } from '../../src/core/adapters/produce/child-messages.js';
 import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
 import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
-import { Pace } from '../../src/core/adapters/serve/pace.js';
+import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import type { SequencerApi } from '../../src/core/base/ports.js';
 import { hashResults } from '../../src/core/format/state-history.js';
@@ -97,7 +97,7 @@ test.each([
     });
     const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
     const { resultCode, askAgain } = JSON.parse(
-      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10)),
+      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10, new Rest())),
     );
     expect([resultCode, askAgain]).toEqual(right);
   },
@@ -110,7 +110,7 @@ test('results: repeated keys of two blocks in turns → each block is visited on
     asked.push(some);
     return some.map(({ height, index }) => ({ json: `"${height}:${index}"` }));
   };
-  const pace = new Pace(10);
+  const pace = new Pace(10, new Rest());
   const turn = vi.spyOn(pace, 'turn');
   const receipts = places.map((place) => JSON.stringify({ ...place, epoch: 1 })).join('\n');
   const api = { machine: { results } } as unknown as SequencerApi;

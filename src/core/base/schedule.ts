@@ -36,8 +36,8 @@ export interface Schedule {
   regain(run: () => void, urgent: boolean): Cancel;
   /** The same for a promotion. `run` calls `done` when it leads or has failed. */
   promotion(run: (done: () => void) => void, urgent: boolean): Cancel;
-  /** The same for a block of this many items, from 1 to MOST_BLOCK_ITEMS. */
-  largeBlock(items: number, run: () => void): Cancel;
+  /** The same for a block of this many items, from 1 to MOST_BLOCK_ITEMS. `run` gets how many it may have. */
+  largeBlock(items: number, run: (items: number) => void): Cancel;
   /** The lane has begun to re-admit a node. */
   readmits(): void;
   /** True while the host is busy with changes of leader or re-admissions. Work that nobody waits for is put off. */

@@ -47,7 +47,7 @@ export function loneSchedule({ id, priority, clock, timing }: LoneScheduleOption
     announce: atOnce,
     regain: atOnce,
     promotion: (run) => atOnce(() => run(() => {})),
-    largeBlock: (_items, run) => atOnce(run),
+    largeBlock: (items, run) => atOnce(() => run(items)),
     readmits: () => {},
     isBusy: () => false,
     turnMs: (views) => followersAhead(views, id, priority) * TIMES.turnMs,

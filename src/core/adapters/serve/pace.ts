@@ -1,9 +1,13 @@
 // The renewal of a lease shares the event loop with every request. Work that callers can ask for in any amount takes
 // turns here: together it gets one slice of time in each turn of the loop, in the order in which it began to wait.
+import type { Interruptible } from '../../base/interruptible.js';
 
-/** A renewal needs several turns of the loop. So after a turn this long, as on a busy machine, the work rests. */
+/**
+ * A renewal needs several turns of the loop, and time for the nodes to answer. So after a turn this long, as on a busy
+ * machine, the work rests for at least half as long.
+ */
 const LONG_TURN_MS = 200;
-const REST_MS = 20;
+const PAUSE_MS = 20;
 /**
  * Most of the work on a batch comes later: its block, its keys and its results. So the rest goes on while the loop is
  * so busy that a pause takes this long, up to a limit.
@@ -11,13 +15,25 @@ const REST_MS = 20;
 const BUSY_PAUSE_MS = 50;
 const MOST_REST_MS = 1000;
 
+/** All paces of a server share one. Otherwise the work of one would fill the rest of another. */
+export class Rest {
+  /** Undefined while work may be done. */
+  over: Promise<void> | undefined;
+
+  after(turnMs: number): void {
+    if (turnMs >= LONG_TURN_MS) this.over ??= untilLoopIsFree(turnMs / 2).then(() => (this.over = undefined));
+  }
+}
+
 export class Pace {
   /** Undefined until somebody works in this turn of the event loop. */
   #endsAt: number | undefined;
-  #rest: Promise<void> | undefined;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(private readonly sliceMs: number) {}
+  constructor(
+    private readonly sliceMs: number,
+    private readonly rest: Rest,
+  ) {}
 
   /** Undefined: the caller may work now. */
   turn(): Promise<void> | undefined {
@@ -26,14 +42,25 @@ export class Pace {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
+  /** For a caller that has its turn. It keeps its place between the steps, so no later caller overtakes it. */
+  async inSteps<Result>(work: Interruptible<Result>): Promise<Result> {
+    for (;;) {
+      const step = work.next();
+      if (step.done) return step.value;
+      if (this.#hasTime()) continue;
+      setImmediate(this.#release);
+      await new Promise<void>((resolve) => this.#waiting.unshift(resolve));
+    }
+  }
+
   readonly #release = (): void => {
     if (this.#hasTime()) this.#waiting.shift()!();
-    else if (this.#rest) void this.#rest.then(() => setImmediate(this.#release));
+    else if (this.rest.over) void this.rest.over.then(() => setImmediate(this.#release));
     else setImmediate(this.#release);
   };
 
   #hasTime(): boolean {
-    if (this.#rest) return false;
+    if (this.rest.over) return false;
     const now = performance.now();
     if (this.#endsAt !== undefined) return now < this.#endsAt;
     this.#endsAt = now + this.sliceMs;
@@ -43,17 +70,17 @@ export class Pace {
 
   #endTurn(beganAt: number): void {
     this.#endsAt = undefined;
-    if (performance.now() - beganAt < LONG_TURN_MS) return;
-    this.#rest = untilLoopIsFree().then(() => (this.#rest = undefined));
+    this.rest.after(performance.now() - beganAt);
   }
 }
 
-async function untilLoopIsFree(): Promise<void> {
-  const endsAt = performance.now() + MOST_REST_MS;
+async function untilLoopIsFree(leastMs: number): Promise<void> {
+  const beganAt = performance.now();
   for (;;) {
     const pausedAt = performance.now();
-    await new Promise((done) => setTimeout(done, REST_MS));
+    await new Promise((done) => setTimeout(done, PAUSE_MS));
     const now = performance.now();
-    if (now - pausedAt < BUSY_PAUSE_MS || now >= endsAt) return;
+    const isFree = now - pausedAt < BUSY_PAUSE_MS;
+    if (now - beganAt >= Math.min(isFree ? leastMs : Infinity, MOST_REST_MS)) return;
   }
 }

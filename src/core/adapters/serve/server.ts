@@ -22,7 +22,7 @@ import { feedRoutes } from './feed-routes.js';
 import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
 import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
 import { openApiText } from './openapi/document.js';
-import { Pace } from './pace.js';
+import { Pace, Rest } from './pace.js';
 import { readIndexes } from './read-index.js';
 import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
@@ -105,10 +105,11 @@ export const DEFAULT_BOUNDS: Bounds = {
   adminConnections: 64,
 };
 
-/** In one turn of the event loop: the time for feeds and costly reads, for parsing queries, and for submissions. */
+/** In one turn of the event loop: the time for feeds and costly reads, for queries, submissions and results. */
 const READING_SLICE_MS = 5;
 const QUERY_SLICE_MS = 20;
 const SUBMISSION_SLICE_MS = 50;
+const RESULT_SLICE_MS = 10;
 
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const READ_CONNECTIONS = 64;
@@ -164,7 +165,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   const closing = new AbortController();
   const app = createApp(options, access, bounds, true);
-  const pace = new Pace(READING_SLICE_MS);
+  const rest = new Rest();
+  const pace = new Pace(READING_SLICE_MS, rest);
   paceCostlyRoutes(app, pace);
   paceUnreadBodies(app, pace);
   const feeds = { open: 0, shares: new Shares() };
@@ -176,8 +178,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     mostOfLane,
     answeredAt: -Infinity,
   };
-  const bodies = new BodyReader(new Pace(SUBMISSION_SLICE_MS));
-  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS), 'queries');
+  const bodyPace = new Pace(SUBMISSION_SLICE_MS, rest);
+  const bodies = new BodyReader(bodyPace);
+  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS, rest), 'queries');
+  const resultPace = new Pace(RESULT_SLICE_MS, rest);
   const recent = new RecentSubmissions();
   const outgoing = {
     stepLimitOf: limitsByOrigin(bounds.connectMs),
@@ -211,6 +215,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     submitRoute(app, {
       ...shared,
       bodies,
+      bodyPace,
+      resultPace,
       submissions,
       recent,
       submitMs: bounds.submitMs,

@@ -2,11 +2,12 @@
 // at its end, and with one Idempotency-Key for the whole request. What is forwarded is the plain form with every key in
 // its line, so that a leader of an earlier release takes the same items under the same keys.
 import { createHash } from 'node:crypto';
+import type { Interruptible } from '../../base/interruptible.js';
 import type { Item } from '../../base/ports.js';
 import { isJsonSpace } from '../../format/json-syntax.js';
 import { HttpError } from './envelope.js';
 import type { HttpLimits } from './limits.js';
-import { checkSize, parseLines, withoutByteOrderMark } from './submission.js';
+import { checkSize, LINES_AT_ONCE, parseLines, withoutByteOrderMark } from './submission.js';
 
 export interface ParsedBatch {
   items: Item[];
@@ -34,9 +35,9 @@ export function countLines(sent: Buffer, { maxBatchItems }: HttpLimits): number 
 }
 
 /** `header` is the Idempotency-Key of the request, '' for none. */
-export function parseBatch(sent: Buffer, header: string, limits: HttpLimits): ParsedBatch {
+export function* parseBatch(sent: Buffer, header: string, limits: HttpLimits): Interruptible<ParsedBatch> {
   const body = withoutBlankEnd(withoutByteOrderMark(sent));
-  const items = parseLines(body, limits);
+  const items = yield* parseLines(body, limits);
   if (header === '' || items.every(({ key }) => key !== undefined)) return { items, body, keysInHeader: false };
   // The body is part of the keys. So the same request gets its first receipts, and another body is taken as new.
   const prefix = `b-${createHash('sha256').update(`${header}\n`, 'latin1').update(body).digest('hex').slice(0, 40)}`;
@@ -46,6 +47,7 @@ export function parseBatch(sent: Buffer, header: string, limits: HttpLimits): Pa
     item.key = `${prefix}:${at + 1}`;
     checkSize(item, `line ${at + 1}`, limits, { line: at + 1 });
     lines[at] = lines[at]!.replace('{', `{"key":"${item.key}",`);
+    if ((at + 1) % LINES_AT_ONCE === 0) yield;
   }
   const keyed = Buffer.from(lines.join('\n'), 'utf8');
   const keysInHeader = keyed.length > limits.maxBodyBytes;

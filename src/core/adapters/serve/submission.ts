@@ -4,6 +4,7 @@
 import { isUtf8 } from 'node:buffer';
 import { itemDigest, keyProblem } from '../../format/items.js';
 import { excessOf } from '../../format/json-text.js';
+import type { Interruptible } from '../../base/interruptible.js';
 import type { Item, SequencerApi } from '../../base/ports.js';
 import { HttpError, malformed } from './envelope.js';
 import { maxItemBytes, type HttpLimits } from './limits.js';
@@ -16,6 +17,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const LINE_FORM = 'each line is {"key"?: …, "data": …} or {"key"?: …, "base64": …}';
 /** A shorter line is parsed quickly, whatever it holds. */
 const SHORT_LINE = 4096;
+export const LINES_AT_ONCE = 1000;
 
 /** The line of an item has at most three values. One that has far more is not worth the time to parse it. */
 function isOvergrown(line: string): boolean {
@@ -140,7 +142,7 @@ function dataOf(
 }
 
 /** One `{key?, data|base64}` a line. Line numbers count from 1. */
-export function parseLines(body: Buffer, limits: HttpLimits): Item[] {
+export function* parseLines(body: Buffer, limits: HttpLimits): Interruptible<Item[]> {
   if (!isUtf8(body)) throw malformed('the body is not valid UTF-8', 'NDJSON is UTF-8; send bytes as base64');
   const items: Item[] = [];
   let start = 0;
@@ -175,6 +177,7 @@ export function parseLines(body: Buffer, limits: HttpLimits): Item[] {
     checkSize(item, at, limits, facts);
     items.push(item);
     start = end + 1;
+    if (number % LINES_AT_ONCE === 0) yield;
   }
   if (items.length === 0) throw malformed('the body is empty', 'an NDJSON submission has at least one line');
   return items;

@@ -6,6 +6,7 @@
 // forwards the request once, or keeps it until somebody leads (submission-routing.ts). Unknown is answered 504
 // OUTCOME_UNKNOWN, never as a failure.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
 import type { BodyReader } from './body.js';
 import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, type HttpFailure } from './envelope.js';
@@ -13,13 +14,13 @@ import { HOP_HEADER } from './forward.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
-import { Pace } from './pace.js';
+import type { Pace } from './pace.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { NDJSON } from './routes.js';
 import type { Shares } from './shares.js';
 import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from './submission-routing.js';
-import { countLines, parseBatch } from './submission-batch.js';
-import { parseSingle, refuseUndeclaredBatch } from './submission.js';
+import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
+import { LINES_AT_ONCE, parseSingle, refuseUndeclaredBatch } from './submission.js';
 import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
@@ -30,6 +31,9 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   prefix: string;
   /** Shared by all paths of the server: it bounds what they hold together. */
   bodies: BodyReader;
+  /** That of `bodies`. */
+  bodyPace: Pace;
+  resultPace: Pace;
   limitsOf(api: SequencerApi): HttpLimits;
   metrics: ProcessMetrics;
   /** Told of every submission. */
@@ -38,8 +42,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   submissions: { shares: Shares; items: Shares; mostOfLane: number; answeredAt: number };
 }
 
-const RESULT_SLICE_MS = 10;
-const LINES_WITHOUT_TURN = 1000;
+type Refusal = Exclude<SubmitOutcome, { outcome: 'committed' }>;
+
 const SMALL_BODY_BYTES = 64 * 1024;
 /**
  * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no
@@ -48,8 +52,7 @@ const SMALL_BODY_BYTES = 64 * 1024;
 const MOST_HELD_ITEMS = 200_000;
 
 export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): void {
-  const { apiOf, prefix, bodies, limitsOf, metrics, recent, submissions } = options;
-  const resultPace = new Pace(RESULT_SLICE_MS);
+  const { apiOf, prefix, bodies, bodyPace, resultPace, limitsOf, metrics, recent, submissions } = options;
   // Made once for each lane, not for each request.
   const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string; limits: HttpLimits }>();
 
@@ -91,13 +94,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           'too many submissions are being held',
           `items that wait for their commit fill this lane's share of memory, at most ${MOST_HELD_ITEMS} items`,
         );
-      const { items, body, keysInHeader } = batch
-        ? parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits)
-        : {
-            items: [parseSingle(sent, request.raw.headersDistinct['idempotency-key'] ?? [], limits, api)],
-            body: sent,
-            keysInHeader: false,
-          };
+      const parsing = parseBody(request, sent, batch, limits, api);
+      const { items, body, keysInHeader } = count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : atOnce(parsing);
       refuseOtherChain(request, api);
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(
@@ -120,7 +118,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
         // Many batches may be settled at one moment, and each item gets a line.
-        const turn = count > LINES_WITHOUT_TURN ? resultPace.turn() : undefined;
+        const turn = count > LINES_AT_ONCE ? resultPace.turn() : undefined;
         if (turn !== undefined) await turn;
         const answered =
           routed.by === 'self'
@@ -138,6 +136,18 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       }
     });
   }
+}
+
+function* parseBody(
+  request: FastifyRequest,
+  sent: Buffer,
+  isBatch: boolean,
+  limits: HttpLimits,
+  api: SequencerApi,
+): Interruptible<ParsedBatch> {
+  if (isBatch) return yield* parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits);
+  const item = parseSingle(sent, request.raw.headersDistinct['idempotency-key'] ?? [], limits, api);
+  return { items: [item], body: sent, keysInHeader: false };
 }
 
 function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
@@ -173,6 +183,8 @@ function answer(
   let duplicates = 0;
   let first: HttpFailure | undefined;
   let text = '';
+  // When a term ends or an inbox is full, thousands of items in a row are refused with the same words.
+  let last: { refusal: Refusal; code: string; line: string } | undefined;
   for (const [at, outcome] of outcomes.entries()) {
     if (outcome.outcome === 'committed') {
       const { height, index, epoch, fence } = outcome.receipt;
@@ -181,10 +193,13 @@ function answer(
       text += `{"height":${height},"index":${index},"epoch":${epoch}${fence ? `,"fence":"${fence}"` : ''}}\n`;
       continue;
     }
-    const failure = failureOf(outcome, items[at]?.key !== undefined);
-    first ??= failure;
-    metrics.submitted(failure.code, 1);
-    text += `${JSON.stringify(envelope(failure))}\n`;
+    if (last === undefined || !isSameRefusal(last.refusal, outcome)) {
+      const failure = failureOf(outcome, items[at]?.key !== undefined);
+      first ??= failure;
+      last = { refusal: outcome, code: failure.code, line: `${JSON.stringify(envelope(failure))}\n` };
+    }
+    metrics.submitted(last.code, 1);
+    text += last.line;
   }
   if (committed > duplicates) metrics.submitted('committed', committed - duplicates);
   if (duplicates > 0) metrics.submitted('duplicate', duplicates);
@@ -196,6 +211,11 @@ function answer(
   }
   reply.code(first === undefined ? 200 : committed > 0 ? 207 : first.status).type(batch ? NDJSON : 'application/json');
   return batch ? text : text.slice(0, -1);
+}
+
+function isSameRefusal(one: Refusal, other: Refusal): boolean {
+  if (one.outcome !== 'refused' || other.outcome !== 'refused') return false;
+  return one.reason === other.reason && one.why === other.why && one.retryAfterMs === other.retryAfterMs;
 }
 
 /** A body of unknown length counts as large. */

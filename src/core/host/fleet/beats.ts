@@ -40,6 +40,11 @@ export class Beats {
   readonly tick: Schedule['tick'] = (run, withinMs) =>
     this.at(Math.max(this.reached + 1, Math.floor((this.clock.now() + withinMs) / this.tickMs)), run);
 
+  /** How long the oldest tick has been due: the event loop has not turned for at least that long. */
+  overdueMs(): number {
+    return Math.max(0, this.clock.now() - Math.min(...this.due.keys()) * this.tickMs);
+  }
+
   private at(tick: number, run: () => void): () => void {
     const timer = this.due.get(tick) ?? {
       waiting: new Set(),

@@ -101,7 +101,7 @@ export class FleetProcess {
     const times = sharedLaneTimes(timing);
     this.restBeats = new Beats(clock, times.restMs, HOST_TIMES.restTickMs);
     this.pace = new Pace(clock, options.busyLanes);
-    const blocks = new BlockTurns(clock);
+    const blocks = new BlockTurns(clock, () => this.restBeats.overdueMs());
     this.shared = {
       ...this.pace.gates,
       largeBlock: (items, run) => blocks.take(items, run),

@@ -271,9 +271,9 @@ export class BlockBuilder {
         leaveQueue();
         resolve(SMALL_BLOCK_ITEMS);
       });
-      const leaveQueue = largeBlock(items, () => {
+      const leaveQueue = largeBlock(items, (granted) => {
         cancelTimer();
-        resolve(items);
+        resolve(granted);
       });
     });
   }
