@@ -10,6 +10,7 @@ const MOST_COMMANDS = 10;
 const MOST_STEPS = 30;
 const PATIENCE_MS = 70_000;
 const READING_MS = 700;
+const SLOW_READING_MS = 6000;
 /** These change nothing, and name no step that `seq status` does not. */
 const ONLY_SHOWS = /^seq (explain|config show|status(?!.* --lanes? )|status.* --watch)/;
 
@@ -56,7 +57,7 @@ export class Operator {
       for (let act = this.choose(status, isStuck); act !== undefined;) {
         const answer = await act();
         if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
-        await site.stage.sleep(READING_MS);
+        await site.stage.sleep(this.manner.isSlow ? SLOW_READING_MS : READING_MS);
         act = answer && this.choose(answer, false);
       }
       if (steps > before) pauseMs = READING_MS;
@@ -141,7 +142,8 @@ export class Operator {
       const away = stored.filter(({ state }) => state === 'away');
       if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
         return this.starting(stored, repairs);
-      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1];
+      const last = text.includes('to this command') ? recovery : undefined;
+      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
       const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given).filter((one) => one !== '--dry-run');
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
@@ -153,7 +155,10 @@ export class Operator {
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
     }
-    const [, givingUp] = /^only to give up what that store holds: (seq .*)/.exec(text) ?? [];
+    const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
+    if (unread !== undefined && services.every((one) => one.running || !this.hasStore(one) || unread.includes(one.dir)))
+      return this.command(unread);
+    const [, givingUp] = /^only to give up what [\w ]+: (seq .*)/.exec(text) ?? [];
     if (givingUp !== undefined && repairs && services.every(({ running, state }) => running || state === 'lost'))
       return this.command(givingUp);
     const [, add, unknown] = /^only if the lane is new: (seq lane add (\S+))/.exec(text) ?? [];

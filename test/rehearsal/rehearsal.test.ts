@@ -38,6 +38,7 @@ const MENDED = [
   ['the only store at hand is that of a lane of cluster init --lane', 2275],
   ['dumps and stores know an earlier generation than the roster', 1395],
   ['a sequencer first starts on an empty directory, because its disk is mounted late', 249],
+  ['the nodes are empty, there is no roster, and a refused start names only its own store', 1677],
 ] as const;
 
 describe('rehearsal', () => {

@@ -18,6 +18,8 @@ const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] 
   --whole    does not shorten a story that fails
   --trace    prints a story that fails with the logs of the sequencers; with --whole or --real, each as it happens`;
 
+const PROGRESS_EVERY = 100;
+
 interface Outcome {
   failure: Failure | undefined;
   transcript: string[];
@@ -77,6 +79,8 @@ function* countFrom(first: number, count: number): Generator<number> {
 function memoryStages(commands: Commands): StageOf {
   captureOutput();
   useNoFiles();
+  // Commands copy the environment, and the real one is slow to read.
+  process.env = { ...process.env };
   return (story, tell) => new MemoryStage(story, commands, tell);
 }
 
@@ -105,6 +109,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     const { failure } = outcome;
     counts[failure ? 'failed' : 'passed'] += 1;
     counts.early += Number(outcome.endsEarly);
+    if ((counts.passed + counts.failed) % PROGRESS_EVERY === 0) say(`up to seed ${seed}: ${counts.failed} failed`);
     if (failure === undefined) continue;
     const kind = `${failure.condition}: ${failure.kind}`;
     kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);

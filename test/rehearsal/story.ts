@@ -35,6 +35,8 @@ export interface Manner {
   haste: number;
   /** It goes home when every lane commits, although a warning is left. */
   leavesWarnings: boolean;
+  /** It takes seconds over each answer, in which the sequencers go on by themselves. */
+  isSlow?: boolean;
 }
 
 export interface PowerCut {
@@ -140,6 +142,10 @@ export function drawStory(seed: number, isShort = false): Story {
     for (const event of events) if (event.is === 'power cut') Object.assign(event, { downMs: 0, clockBackMs: 0 });
   const disks = new Prng(seed, 'disks');
   for (const event of events) if (event.is === 'power cut' && disks.chance(0.1)) event.unmountedAt = disks.int(0, 59);
+  const pace = new Prng(seed, 'pace');
+  // Whoever has lost a disk reads more slowly.
+  for (const event of events)
+    if (event.is === 'power cut') event.manner.isSlow = pace.chance(event.casualty?.is === 'lost' ? 0.5 : 0.1);
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });

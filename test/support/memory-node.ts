@@ -189,14 +189,18 @@ export class MemoryNode implements NodePort {
   }
 }
 
+/** A rehearsal opens thousands of ports to the same few lanes. */
+const GENESIS = new Map<string, string>();
+
 /**
  * The generation is the part of `cluster` after its last dot. The genesis hash depends on the cluster and the lane
  * only.
  */
 export function memoryIdentity(identity: ClusterIdentity): MemoryIdentity {
   const dot = identity.cluster.lastIndexOf('.');
-  return {
-    cluster: identity.cluster,
-    genesis: genesisHash(dot < 0 ? identity.cluster : identity.cluster.slice(0, dot), identity.lane),
-  };
+  const key = `${identity.cluster} ${identity.lane}`;
+  if (GENESIS.size > 1000) GENESIS.clear();
+  if (!GENESIS.has(key))
+    GENESIS.set(key, genesisHash(dot < 0 ? identity.cluster : identity.cluster.slice(0, dot), identity.lane));
+  return { cluster: identity.cluster, genesis: GENESIS.get(key)! };
 }

@@ -194,13 +194,14 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
       '10.0 dedup-ms=1 dedup-items=1 max-block=1024 began=2@25:0123456789abcdef | r1=-@redis://r1 r2=-@redis://r2 r3=-@redis://r3',
   };
   test.each([
-    ['dumps, and no store', 'r 5', DUMP, [], ['unknown']],
+    ['dumps, and no store', 'r 5', DUMP, [], ['unread']],
+    ['dumps, and only empty stores', 'r 5', DUMP, ['0', '0'], ['unread']],
     ['dumps, and one of two stores', 'r 5', DUMP, ['5'], ['unknown']],
     ['dumps, and both stores', 'r 5', DUMP, ['5', '4'], []],
     ['dumps, and an empty store in the place of one', 'r 5', DUMP, ['5', '0'], ['unknown']],
     ['dumps, and both stores end below them', 'r 5', DUMP, ['3', '3'], ['unknown']],
     ['dumps from before the first block', 'r 0', { ...DUMP, absent: [] }, [], ['unknown']],
-    ['dumps that name no sequencer any more', 'r 5', { ...DUMP, absent: [] }, [], ['unknown']],
+    ['dumps that name no sequencer any more', 'r 5', { ...DUMP, absent: [] }, [], ['unread']],
     ['append-only files', 'r 5', { ...DUMP, info: { aof_enabled: '1' } }, [], []],
     ['a recovery was interrupted before it had filled them', 'm 5', MARKED, [], ['outdone']],
     ['a recovery was interrupted after it had filled them', 'm 25', MARKED, [], []],
@@ -209,6 +210,19 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     for (const one of nodes) Object.assign(one.view!, more);
     const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
+  });
+
+  test.each([
+    ['r1 r2 r3', []],
+    ['r1 r2 r3 r4 r5', [expect.stringMatching(/^a store also knows r4, r5 among the members/)]],
+  ])('empty nodes, and a store that knows the members %s → the doubts about members', (ids, texts) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    const members = ids.split(' ').map((id) => `${id}=-@redis://${id}`);
+    const config = `3.0 dedup-ms=1 dedup-items=1 max-block=1024 | ${members.join(' ')}`;
+    const stores = [{ ...store('5', 0), config }];
+    const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, '');
+    const doubts = decision.outcome === 'plan' ? decision.plan.doubts : undefined;
+    expect(doubts?.filter(({ kind }) => kind !== 'gap').map(({ text }) => text)).toEqual(texts);
   });
 
   test('a store whose damaged journal was accepted → a doubt that names it', () => {

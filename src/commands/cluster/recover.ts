@@ -16,6 +16,7 @@ import { requireFinished } from '../../core/change/members/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
+import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
 import { insteadOfRecovery, oneByOne, stepsToApply } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
@@ -113,8 +114,10 @@ export default class ClusterRecover extends ChangeCommand {
     const view = asksNodes ? await inspectCluster({ ...askOptions(found), expectedCluster: cluster }) : null;
     // Nodes that may come back come first: a recovery without them may lose what only they hold.
     const first = home?.outcome === 'plan' ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover')) : [];
+    const { roster, readHere } = request;
+    const idleHere = dryRun ? idleStoresHere(roster?.others ?? [], readHere!) : [];
     const next = dryRun
-      ? [...first, ...stepsToApply(done, command, acceptLoss)]
+      ? [...first, ...stepsToApply(done, { command, acceptsLoss: acceptLoss, idleHere, roster })]
       : done.recovers.length > 0
         ? [restart, seq('status')]
         : [];

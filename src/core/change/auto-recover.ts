@@ -78,7 +78,7 @@ export async function switchAutoRecover<Result>(
         ),
         ...(isKept
           ? []
-          : ['  any other store is taken for gone: delete it, because it can fork if it meets empty servers']),
+          : ['  any other store is taken for gone: never start it beside empty servers, where it can fork']),
       ]
     : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
   if (request.dryRun) return { result: await inLanes(), effect };

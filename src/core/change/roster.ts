@@ -211,6 +211,6 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
   return absent.map(({ text, isReplaced }) =>
     isReplaced
       ? `${text} is off the roster, and another store has its path: keep that one, and start no earlier copy of it`
-      : `${text} is off the roster: delete it, because it can fork if it meets empty servers`,
+      : `${text} is off the roster: keep it, but never start it beside empty servers, where it can fork`,
   );
 }

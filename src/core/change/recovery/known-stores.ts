@@ -9,7 +9,7 @@ import type { Posts } from '../../nodes/roster-posts.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';
 import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
-import type { Retention, StoreEvidence } from './evidence.js';
+import type { Retention, RosterEvidence, StoreEvidence } from './evidence.js';
 import type { FolderAtHand } from './read-store.js';
 
 export interface KnownStore {
@@ -37,9 +37,7 @@ export async function knownStores(access: LaneAccess, seen: Posts, readHere: Rea
     const seat = seen.roster.stores.get(id);
     if (seat === undefined) return [];
     // A store that does not run is read only when it is given: an operator may have chosen to go on without it.
-    const here = isLive ? readHere(seat) : undefined;
-    const said = parsePost(here?.roster ?? '');
-    const folder = said !== null && said !== 'newer' && said.post.id === id ? here : undefined;
+    const folder = isLive ? storeHere(id, seat, readHere) : undefined;
     const posted = heads && { lanes: lost, heads };
     return [{ id, seat: { ...seat, isRunning: isLive }, url: runs?.url ?? '', retention: runs, posted, folder }];
   });
@@ -47,6 +45,18 @@ export async function knownStores(access: LaneAccess, seen: Posts, readHere: Rea
     isKnown(record, posting) ? [] : { ...announcedStore(record, readHere), fits: runs },
   );
   return [...posting, ...processes];
+}
+
+/** Another store may have taken its path. */
+function storeHere(id: string, seat: Seat, readHere: ReadHere): FolderAtHand | undefined {
+  const here = readHere(seat);
+  const said = parsePost(here?.roster ?? '');
+  return said !== null && said !== 'newer' && said.post.id === id ? here : undefined;
+}
+
+/** The directories of those among `others` that do not run, and that the operator could give on this machine. */
+export function idleStoresHere(others: RosterEvidence['others'], readHere: ReadHere): string[] {
+  return others.flatMap(({ id, seat, isRunning }) => (!isRunning && storeHere(id, seat, readHere) ? seat.dir : []));
 }
 
 /** Adds the stores of the sequencers that announce themselves in one lane. */

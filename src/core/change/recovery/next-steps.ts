@@ -1,5 +1,6 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
-// command that accepts it, and that is a command only when no known store holds more than the plan.
+// command that accepts it, and that is a command only when a store was read, none holds more than the plan, and no
+// other one is at hand.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
@@ -7,6 +8,7 @@ import { asDryRun, withFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
+import type { Doubt } from './doubts.js';
 import type { ProbeOptions } from './probe.js';
 import type { RecoveryDecision } from './plan.js';
 import type { KnownRoster } from './roster-evidence.js';
@@ -17,6 +19,11 @@ const MOST_REMEDIES = 5;
 const MOST_NAMED = 100;
 
 const START_SEQUENCERS = advice('start the sequencers, or give their stores');
+/** Without a roster, nodes that have lost their data have also forgotten which sequencers there are. */
+const EVERY_STORE = advice(
+  'if the plan lacks the store of one of your sequencers, add it to this command by --store DIR: it may hold more',
+);
+const RELISTS = advice('the nodes may have forgotten the list of lanes, which this command gives back');
 /** Whoever asks for a recovery has had a chain, which new nodes would never take again. */
 const ONLY_IF_NEW = advice('only if the cluster is new, or every store and backup is lost: seq cluster init');
 
@@ -27,8 +34,17 @@ interface Planned {
   digest: string;
 }
 
-/** After a dry run. `command`: the operator's line without its confirmation. */
-export function stepsToApply(plan: Planned, command: GivenStep, acceptsLoss: boolean): NextStep[] {
+interface Asked {
+  /** The operator's line without its confirmation. */
+  command: GivenStep;
+  acceptsLoss: boolean;
+  /** The directories of the roster's stores on this machine that neither run nor were given. */
+  idleHere: readonly string[];
+  roster: KnownRoster | undefined;
+}
+
+/** After a dry run. */
+export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, roster }: Asked): NextStep[] {
   const { lanes, recovers, relists, digest } = plan;
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
@@ -39,10 +55,23 @@ export function stepsToApply(plan: Planned, command: GivenStep, acceptsLoss: boo
     'accept-possible-loss': doubts.length > 0 && !acceptsLoss,
     confirm: recovers.length > 0 && digest.slice(0, 8),
   });
-  const isOutdone = doubts.some(({ kind }) => kind === 'outdone');
-  const apply = isOutdone ? advice(`only to give up what that store holds: ${stepLine(confirmed).text}`) : confirmed;
+  const withIdle = doubts.length > 0 && idleHere.length > 0 ? [asDryRun(withFlags(command, { store: idleHere }))] : [];
+  const has = (kind: Doubt['kind']): boolean => doubts.some((one) => one.kind === kind);
+  const givenUp = has('outdone')
+    ? 'what that store holds'
+    : (has('unread') || withIdle.length > 0) && 'what the stores that were not read hold';
+  const apply = givenUp ? advice(`only to give up ${givenUp}: ${stepLine(confirmed).text}`) : confirmed;
+  const unnamed = has('gap') && !(roster && isOn(roster)) ? [EVERY_STORE] : [];
+  const why = relists && recovers.length === 0 ? [RELISTS] : [];
   // A refused lane is given up only after the others have been recovered: that needs the list of lanes on the nodes.
-  return distinct([...remedies, ...later.filter((step) => !isSeq(step, 'lane add')), apply]);
+  return distinct([
+    ...withIdle,
+    ...remedies,
+    ...unnamed,
+    ...later.filter((step) => !isSeq(step, 'lane add')),
+    ...why,
+    apply,
+  ]);
 }
 
 /** Nothing shows the default lane, and the other lanes may be clusters of their own: each is recovered by its name. */
@@ -71,8 +100,8 @@ export function insteadOfRecovery(
 }
 
 /**
- * Lanes that nothing shows are given up in one step. While a store of the roster is away, that step is no command. A
- * roster that no store has left names every store, so there is no other one to give.
+ * Lanes that nothing shows are given up in one step. While a store of the roster is away, or no roster names the stores,
+ * that step is no command. A roster that no store has left names every store, so there is no other one to give.
  */
 export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],
@@ -85,7 +114,8 @@ export function lostTogether<Result>(
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
   const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
   const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
-  const givingUp = isStoreAway
+  const mayHaveStore = isStoreAway || roster === undefined || !isOn(roster);
+  const givingUp = mayHaveStore
     ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
     : [
         advice('only if no store and no backup has this lane, it begins a new chain'),

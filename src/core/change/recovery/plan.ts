@@ -46,6 +46,7 @@ import {
   nextEpoch,
   nextGeneration,
 } from './next-generation.js';
+import { unlistedMembers } from './remembered-members.js';
 import { rosterDoubts } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
@@ -237,7 +238,7 @@ function nothingToDecide(scene: Scene): Impossible | null {
   if (emptyChain !== undefined || (cluster !== '' && !empty)) return null;
   // A sequencer that runs with blocks, or cannot be asked, may hold the chain.
   if (seen.some(({ view }) => view.sequencers.some(({ height }) => height > 0))) return null;
-  return impossible('NOT_INITIALISED', 'every node that answered is empty, and no store holds a chain');
+  return impossible('NOT_INITIALISED', 'every node that answered is empty, and no store that was read holds a chain');
 }
 
 function fromGenesis({ emptyChain }: Scene): Start | null {
@@ -301,6 +302,7 @@ function planOf(
       : []),
     ...unseenBlocks(scene, height),
     ...damagedJournals(scene),
+    ...(isVouched || scene.configuration ? [] : unlistedMembers(newest, configuration)),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
   ];
   const plan = {

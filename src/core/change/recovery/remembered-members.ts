@@ -1,10 +1,13 @@
 // Nodes that come back from a dump may have forgotten a resize or a replacement. The newest version wins, in a store
 // or on any node, so a recovery then takes the members from a store. Pure.
+import { namesText } from '../../base/names-text.js';
+import { advice } from '../../base/steps.js';
 import { familyOf } from '../../format/generation.js';
 import { memberOf, newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
 import { hasSameMembers, latestConfiguration } from '../../protocol/provenance.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
+import { doubt, type Doubt } from './doubts.js';
 import type { RosterEvidence } from './evidence.js';
 
 /**
@@ -37,6 +40,20 @@ export function membersOf(
     const before = memberOf(shown, id);
     return (before !== undefined && before.since === since && found.find((one) => one.id === id)) || { id, url };
   });
+}
+
+/**
+ * Empty nodes know no members, so the operator's list counts: a chain may go on on other servers. But that list may
+ * also be older than a resize.
+ */
+export function unlistedMembers(stored: Configuration | null, planned: Configuration): Doubt[] {
+  const unlisted = (stored?.members ?? []).filter(({ id }) => memberOf(planned, id) === undefined);
+  if (unlisted.length === 0) return [];
+  const text =
+    `a store also knows ${namesText(unlisted.map(({ id }) => id))} among the members: the chain goes on without them, ` +
+    'and can fork if they still have their data';
+  const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
+  return [doubt('unknown', text, advice(`if they are still members, add these nodes to your list: ${listed}`))];
 }
 
 function viewsIn(replies: readonly NodeReply<NodeView>[]): NodeView[] {

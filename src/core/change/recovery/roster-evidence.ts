@@ -9,6 +9,7 @@ import { lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, giveStore, startStore, type Doubt } from './doubts.js';
 import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
+import { hasReadNoStore } from './unseen-blocks.js';
 
 /** `members`: the stores whose own record or post says that they are members. */
 export type KnownRoster = Roster &
@@ -90,7 +91,7 @@ export function rosterDoubts(
       isReplaced
         ? doubt('unknown', `${text} was not asked: it may have held more than the empty or copied store at its path`)
         : doubt(
-            'unknown',
+            hasReadNoStore(evidence) ? 'unread' : 'unknown',
             `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
             isRunning ? giveStore(seat) : startStore(seat),
           ),

@@ -5,7 +5,7 @@ import { advice } from '../../base/steps.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
-import { topOf, type AnsweringNode } from './evidence.js';
+import { topOf, type AnsweringNode, type StoreEvidence } from './evidence.js';
 import type { Scene } from './scene.js';
 
 const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
@@ -40,7 +40,17 @@ function afterDumps(scene: Scene, top: Height): Doubt | undefined {
   const unread = dumped.length === 0 ? undefined : whatWasNotRead(scene, top);
   if (unread === undefined) return undefined;
   const text = `${namesText(dumped)} came back from dumps, which lack later blocks, and ${unread}`;
-  return doubt('unknown', text, ASK_STORES);
+  const hasStores = top > 0 || sequencersKnown(scene).size > 0;
+  return doubt(hasStores && hasReadNoStore(scene) ? 'unread' : 'unknown', text, ASK_STORES);
+}
+
+/** An empty store does not count: it may stand where the true one is not mounted. */
+export function hasReadNoStore({ stores }: { stores: readonly Pick<StoreEvidence, 'chain'>[] }): boolean {
+  return stores.every(({ chain }) => chain === null || topOf(chain).height === 0);
+}
+
+function sequencersKnown({ ours }: Scene): Set<string> {
+  return new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
 }
 
 /** Their ids, if they are a quorum. */
@@ -49,7 +59,8 @@ export function dumpedNodes({ ours, quorum }: Scene): string[] {
   return dumped.length < quorum ? [] : dumped;
 }
 
-function whatWasNotRead({ ours, stores, without = [] }: Scene, top: Height): string | undefined {
+function whatWasNotRead(scene: Scene, top: Height): string | undefined {
+  const { stores, without = [] } = scene;
   const heads = stores.flatMap(({ id, seat, chain }) => (chain ? { id: seat?.name ?? id, ...topOf(chain) } : []));
   if (heads.length + without.length === 0) return 'no store was read';
   // A leader syncs each block, and only the last one may have been under way.
@@ -59,7 +70,7 @@ function whatWasNotRead({ ours, stores, without = [] }: Scene, top: Height): str
     ...heads.flatMap(({ id, height }) => (height > 0 || top === 0 ? id : [])),
     ...(top === 0 ? without : []),
   ];
-  const known = new Set(ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id)));
+  const known = sequencersKnown(scene);
   const unread = [...known].filter((id) => !read.includes(id)).sort();
   // A store that was given by its directory does not say whose it is.
   const given = stores.filter(({ id, seat }) => seat === undefined && !known.has(id) && read.includes(id)).length;

@@ -50,7 +50,9 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
     return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
-  const trying = failure === undefined ? 'are recovering them' : `try again to recover them, after this: ${failure}`;
+  // Posts that came back with a dump are young for a moment, although their sequencers may have ended.
+  const doing = isToldLost ? 'are recovering them' : 'recover them if they run';
+  const trying = failure === undefined ? doing : `try again to recover them, after this: ${failure}`;
   return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
     ...(failure === undefined ? [] : [seq('doctor')]),

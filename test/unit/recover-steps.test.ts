@@ -1,0 +1,61 @@
+// Which steps of `seq cluster recover` are commands. A person who pastes only those must lose nothing that can be had.
+import { expect, test } from 'vitest';
+import { SeqError } from '../../src/core/base/errors.js';
+import { stepLine } from '../../src/core/base/step-lines.js';
+import { given } from '../../src/core/base/steps.js';
+import { insteadOfRecovery, lostTogether, stepsToApply } from '../../src/core/change/recovery/next-steps.js';
+import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
+
+const command = given('cluster recover');
+const ON = { ...EMPTY_ROSTER, switched: 1, others: [] };
+const AWAY = { ...ON, others: [{ id: 's', text: '', seat: { name: 'b', host: 'h', dir: '/b' }, isRunning: false }] };
+const ACCEPT = 'seq cluster recover --accept-possible-loss --confirm 12345678';
+
+function stepsFor(kinds: readonly string[], idleHere: readonly string[], roster: typeof ON | undefined) {
+  const doubts = kinds.map((kind) => ({ kind, text: '' }));
+  const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
+  const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
+  return stepsToApply(plan, { command, acceptsLoss: false, idleHere, roster });
+}
+
+const commandsIn = (steps: ReturnType<typeof stepsFor>) =>
+  steps.map((step) => stepLine(step)).flatMap(({ label, text }) => (label === 'next' ? text : []));
+
+test.each([
+  ['no doubt', [], [], ['seq cluster recover --confirm 12345678']],
+  ['a store is away', ['unknown'], [], [ACCEPT]],
+  ['stores lie here', ['unknown'], ['/a', '/b'], ['seq cluster recover --store /a --store /b --dry-run']],
+  ['no store was read', ['unread'], [], []],
+  ['a store holds more', ['outdone'], [], []],
+])('%s → the commands after a dry run', (_, kinds, idleHere, commands) => {
+  const steps = stepsFor(kinds, idleHere, ON);
+  expect(commandsIn(steps)).toEqual(commands);
+  expect(stepLine(steps.at(-1)!).text).toContain('--confirm 12345678');
+});
+
+test.each([
+  ['a roster', ON, 1],
+  ['no roster', undefined, 2],
+])('the nodes have lost blocks, with %s → the operator is asked for other stores first', (_, roster, count) => {
+  const steps = stepsFor(['gap'], [], roster);
+  expect(steps).toHaveLength(count);
+  expect(stepLine(steps.at(-1)!).text).toBe(ACCEPT);
+});
+
+test.each([
+  ['every store of the roster runs', ON, ['seq lane add x --anew --dry-run']],
+  ['a store of the roster is away', AWAY, []],
+  ['there is no roster', undefined, []],
+])('nothing shows a lane, and %s → the commands', (_, roster, commands) => {
+  const next = insteadOfRecovery('NOTHING_TO_RECOVER_FROM', 'x', command);
+  const error = new SeqError({
+    code: 'NOTHING_TO_RECOVER_FROM',
+    exit: 76,
+    message: '',
+    why: '',
+    changed: 'nothing',
+    next,
+  });
+  const [lane] = lostTogether([{ lane: 'x', state: 'refused', text: '', error }], roster);
+  expect(commandsIn([...lane!.error!.steps])).toEqual(commands);
+});
