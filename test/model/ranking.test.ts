@@ -54,7 +54,7 @@ function loses(seed: number, rules = RULES): boolean {
     } else {
       const best = stores[Number(recovererOf('', new Map(stores.map((one, at) => [String(at), answerOf(one)]))))]!;
       // The plan has a doubt about a store that contradicts a head that is not proven, and waits for a person.
-      const isProven = answerOf(best).heads.get('')!.provenance!.base !== undefined;
+      const isProven = answerOf(best).heads.get('')!.provenance!.timeUs !== undefined;
       if (!isProven && stores.some(({ chain }) => !begins(best.chain, chain))) continue;
       if (!begins(best.chain, acknowledged)) return true;
       recoverFrom(best);
@@ -70,7 +70,7 @@ test(`ranking: ${SEEDS} histories → no acknowledged block is lost`, () => {
 });
 
 test.each<[string, Partial<typeof RULES>]>([
-  ['chains rank by height alone', { provenanceOf: () => ({ generation: 1, base: '0' }) }],
+  ['chains rank by height alone', { provenanceOf: () => ({ generation: 1, timeUs: '0' }) }],
   ['a store takes a generation when it is opened', { provenanceOf: ({ proof }) => proof?.opened ?? { generation: 0 } }],
   [
     'a store takes it with any block, also below its beginning',

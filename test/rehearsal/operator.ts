@@ -54,11 +54,11 @@ export class Operator {
       const before = steps;
       // What it has tried is tried again only after it has waited in vain.
       const isStuck = pauseMs > 8 * READING_MS * site.stage.slowness;
-      for (let act = this.choose(status, isStuck); act !== undefined;) {
+      for (let act = this.choose(status, isStuck, isStuck); act !== undefined;) {
         const answer = await act();
         if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
         await site.stage.sleep(this.manner.isSlow ? SLOW_READING_MS : READING_MS);
-        act = answer && this.choose(answer, false);
+        act = answer && this.choose(answer, isStuck, false);
       }
       if (steps > before) pauseMs = READING_MS;
       else if ((waitedMs += pauseMs) > PATIENCE_MS * site.stage.slowness) throw this.failure('lead nowhere', status);
@@ -72,7 +72,7 @@ export class Operator {
     return new Failure(2, `the steps ${what} at ${code}`, `${says} [${printed}]`);
   }
 
-  private choose({ steps, code, says }: Answer, isStuck: boolean): Act | undefined {
+  private choose({ steps, code, says }: Answer, isStuck: boolean, mayRepeat: boolean): Act | undefined {
     const isOld =
       steps.some(({ text }) => text.startsWith('if the cluster had a chain')) &&
       this.site.services.some((service) => this.hasStore(service));
@@ -82,7 +82,8 @@ export class Operator {
     const keyOf = ({ text }: Step) => `${code} ${says.replace(/[\d.]+ ?(ms|s|min)\b/g, '')} ${text}`;
     const untried = ordered.filter((step) => !this.taken.has(keyOf(step)));
     const rounds: [Step[], boolean][] = [[untried, this.manner.isPatient]];
-    if (isStuck) rounds.push([untried, true], [ordered, true]);
+    if (isStuck) rounds.push([untried, true]);
+    if (mayRepeat) rounds.push([ordered, true]);
     for (const [some, repairs] of rounds)
       for (const step of some) {
         const act = step.label === 'next' ? this.command(step.text) : this.advice(step.text, repairs);
@@ -135,15 +136,15 @@ export class Operator {
       return () => this.type([...words, '--store', there, '--dry-run']);
     }
     if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
-      const [, lane] = /cluster recover --lane (\S+) --store DIR/.exec(text) ?? [];
+      const last = text.includes('to this command') ? recovery : undefined;
+      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
+      const [, lane] = /--lane (\S+)/.exec(given ?? '') ?? [];
       const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
       const stored = services.filter(has);
       const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
       const away = stored.filter(({ state }) => state === 'away');
       if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
         return this.starting(stored, repairs);
-      const last = text.includes('to this command') ? recovery : undefined;
-      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
       const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given).filter((one) => one !== '--dry-run');
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);

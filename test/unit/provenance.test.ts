@@ -6,7 +6,7 @@ import { beganText, proofAtOpening, provenanceOf, type Provenance } from '../../
 const HASH = 'a'.repeat(64);
 const BEGAN = { began: beganText(2, { height: 10, hash: HASH }), fence: '500@500' };
 const FIRST = proofAtOpening({ generation: 0, height: 0, hash: HASH }, 1, {});
-const text = ({ generation, base }: Provenance): string => `${generation}${base === undefined ? '?' : '+'}`;
+const text = ({ generation, timeUs }: Provenance): string => `${generation}${timeUs === undefined ? '?' : '+'}`;
 
 test.each([
   ['its head is that block', 10, HASH, 10, BEGAN, '2+'],
@@ -27,7 +27,7 @@ test('an older release has raised the generation → the proof is void', () => {
 });
 
 test.each([
-  ['an abandoned chain', { generation: 1, base: '0' }, 'later'],
+  ['an abandoned chain', { generation: 1, timeUs: '0' }, 'later'],
   ['a chain that is not proven', { generation: 1 }, 'higher'],
   ['a head that cannot be read', undefined, 'higher'],
 ])('the highest head is %s → who recovers', (_, provenance, expected) => {
@@ -35,6 +35,6 @@ test.each([
     const heads = new Map([['', { cluster: 'c.2', height, hash: '', config: '', provenance: of }]]);
     return { call: 'c', joined: true, done: false, registry: [], heads };
   };
-  const answers = { higher: answer(25, provenance), later: answer(5, { generation: 2, base: '500' }) };
+  const answers = { higher: answer(25, provenance), later: answer(5, { generation: 2, timeUs: '500' }) };
   expect(recovererOf('', new Map(Object.entries(answers)))).toBe(expected);
 });

@@ -352,7 +352,7 @@ describe('recover: chains rank by generation, then by height', () => {
   /** `G+` is proven, and began at time G unless `tT` says otherwise; `G?` is not. `!`: only its head is posted. */
   function ranked(text: string, at: number): StoreEvidence {
     const [, generation, sign, time, posted, blocks] = /^(\d)([+?])(?:t(\d))?(!?) (.*)$/.exec(text)!;
-    const provenance = { generation: Number(generation), base: sign === '+' ? (time ?? generation) : undefined };
+    const provenance = { generation: Number(generation), timeUs: sign === '+' ? (time ?? generation) : undefined };
     const shown = { ...store(blocks!, at), cluster: `c.${generation}`, provenance };
     if (!posted) return shown;
     const { height, hash } = shown.chain!.links.at(-1)!;

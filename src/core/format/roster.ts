@@ -79,7 +79,7 @@ function headsOf(value: unknown): Map<string, Head> {
 }
 
 function provenanceOf(value: unknown): Provenance {
-  return shaped<Provenance>(value, { generation: whole, base: optional(digits) });
+  return shaped<Provenance>(value, { generation: whole, timeUs: optional(digits) });
 }
 
 /** The rows `stored` of `GET /v1/lanes`. Undefined when they have not this form. */
@@ -99,7 +99,7 @@ export function parseProvenance(value: unknown): Provenance | undefined {
 
 /** A store's proof of its generation, which is kept as JSON. A damaged one proves nothing. */
 export function parseProof(value: unknown): GenerationProof | undefined {
-  const opened = (one: unknown): GenerationProof['opened'] => shaped(one, { generation: whole, base: digits });
+  const opened = (one: unknown): GenerationProof['opened'] => shaped(one, { generation: whole, timeUs: digits });
   return unlessDamaged(() =>
     shaped<GenerationProof>(value, {
       opened,

@@ -23,7 +23,7 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const { height } = store.head();
   const generation = generationOf(identity.cluster);
   const own = proof && provenanceOf({ generation: proof.recorded, height, proof });
-  const isProven = own?.base !== undefined && own.generation === generation && own.base === proof?.opened.base;
+  const isProven = own?.timeUs !== undefined && own.generation === generation && own.timeUs === proof?.opened.timeUs;
   const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
   if (height === 0 || isProven || isUnbroken) return;
   const reason = `a recovery has continued ${identity.cluster} without the newest blocks of this store`;

@@ -16,15 +16,15 @@ export interface Provenance {
   /** It has taken no block in a later generation than this one. */
   generation: number;
   /**
-   * Present when it is proven to hold that generation's chain up to its beginning at least: the generation's fence
-   * base. It orders generations by time, too. A recovery that did not see a store may give out a number again.
+   * Present when it is proven to hold that generation's chain up to its beginning at least: `generationTime`. A
+   * recovery that did not see a store may give out a number again, so generations are ordered by time, too.
    */
-  base?: string | undefined;
+  timeUs?: string | undefined;
 }
 
 /** What a store notes when it is opened in a generation. Its provenance then follows from its head alone. */
 export interface GenerationProof {
-  /** The generation in which it was opened, and that generation's fence base. */
+  /** The generation in which it was opened, and that generation's time. */
   opened: Required<Provenance>;
   /** The store's recorded generation at that time. A release that raises it without a proof makes this one void. */
   recorded: number;
@@ -42,12 +42,23 @@ export interface RecordedChain {
   proof?: GenerationProof | undefined;
 }
 
-const BEGAN = /^(\d{1,10})@(\d{1,15}):([0-9a-f]{16})$/;
+type Beginning = Pick<AgreedSettings, 'began' | 'fence'>;
+
+const BEGAN = /^(\d{1,10})@(\d{1,15}):([0-9a-f]{16})(?::(\d{1,19}))?$/;
 const HASH_DIGITS = 16;
 
 /** The agreed setting `began`. It names its generation, because older releases carry it into the next one unread. */
-export function beganText(generation: number, { height, hash }: { height: Height; hash: Hash }): string {
-  return `${generation}@${height}:${hash.slice(0, HASH_DIGITS)}`;
+export function beganText(generation: number, { height, hash }: { height: Height; hash: Hash }, us?: bigint): string {
+  return `${generation}@${height}:${hash.slice(0, HASH_DIGITS)}${us === undefined ? '' : `:${us}`}`;
+}
+
+/**
+ * When a generation began, in µs. Its fence base only stands in for that: a base keeps any lead over the clocks, so an
+ * abandoned generation with a lead would pass for later than one that a recovery began without it.
+ */
+export function generationTime(generation: number, { began = '', fence }: Beginning): bigint {
+  const [, of, , , us] = BEGAN.exec(began) ?? [];
+  return Number(of) === generation && us !== undefined ? BigInt(us) : baseOf(fence);
 }
 
 /** The latest generation of which these settings know the beginning. */
@@ -72,15 +83,15 @@ export function provenanceOf({ generation, height, proof }: RecordedChain): Prov
 export function proofAtOpening(
   chain: RecordedChain & { hash: Hash },
   generation: number,
-  { began, fence }: Pick<AgreedSettings, 'began' | 'fence'>,
+  settings: Beginning,
 ): GenerationProof {
   const { height, hash, proof } = chain;
-  const opened = { generation, base: String(baseOf(fence)) };
+  const opened = { generation, timeUs: String(generationTime(generation, settings)) };
   const recorded = Math.max(chain.generation, generation);
-  const isSame = proof?.opened.generation === generation && proof.opened.base === opened.base;
+  const isSame = proof?.opened.generation === generation && proof.opened.timeUs === opened.timeUs;
   if (isSame && proof.recorded === chain.generation && height >= proof.height) return proof;
   const before = chain.generation === 0 ? { generation } : provenanceOf(chain);
-  const beginning = beginningOf(generation, began);
+  const beginning = beginningOf(generation, settings.began);
   if (beginning === undefined) return { opened, recorded, height, before };
   // Nodes that have fallen back to a dump show an earlier generation than the store has proven.
   const isAtBeginning = height === beginning.height && hash.startsWith(beginning.hash) && !isEarlier(opened, before);
@@ -90,14 +101,14 @@ export function proofAtOpening(
 
 /** Both are proven, and `one` is earlier by number and not later by time. What only `one` holds was given up. */
 export function isEarlier(one: Provenance | undefined, other: Provenance | undefined): boolean {
-  if (one?.base === undefined || other?.base === undefined) return false;
-  return one.generation < other.generation && BigInt(one.base) <= BigInt(other.base);
+  if (one?.timeUs === undefined || other?.timeUs === undefined) return false;
+  return one.generation < other.generation && BigInt(one.timeUs) <= BigInt(other.timeUs);
 }
 
 /** `other` is proven, and `one` has no block of a later generation. If its head is lower, it is merely behind. */
 export function isNotLater(one: Provenance, other: Provenance): boolean {
-  if (other.base === undefined || one.generation === 0 || one.generation > other.generation) return false;
-  return one.base === undefined || isEarlier(one, other) || one.base === other.base;
+  if (other.timeUs === undefined || one.generation === 0 || one.generation > other.generation) return false;
+  return one.timeUs === undefined || isEarlier(one, other) || one.timeUs === other.timeUs;
 }
 
 /** The newest configuration of the latest generation. An abandoned generation may have reached higher versions. */

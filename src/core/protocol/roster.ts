@@ -231,7 +231,7 @@ export function lacksBlocks(
   provenances: readonly (Provenance | undefined)[],
 ): boolean {
   if (least === undefined || least.height <= height) return false;
-  return !provenances.some((one) => one?.base !== undefined && one.generation > least.generation);
+  return !provenances.some((one) => one?.timeUs !== undefined && one.generation > least.generation);
 }
 
 /**

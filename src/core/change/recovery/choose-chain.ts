@@ -3,8 +3,7 @@
 import { DEFAULT_LIMITS } from '../../base/config.js';
 import { generationOf } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
-import { baseOf } from '../../protocol/fence.js';
-import { beginningOf, isEarlier, type Provenance } from '../../protocol/provenance.js';
+import { beginningOf, generationTime, isEarlier, type Provenance } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { hashAt, topOf, type AnsweringNode, type Chain, type Retention, type StoreEvidence } from './evidence.js';
 
@@ -44,7 +43,7 @@ function provenanceOfNode({ cluster, config, pending, admission }: AnsweringNode
   const settings = parseConfiguration(config)?.settings;
   const beginning = beginningOf(generation, settings?.began)?.height ?? 0;
   const isWhole = pending === '' && admission !== 'damaged' && topOf(chain).height >= beginning;
-  return settings && isWhole ? { generation, base: String(baseOf(settings.fence)) } : { generation };
+  return settings && isWhole ? { generation, timeUs: String(generationTime(generation, settings)) } : { generation };
 }
 
 /**
@@ -54,14 +53,14 @@ function provenanceOfNode({ cluster, config, pending, admission }: AnsweringNode
 export function isAbandoned(one: Candidate, all: readonly Candidate[]): boolean {
   return all.some((other) => {
     const top = topOf(other.chain);
-    if (other.provenance.base === undefined || hashAt(one.chain, top.height) === top.hash) return false;
+    if (other.provenance.timeUs === undefined || hashAt(one.chain, top.height) === top.hash) return false;
     return isEarlier(one.provenance, other.provenance) || (differ(one.chain, other.chain) && seemsEarlier(one, other));
   });
 }
 
 /** Not certain, so the plan has a doubt about it. */
 function seemsEarlier({ provenance: own }: Candidate, { provenance: other, store }: Candidate): boolean {
-  if (own.base !== undefined) return BigInt(own.base) < BigInt(other.base!);
+  if (own.timeUs !== undefined) return BigInt(own.timeUs) < BigInt(other.timeUs!);
   // The head of a node may be a block that was never committed.
   return own.generation < other.generation || (own.generation === other.generation && store !== undefined);
 }

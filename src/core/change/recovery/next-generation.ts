@@ -19,7 +19,7 @@ import {
   type FenceBase,
 } from '../../protocol/fence.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
-import { beganText, latestConfiguration } from '../../protocol/provenance.js';
+import { beganText, generationTime, latestConfiguration } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
@@ -65,7 +65,7 @@ export function nextConfiguration(
   const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
   const { lossless: before, ...kept } = withSettings(known, { level });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
-  const began = beganText(generationOf(next.cluster), next.top);
+  const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
   const settings = { ...kept, ...record, began, fence: nextFenceBase(scene) };
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
 }
@@ -85,22 +85,40 @@ function configurationsIn({ ours, stores }: Scene): string[] {
   return [...ours.map(({ view }) => view.config), ...stores.map(({ chain, config }) => (chain && config) ?? '')];
 }
 
+/** The nodes' clocks may have been set back. Then the stores or this machine know a later time. */
+function latestMs({ ours, stores, nowMs = 0 }: Scene): number {
+  const blockMs = Math.max(0, ...stores.map(({ timeMs = 0 }) => timeMs));
+  const nodesMs = medianTime(ours.map(({ view }) => view.timeMs));
+  return Math.floor(Math.max(blockMs, nodesMs, Math.min(nowMs, Math.max(blockMs, nodesMs) + MOST_AHEAD_MS)));
+}
+
+/** After that of every generation that anything shows, whatever the clocks say. */
+function nextTime(scene: Scene): bigint {
+  const { ours, stores, roster } = scene;
+  const timeOf = (generation: number, config = ''): bigint =>
+    generationTime(generation, parseConfiguration(config)?.settings ?? {});
+  const known = [
+    ...[...ours.map(({ view }) => view), ...stores].map(({ cluster, config }) => timeOf(generationOf(cluster), config)),
+    ...stores.map(({ provenance }) => BigInt(provenance?.timeUs ?? 0)),
+    timeOf(roster?.homeGeneration ?? 0, roster?.home),
+  ];
+  return highest([highest(known) + 1n, BigInt(latestMs(scene)) * 1000n]);
+}
+
 /**
- * The new epoch is above every known one, so a base that is not below any known base is above every known fence. The
- * nodes' clocks may have been set back. Then the stores or this machine know a later time, and terms that no node
- * remembers need room.
+ * The new epoch is above every known one, so a base that is not below any known base is above every known fence. Terms
+ * that no node remembers need room, too.
  */
-function nextFenceBase({ ours, stores, roster, fenceAbove = 0n, nowMs = 0 }: Scene): FenceBase {
+function nextFenceBase(scene: Scene): FenceBase {
+  const { ours, stores, roster, fenceAbove = 0n } = scene;
   const known = [
     ...ours.map(({ view }) => view.config),
     ...stores.map(({ config }) => config ?? ''),
     roster?.home ?? '',
   ];
   const bases = known.map((text) => parseConfiguration(text)?.settings.fence);
-  const blockMs = Math.max(0, ...stores.map(({ timeMs = 0 }) => timeMs));
   const timesMs = ours.map(({ view }) => view.timeMs);
-  const latestMs = Math.max(blockMs, Math.min(nowMs, Math.max(blockMs, medianTime(timesMs)) + MOST_AHEAD_MS));
-  const floors = bases.flatMap((base) => [baseOf(base) + LEAST_ADVANCE, advancedBase(base, latestMs)]);
+  const floors = bases.flatMap((base) => [baseOf(base) + LEAST_ADVANCE, advancedBase(base, latestMs(scene))]);
   return nextBase(bases, timesMs, highest([fenceAbove, BigInt(roster?.fence ?? 0), ...floors]));
 }
 
