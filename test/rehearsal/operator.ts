@@ -88,10 +88,18 @@ export class Operator {
       for (const step of some) {
         const act = step.label === 'next' ? this.command(step.text) : this.advice(step.text, repairs);
         if (act === undefined) continue;
+        // It has a host repaired sooner than it only looks further.
+        const repair = !repairs && step.text.startsWith('seq status') ? this.repair(some, step) : undefined;
+        if (repair !== undefined) return repair;
         this.taken.add(keyOf(step));
         return act;
       }
     return undefined;
+  }
+
+  private repair(steps: readonly Step[], before: Step): Act | undefined {
+    const earlier = steps.slice(0, steps.indexOf(before)).filter(({ text }) => text.startsWith('start '));
+    return earlier.map(({ text }) => this.advice(text, true)).find((act) => act !== undefined);
   }
 
   private command(line: string): Act | undefined {

@@ -73,9 +73,10 @@ export async function switchAutoRecover<Result>(
   const effect = on
     ? [
         `  the roster: the stores of ${running.join(', ') || 'nobody, as no sequencer runs'}`,
-        ...absent.map(
-          (one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`,
-        ),
+        // While the roster is off no store posts, so that of a running sequencer seems absent. It joins anew.
+        ...absent
+          .filter(({ name }) => !running.includes(name))
+          .map((one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`),
         ...(isKept
           ? []
           : ['  any other store is taken for gone: never start it beside empty servers, where it can fork']),

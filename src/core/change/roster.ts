@@ -188,9 +188,9 @@ export function rosterForRecovery(
       isReplaced: present.some(([other, { host, dir }]) => other !== store && host === seat.host && dir === seat.dir),
     }));
   const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
-  const witnesses = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
-  const isUnwitnessed = witnesses.length === 0 && others.some(({ isRunning }) => !isRunning);
-  return { ...roster, others, members: [...new Set(members)], isUnwitnessed };
+  const heard = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
+  const isEveryMemberAway = heard.length === 0 && others.some(({ isRunning }) => !isRunning);
+  return { ...roster, others, members: [...new Set(members)], isEveryMemberAway };
 }
 
 /**
@@ -200,7 +200,7 @@ export function rosterForRecovery(
 export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
   const home = await findLane(access, '');
   if (!home.configuration?.settings.autoRecover) return [];
-  const { others = [], members = [], isUnwitnessed: _ofPlan, ...roster } = known ?? { switched: 1 };
+  const { others = [], members = [], isEveryMemberAway: _ofPlan, ...roster } = known ?? { switched: 1 };
   const absent = others.filter(({ isRunning }) => !isRunning);
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
   await forgetStores(

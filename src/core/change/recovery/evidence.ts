@@ -72,7 +72,7 @@ export interface RosterEvidence {
   /** A fence that a lock could have got lately. */
   fence?: string;
   /** Every member of the roster is away. Nodes that fell back to a dump know nothing of the recoveries since. */
-  isUnwitnessed?: boolean | undefined;
+  isEveryMemberAway?: boolean | undefined;
   /** The plan is for another lane than the default lane. */
   isOtherLane?: boolean;
   /** Stores that were not given. One whose sequencer runs may be asked. `isReplaced`: another store has its path. */

@@ -13,10 +13,10 @@ import { hasReadNoStore } from './unseen-blocks.js';
 
 /** `members`: the stores whose own record or post says that they are members. */
 export type KnownRoster = Roster &
-  Partial<Pick<RosterEvidence, 'others' | 'isUnwitnessed'>> & { members?: readonly string[] };
+  Partial<Pick<RosterEvidence, 'others' | 'isEveryMemberAway'>> & { members?: readonly string[] };
 
 export function evidenceOf(
-  { givenUp, least, home, fence, isUnwitnessed }: KnownRoster,
+  { givenUp, least, home, fence, isEveryMemberAway }: KnownRoster,
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
@@ -27,7 +27,7 @@ export function evidenceOf(
     home: home.config,
     homeGeneration: home.generation,
     fence,
-    isUnwitnessed,
+    isEveryMemberAway,
     isOtherLane: lane !== DEFAULT_LANE,
   };
 }

@@ -19,7 +19,7 @@ export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
 export function hasOnlyDumps(scene: Scene): boolean {
   const { stores, roster } = scene;
   if (dumpedNodes(scene).length === 0) return false;
-  return roster === undefined ? stores.every(({ chain }) => chain === null) : roster.isUnwitnessed === true;
+  return roster === undefined ? stores.every(({ chain }) => chain === null) : roster.isEveryMemberAway === true;
 }
 
 function isFromDump({ view }: AnsweringNode): boolean {

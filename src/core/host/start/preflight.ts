@@ -269,7 +269,7 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
     message:
       lane === DEFAULT_LANE
         ? 'the nodes are empty: no cluster has been made of them yet'
-        : `the nodes hold nothing of lane ${lane}: it was never added, or its name is wrong`,
+        : `the nodes hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`,
     why,
     next: lane === DEFAULT_LANE ? [RECOVER, seq('cluster init'), BOOTSTRAP] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });

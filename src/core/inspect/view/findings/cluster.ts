@@ -173,7 +173,7 @@ function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): 
 
 /** Other lanes of the cluster may stand on the same servers. */
 function laneUnknown(lane: string): string {
-  return `hold nothing of lane ${lane}: it was never added, or its name is wrong`;
+  return `hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`;
 }
 
 function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
