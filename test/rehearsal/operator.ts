@@ -14,6 +14,8 @@ const SLOW_READING_MS = 6000;
 /** These change nothing, and name no step that `seq status` does not. */
 const ONLY_SHOWS = /^seq (explain|config show|status(?!.* --lanes? )|status.* --watch)/;
 
+const CONFIRMATION = / --(confirm \S+|dry-run|accept-possible-loss)/g;
+
 /** Undefined: the step has no answer of its own. */
 type Act = () => Promise<Answer | undefined>;
 
@@ -23,6 +25,8 @@ export class Operator {
   private commands: string[] = [];
   private readonly taken = new Set<string>();
   private haste: number;
+  /** The command whose answer it reads. Undefined: that of `seq status`, or of a sequencer. */
+  private answered: string | undefined;
 
   constructor(
     private readonly site: Site,
@@ -41,6 +45,7 @@ export class Operator {
     let steps = 0;
     for (let shown = ''; ;) {
       const status = await site.ask(words);
+      this.answered = undefined;
       const verdict = /^verdict\t(\w+)/m.exec(status.text)?.[1];
       if (shown !== `${status.code} ${steps}`) {
         site.note(lineOf(words));
@@ -83,6 +88,9 @@ export class Operator {
     const untried = ordered.filter((step) => !this.taken.has(keyOf(step)));
     const rounds: [Step[], boolean][] = [[untried, this.manner.isPatient]];
     if (isStuck) rounds.push([untried, true]);
+    // It has given the stores that it had, and now has the other hosts repaired.
+    if (isStuck && this.site.services.some(({ running }) => !running))
+      rounds.push([ordered.filter(({ text }) => text.startsWith('start the sequencers')), true]);
     if (mayRepeat) rounds.push([ordered, true]);
     for (const [some, repairs] of rounds)
       for (const step of some) {
@@ -140,11 +148,11 @@ export class Operator {
     const [, there] = /^run this command on \S+, with --store (\S+):/.exec(text) ?? [];
     const recovery = this.commands.findLast((line) => line.startsWith('cluster recover'));
     if (there !== undefined && recovery !== undefined && !recovery.includes(there)) {
-      const words = recovery.replace(/ --(confirm \S+|dry-run|accept-possible-loss)/g, '').split(' ');
+      const words = recovery.replace(CONFIRMATION, '').split(' ');
       return () => this.type([...words, '--store', there, '--dry-run']);
     }
     if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
-      const last = text.includes('to this command') ? recovery : undefined;
+      const last = this.answered === recovery ? recovery : undefined;
       const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
       const [, lane] = /--lane (\S+)/.exec(given ?? '') ?? [];
       const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
@@ -153,7 +161,7 @@ export class Operator {
       const away = stored.filter(({ state }) => state === 'away');
       if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
         return this.starting(stored, repairs);
-      const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given).filter((one) => one !== '--dry-run');
+      const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given.replace(CONFIRMATION, ''));
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
     }
@@ -164,6 +172,9 @@ export class Operator {
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
     }
+    const [, asFleet] = /^only if the other lanes are of seq lane add, .*?: (seq .*)/.exec(text) ?? [];
+    if (asFleet !== undefined && site.deployment.lanes.length > 0 && !services.some((one) => site.headOf(one, '')))
+      return this.command(asFleet);
     const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
     if (unread !== undefined && services.every((one) => one.running || !this.hasStore(one) || unread.includes(one.dir)))
       return this.command(unread);
@@ -213,6 +224,7 @@ export class Operator {
 
   /** The answer is that of a sequencer that has ended again. */
   private async start(services: readonly Service[]): Promise<Answer | undefined> {
+    this.answered = undefined;
     for (const service of services) this.site.start(service);
     await this.site.stage.sleep(2 * READING_MS * this.site.stage.slowness);
     // A plan may be another one now.
@@ -223,7 +235,8 @@ export class Operator {
   }
 
   private type(words: string[]): Promise<Answer> {
-    this.commands.push(words.join(' '));
+    this.answered = words.join(' ');
+    this.commands.push(this.answered);
     return this.changes.type(words);
   }
 }

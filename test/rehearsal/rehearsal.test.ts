@@ -40,6 +40,7 @@ const MENDED = [
   ['a sequencer first starts on an empty directory, because its disk is mounted late', 249],
   ['the nodes are empty, there is no roster, and a refused start names only its own store', 1677],
   ['two recoveries do not know of each other, and the earlier one has a lead over the clocks', 1962],
+  ['the only store that is left is that of one lane of a fleet', 2555],
 ] as const;
 
 describe('rehearsal', () => {

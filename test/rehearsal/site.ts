@@ -97,9 +97,10 @@ export class Site {
     return answer;
   }
 
-  noteAnswer({ exit, code, says }: Answer): void {
+  noteAnswer({ exit, code, says, steps }: Answer): void {
     if (exit === undefined) this.note('#   killed');
     else if (code !== undefined) this.note(`#   ${exit === 0 ? '' : `exit ${exit}, `}${code}: ${says}`);
+    for (const { label, text } of steps) this.tell?.(`#     ${label}: ${text}`);
   }
 
   async startServer(name: string): Promise<string> {

@@ -225,6 +225,12 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     expect(doubts?.filter(({ kind }) => kind !== 'gap').map(({ text }) => text)).toEqual(texts);
   });
 
+  test('a sequencer runs on dumps of generation 1, with a store of generation 3 → no number is given out again', () => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    const stores = [{ ...store('7', 0), provenance: { generation: 3, timeUs: '3' } }];
+    expect(decideRecovery({ nodes, stores }, 'c.1')).toMatchObject({ plan: { cluster: 'c.4' } });
+  });
+
   test('a store whose damaged journal was accepted → a doubt that names it', () => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
     const decision = decideRecovery({ nodes, stores: [{ ...store('5', 0), isLossAccepted: true }] }, 'c.1');

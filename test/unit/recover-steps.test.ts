@@ -33,6 +33,17 @@ test.each([
   expect(stepLine(steps.at(-1)!).text).toContain('--confirm 12345678');
 });
 
+test('a store knows more members than are listed → the next command lists them all, and confirms nothing', () => {
+  const members = ['r1', 'r2', 'r3'].map((id) => ({ id, url: `redis://${id}` }));
+  const doubts = [{ kind: 'unknown', text: '', members }];
+  const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
+  const listed = { ...command, words: ['--node', 'r1=redis://r1', '--store', '/a', '--old-server-is-gone=r1'] };
+  const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
+  expect(commandsIn(stepsToApply(plan, { command: listed, acceptsLoss: false, idleHere: [], roster: ON }))).toEqual([
+    'seq cluster recover --store /a --node r1=redis://r1 --node r2=redis://r2 --node r3=redis://r3 --dry-run',
+  ]);
+});
+
 test.each([
   ['a roster', ON, 1],
   ['no roster', undefined, 2],

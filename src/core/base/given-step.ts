@@ -7,6 +7,14 @@ export function withFlags(step: GivenStep, flags: StepFlags): GivenStep {
   return { ...step, words: step.words.toSpliced(endOfFlags(step), 0, ...flagWords(flags)) };
 }
 
+/** The same command without these flags, each of which takes one value. */
+export function withoutFlags(step: GivenStep, names: readonly string[]): GivenStep {
+  const end = endOfFlags(step);
+  const isDropped = (word: Word, before: Word | undefined): boolean =>
+    names.some((name) => before === `--${name}` || (typeof word === 'string' && word.split('=')[0] === `--${name}`));
+  return { ...step, words: step.words.filter((word, at) => at >= end || !isDropped(word, step.words[at - 1])) };
+}
+
 export function asDryRun(step: GivenStep): GivenStep {
   return withFlags(step, { 'dry-run': true });
 }

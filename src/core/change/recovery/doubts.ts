@@ -1,6 +1,7 @@
 // Why a recovery may lose an acknowledged block, or cannot explain what it was shown. Decisions read the kind, and
 // people the text.
 import { advice, type NextStep } from '../../base/steps.js';
+import type { NodeAt } from '../../nodes/find-lane.js';
 import type { Seat } from '../../protocol/roster.js';
 
 export interface Doubt {
@@ -16,6 +17,8 @@ export interface Doubt {
   text: string;
   /** What ends it. */
   remedy?: NextStep | undefined;
+  /** The operator's list of nodes seems to be older than this one. */
+  members?: readonly NodeAt[];
 }
 
 export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Doubt {

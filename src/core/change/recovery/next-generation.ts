@@ -30,8 +30,10 @@ const MOST_AHEAD_MS = 86_400_000;
 
 /** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
 export function lastGeneration({ cluster, newest, stores }: Scene): number {
-  const kin = [cluster, ...stores.map((store) => store.cluster)].filter((name) => familyOf(name) === familyOf(cluster));
-  return Math.max(newest, ...kin.map(generationOf));
+  const kin = stores.filter((store) => familyOf(store.cluster) === familyOf(cluster));
+  // A sequencer that has started on dumps names their generation, and its store may be of a later one.
+  const proven = kin.map(({ provenance }) => provenance?.generation ?? 0);
+  return Math.max(newest, generationOf(cluster), ...kin.map((store) => generationOf(store.cluster)), ...proven);
 }
 
 export function nextGeneration(scene: Scene): string {

@@ -4,8 +4,9 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
-import { asDryRun, withFlags } from '../../base/given-step.js';
+import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
 import type { Doubt } from './doubts.js';
@@ -55,17 +56,22 @@ export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, ro
     'accept-possible-loss': doubts.length > 0 && !acceptsLoss,
     confirm: recovers.length > 0 && digest.slice(0, 8),
   });
-  const withIdle = doubts.length > 0 && idleHere.length > 0 ? [asDryRun(withFlags(command, { store: idleHere }))] : [];
   const has = (kind: Doubt['kind']): boolean => doubts.some((one) => one.kind === kind);
-  const givenUp = has('outdone')
-    ? 'what that store holds'
-    : (has('unread') || withIdle.length > 0) && 'what the stores that were not read hold';
-  const apply = givenUp ? advice(`only to give up ${givenUp}: ${stepLine(confirmed).text}`) : confirmed;
+  const members = doubts.findLast((one) => one.members)?.members;
+  const store = doubts.length > 0 ? idleHere : [];
+  const widened = members === undefined ? command : withMembers(command, members);
+  const wider = members !== undefined || store.length > 0 ? [asDryRun(withFlags(widened, { store }))] : [];
+  const onlyTo = [
+    has('outdone') && 'give up what that store holds',
+    members !== undefined && 'go on without the nodes that are not listed',
+    (has('unread') || store.length > 0) && 'give up what the stores that were not read hold',
+  ].find((text) => text !== false);
+  const apply = onlyTo === undefined ? confirmed : advice(`only to ${onlyTo}: ${stepLine(confirmed).text}`);
   const unnamed = has('gap') && !(roster && isOn(roster)) ? [EVERY_STORE] : [];
   const why = relists && recovers.length === 0 ? [RELISTS] : [];
   // A refused lane is given up only after the others have been recovered: that needs the list of lanes on the nodes.
   return distinct([
-    ...withIdle,
+    ...wider,
     ...remedies,
     ...unnamed,
     ...later.filter((step) => !isSeq(step, 'lane add')),
@@ -74,14 +80,22 @@ export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, ro
   ]);
 }
 
+/** What was confirmed of old servers may be about a node that is no member any more. */
+function withMembers(command: GivenStep, members: readonly NodeAt[]): GivenStep {
+  const node = members.map(({ id, url }) => `${id}=${url}`);
+  return withFlags(withoutFlags(command, ['node', 'old-server-is-gone']), { node });
+}
+
 /** Nothing shows the default lane, and the other lanes may be clusters of their own: each is recovered by its name. */
 export function oneByOne<Result>(lanes: readonly LaneOutcome<Result>[], command: GivenStep): LaneOutcome<Result>[] {
   const home = lanes.at(-1)!;
   const planned = lanes.filter(({ state }) => state === 'planned').slice(0, MOST_REMEDIES);
-  if (home.error?.code !== 'NOT_INITIALISED' || planned.length === 0) return [...lanes];
+  const hasOthers = lanes.some(({ state }) => state === 'planned' || state === 'not-needed');
+  if (home.error?.code !== 'NOT_INITIALISED' || !hasOthers) return [...lanes];
+  const asFleet = stepLine(asDryRun(withFlags(command, { lanes: '*' }))).text;
   const next = [
+    advice(`only if the other lanes are of seq lane add, and no store has the default lane: ${asFleet}`),
     ...planned.map(({ lane }) => asDryRun(withFlags(command, { lane }))),
-    advice("if that lane is of seq lane add, and no store has the default lane, add --lanes '*' instead"),
   ];
   return [...lanes.slice(0, -1), { ...home, error: amended(home.error, { next: [...next, ...home.error.steps] }) }];
 }

@@ -32,7 +32,7 @@ import type { NodePort, Random } from '../../base/ports.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
 import { rosterAfterRecovery } from '../roster.js';
 import type { Evidence } from './evidence.js';
-import { lostTogether } from './next-steps.js';
+import { lostTogether, oneByOne } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
@@ -95,7 +95,8 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const relists =
     home === DEFAULT_LANE && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
-  if (planned.length === 0 && !relists) requireRecovered(lanes, request);
+  if (planned.length === 0 && !relists)
+    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request.command), request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   return {
     lanes,

@@ -53,7 +53,18 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
     `a store also knows ${namesText(unlisted.map(({ id }) => id))} among the members: the chain goes on without them, ` +
     'and can fork if they still have their data';
   const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
-  return [doubt('unknown', text, advice(`if they are still members, add these nodes to your list: ${listed}`))];
+  const { members } = stored!;
+  const shared = planned.members.filter(({ id, url }) => memberOf(stored, id)?.url === url).length;
+  // Other servers are no older list. Neither may one exchanged node be: a store of release 0.2.0 has kept no change.
+  const isOlder = shared > 0 && (shared === planned.members.length || unlisted.length >= quorumFor(stored!));
+  if (!isOlder)
+    return [doubt('unknown', text, advice(`if they are still members, add these nodes to your list: ${listed}`))];
+  return [
+    {
+      ...doubt('unknown', text),
+      members: members.map(({ id, url }) => ({ id, url: memberOf(planned, id)?.url ?? url })),
+    },
+  ];
 }
 
 function viewsIn(replies: readonly NodeReply<NodeView>[]): NodeView[] {
