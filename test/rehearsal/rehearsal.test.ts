@@ -41,6 +41,7 @@ const MENDED = [
   ['the nodes are empty, there is no roster, and a refused start names only its own store', 1677],
   ['two recoveries do not know of each other, and the earlier one has a lead over the clocks', 1962],
   ['the only store that is left is that of one lane of a fleet', 2555],
+  ['a recovery has read a store that does not run, and those that run are far behind', 2883],
 ] as const;
 
 describe('rehearsal', () => {

@@ -105,7 +105,7 @@ export default class ClusterRecover extends ChangeCommand {
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
     if (!dryRun) await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss });
-    const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_SINGLE_LANES;
+    const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_STOPPED;
     const done = dryRun ? plan : await applyRecovery(plan, request).catch((error: unknown) => inPart(error, restart));
     const { result: home } = done.lanes.at(-1)!;
     const cluster = home?.outcome === 'not-needed' ? home.cluster : found.identity.cluster;
@@ -147,6 +147,6 @@ function fenceFlag(text: string | undefined): bigint | undefined {
   ]);
 }
 
-const START_SINGLE_LANES = advice(
-  'start the sequencers of single lanes again; a process with --lanes goes on by itself',
+const START_STOPPED = advice(
+  'start the sequencers that do not run now; a running process with --lanes goes on by itself',
 );

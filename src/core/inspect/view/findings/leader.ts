@@ -84,6 +84,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const steps = makeAble(facts, '', options);
   if (othersAlive(facts, ''))
     return noLeader(`no sequencer can: ${unable.join('; ')}`, [
+      ...fetchTrimmed(facts),
       ...steps,
       seq('wait', { for: 'leader', timeout: '1m' }),
     ]);
@@ -97,6 +98,13 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     advice(`if nobody leads then, the log of ${opening[0]} says why`),
     ...start,
   ]);
+}
+
+/** The nodes may not know the sequencer that has the blocks, as after a recovery from its store. */
+function fetchTrimmed(facts: Facts): NextStep[] {
+  const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
+  if (floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)) return [];
+  return [advice(`start a sequencer whose store has block ${floor}: no store that runs reaches what the nodes retain`)];
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
