@@ -62,6 +62,7 @@ export class Operator {
       for (let act = this.choose(status, isStuck, isStuck); act !== undefined;) {
         const answer = await act();
         if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
+        if (this.manner.isTidy && this.answered?.includes('--confirm')) await this.forgetLost();
         await site.stage.sleep(this.manner.isSlow ? SLOW_READING_MS : READING_MS);
         act = answer && this.choose(answer, isStuck, false);
       }
@@ -70,6 +71,11 @@ export class Operator {
       await site.stage.sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, 20_000 * site.stage.slowness);
     }
+  }
+
+  private async forgetLost(): Promise<void> {
+    for (const { id, state } of this.site.services)
+      if (state === 'lost') await this.changes.type(['store', 'forget', id, '--yes']);
   }
 
   private failure(what: string, { code, says, steps }: Answer): Failure {

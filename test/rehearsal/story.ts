@@ -37,6 +37,8 @@ export interface Manner {
   leavesWarnings: boolean;
   /** It takes seconds over each answer, in which the sequencers go on by themselves. */
   isSlow?: boolean;
+  /** After a recovery it takes the stores that it knows to be lost off the roster, before anybody asks for that. */
+  isTidy?: boolean;
 }
 
 export interface PowerCut {
@@ -146,6 +148,7 @@ export function drawStory(seed: number, isShort = false): Story {
   // Whoever has lost a disk reads more slowly.
   for (const event of events)
     if (event.is === 'power cut') event.manner.isSlow = pace.chance(event.casualty?.is === 'lost' ? 0.5 : 0.1);
+  for (const event of events) if (event.is === 'power cut') event.manner.isTidy = pace.chance(0.4);
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
