@@ -62,8 +62,8 @@ export class Operator {
       for (let act = this.choose(status, isStuck, isStuck); act !== undefined;) {
         const answer = await act();
         if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
-        if (this.manner.isTidy && this.answered?.includes('--confirm')) await this.forgetLost();
-        await site.stage.sleep(this.manner.isSlow ? SLOW_READING_MS : READING_MS);
+        if (this.manner.isCareful && this.answered?.includes('--confirm')) await this.forgetLost();
+        await site.stage.sleep(this.manner.isCareful ? SLOW_READING_MS : READING_MS);
         act = answer && this.choose(answer, isStuck, false);
       }
       if (steps > before) pauseMs = READING_MS;

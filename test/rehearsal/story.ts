@@ -35,10 +35,11 @@ export interface Manner {
   haste: number;
   /** It goes home when every lane commits, although a warning is left. */
   leavesWarnings: boolean;
-  /** It takes seconds over each answer, in which the sequencers go on by themselves. */
-  isSlow?: boolean;
-  /** After a recovery it takes the stores that it knows to be lost off the roster, before anybody asks for that. */
-  isTidy?: boolean;
+  /**
+   * It takes seconds over each answer, in which the sequencers go on by themselves. After a recovery it takes the stores
+   * that it knows to be lost off the roster, before anybody asks for that.
+   */
+  isCareful?: boolean;
 }
 
 export interface PowerCut {
@@ -145,10 +146,11 @@ export function drawStory(seed: number, isShort = false): Story {
   const disks = new Prng(seed, 'disks');
   for (const event of events) if (event.is === 'power cut' && disks.chance(0.1)) event.unmountedAt = disks.int(0, 59);
   const pace = new Prng(seed, 'pace');
-  // Whoever has lost a disk reads more slowly.
-  for (const event of events)
-    if (event.is === 'power cut') event.manner.isSlow = pace.chance(event.casualty?.is === 'lost' ? 0.5 : 0.1);
-  for (const event of events) if (event.is === 'power cut') event.manner.isTidy = pace.chance(0.4);
+  let isDiskLost = false;
+  for (const event of events) {
+    isDiskLost ||= event.is === 'lost' || (event.is === 'power cut' && event.casualty?.is === 'lost');
+    if (event.is === 'power cut') event.manner.isCareful = pace.chance(isDiskLost ? 0.6 : 0.05);
+  }
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });

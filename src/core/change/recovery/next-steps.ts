@@ -114,8 +114,8 @@ export function insteadOfRecovery(
 }
 
 /**
- * Lanes that nothing shows are given up in one step. While a store of the roster is away, or no roster names the stores,
- * that step is no command. A roster that no store has left names every store, so there is no other one to give.
+ * Lanes that nothing shows are given up in one step. While a store of the roster is away, or no roster names
+ * the stores, that step is no command. A roster that no store has left names every store, so there is none to give.
  */
 export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],

@@ -50,8 +50,8 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   const unlisted = (stored?.members ?? []).filter(({ id }) => memberOf(planned, id) === undefined);
   if (unlisted.length === 0) return [];
   const text =
-    `a store also knows ${namesText(unlisted.map(({ id }) => id))} among the members: the chain goes on without them, ` +
-    'and can fork if they still have their data';
+    `a store also knows ${namesText(unlisted.map(({ id }) => id))} among the members: ` +
+    'the chain goes on without them, and can fork if they still have their data';
   const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
   const { members } = stored!;
   const shared = planned.members.filter(({ id, url }) => memberOf(stored, id)?.url === url).length;
