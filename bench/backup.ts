@@ -75,22 +75,29 @@ async function restoreOverLink(on: Measuring, name: string, { target }: SteadyBa
   on.figure({ what: `${what}, speed from the same bucket without a delay ÷ that`, value: near, unit: '×' });
 }
 
-async function restores(on: Measuring, fresh: () => string, s3Port: number): Promise<void> {
-  const megabytes = on.pick(256, 64);
-  const large = new SteadyBackup(fresh(), { lanes: 1, content: '64 KB' });
-  await large.round(megabytes / 0.064);
-  await restoreOverLink(on, `one lane of ${megabytes} MB`, large, s3Port);
-  const rounds = on.pick(2880, 720);
-  const small = new SteadyBackup(fresh(), { lanes: 1, content: 'one key' });
-  await small.round(60);
-  await small.addRounds(rounds - 1, 60);
-  await restoreOverLink(on, `${thousands(rounds)} rounds of 60 small blocks`, small, s3Port);
-  const lanes = on.pick(1000, 200);
-  const fleet = new SteadyBackup(fresh(), { lanes, content: 'one key', hasChild: true });
-  await fleet.round(60);
-  await prune(fleet.target);
-  await restoreOverLink(on, `${thousands(lanes)} pruned lanes of 60 blocks with a child`, fleet, s3Port);
-}
+/** Each makes a backup in a directory, and says what it is. */
+const OVER_LINK: Record<string, (on: Measuring, dir: string) => Promise<[string, SteadyBackup]>> = {
+  async 'link large'(on, dir) {
+    const megabytes = on.pick(256, 64);
+    const large = new SteadyBackup(dir, { lanes: 1, content: '64 KB' });
+    await large.round(megabytes / 0.064);
+    return [`one lane of ${megabytes} MB`, large];
+  },
+  async 'link rounds'(on, dir) {
+    const rounds = on.pick(2880, 720);
+    const small = new SteadyBackup(dir, { lanes: 1, content: 'one key' });
+    await small.round(60);
+    await small.addRounds(rounds - 1, 60);
+    return [`${thousands(rounds)} rounds of 60 small blocks`, small];
+  },
+  async 'link lanes'(on, dir) {
+    const lanes = on.pick(1000, 200);
+    const fleet = new SteadyBackup(dir, { lanes, content: 'one key', hasChild: true });
+    await fleet.round(60);
+    await prune(fleet.target);
+    return [`${thousands(lanes)} pruned lanes of 60 blocks with a child`, fleet];
+  },
+};
 
 async function manyFiles(dir: string, kind: 'rounds' | 'segments' | 'snapshots', files: number): Promise<void> {
   const lanes = kind === 'snapshots' ? 100 : 1;
@@ -122,12 +129,13 @@ export const bench: Bench = {
     let made = 0;
     const fresh = (): string => mkdirSync(join(base, String(++made)), { recursive: true })!;
     process.once('exit', () => rmSync(base, { recursive: true, force: true, maxRetries: 5 }));
+    const links = Object.entries(OVER_LINK).filter(([name]) => on.wants(name));
     if (weed === null) on.skip('the cases with a bucket: SeaweedFS needs micromamba');
-    else if (on.wants('requests') || on.wants('link')) {
+    else if (on.wants('requests') || links.length > 0) {
       const server = await startS3Server(fresh());
       if (on.wants('requests'))
         for (const lanes of [1, on.pick(1000, 200)]) await requestsOfRound(on, fresh(), server.port, lanes);
-      if (on.wants('link')) await restores(on, fresh, server.port);
+      for (const [, make] of links) await restoreOverLink(on, ...(await make(on, fresh())), server.port);
       await server.stop();
     }
     if (on.wants('year')) await filesOfYear(on, fresh);
