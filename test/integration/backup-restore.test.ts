@@ -117,8 +117,28 @@ describe.each([
       undefined,
       { lanes: 't-*', 'to-time': time, 'to-height': undefined, 'accept-missing-snapshots': true },
     ]);
+    await expect(restore(target, { ...asked, toTimeMs: 2000 })).rejects.toMatchObject({
+      code: 'BACKUP_NOT_FOUND',
+      next: expect.arrayContaining([expect.stringContaining(`--to-time ${time}`)]),
+    });
     const { ranges } = await restore(target, { ...asked, toTimeMs: Date.parse(time) });
     expect(ranges).toEqual(['t-1 45-50', expect.stringMatching(/^t-2 \d+-50$/)]);
+  });
+
+  test('gap: the store was trimmed beyond the backup → the round that leaves it warns, and verify counts both sides', async () => {
+    const lanes = new Lanes(['t-1'], level).grow(10);
+    const target = memoryTarget();
+    await save(target, lanes.source());
+    const { warnings } = await save(target, lanes.grow(20).source({ first: 21 }));
+    expect(warnings).toEqual(['blocks 11 to 20 of lane t-1 were trimmed before they were saved']);
+    expect((await save(target, lanes.grow(1).source({ first: 21 }))).warnings).toEqual([]);
+    expect(presentVerified('memory', await requireCatalog(target), []).verdict!.reason).toContain('21 blocks');
+  });
+
+  test('time: before every block → a warning that the store is empty', async () => {
+    const target = await withSnapshots(new Lanes(['t-1', 't-2'], level));
+    expect((await restore(target, { toTimeMs: 999 })).warnings).toEqual([expect.stringContaining('is empty')]);
+    expect((await restore(target, { toTimeMs: 1000 })).warnings).toEqual([]);
   });
 
   test('keys: one lane of a fleet lacks some at every height → a printed command restores the others', async () => {
@@ -318,4 +338,30 @@ describe('a backup of release 0.2.0', () => {
     for (const { name, bytes } of await encodeNote(chainFolder(note), note, 15_000)) target.files.set(name, bytes);
     expect(await remembered((await restore(target, { toTimeMs: 10_000 })).dir, 'k6')).toMatchObject([{ height: 6 }, 5]);
   });
+});
+
+test('notes: an age rule takes them with the oldest blocks → the refusal says what helps, and an old store does', async () => {
+  const lanes = new Lanes(['t-1'], 2);
+  const target = await withSnapshots(lanes);
+  remove(target, /note-|0001-0+30-/);
+  const asked = { fromHeight: Infinity };
+  const { steps } = await restore(target, asked).catch((error) => error);
+  const help = { text: expect.stringMatching(/^no flag restores .* seq-backup-1\/t-1\./) };
+  expect(steps.at(-1)).toMatchObject(help);
+  expect(JSON.stringify(steps)).not.toContain('below the damage');
+  const { next } = presentVerified('memory', await requireCatalog(target), await damagesIn(target));
+  expect(next!.at(-1)).toMatchObject(help);
+  expect(JSON.stringify(next)).not.toMatch(/backup restore|-o wide/);
+  await save(target, lanes.source({ head: 3 }));
+  expect((await restore(target, asked)).ranges).toEqual(['t-1 46-60']);
+});
+
+test('notes: they are lost beside a running writer → its next round puts them back', async () => {
+  const lanes = new Lanes(['t-1'], 2).grow(10);
+  const target = memoryTarget();
+  const writer = new BackupWriter({ wall: Date.now }, { repeats: true });
+  await writer.save(target, lanes.source(), watcher);
+  remove(target, /note-/);
+  await writer.save(target, lanes.source(), watcher);
+  expect(await damagesIn(target)).toEqual([]);
 });

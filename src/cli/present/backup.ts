@@ -7,13 +7,15 @@ import {
   childUnserved,
   firstOf,
   headOf,
+  heldOf,
   mayHaveChild,
   missingOf,
-  neverSaved,
+  trimmedGaps,
   type BackedChain,
 } from '../../core/adapters/backup/holdings.js';
 import { sizeOf } from '../../core/adapters/backup/ranges.js';
 import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
+import { stepsWithoutNote } from '../../core/adapters/backup/restore-refusal.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -106,13 +108,8 @@ function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } 
 const heldRows = ({ chains }: Catalog) =>
   chains.map((chain) => named({ ...summaryOf(chain), snapshotHeight: chain.snapshots.newest?.height }));
 
-/** A backup that begins above block 1 has no gap. One that was continued above a gap has. */
 function warningsOf(catalog: Catalog): string[] {
-  const gaps = catalog.chains.flatMap((chain) =>
-    neverSaved(chain)
-      .filter(({ from }) => from > 1)
-      .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`),
-  );
+  const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
   const rounds =
     lost === 0 ? [] : [`the files of ${count(lost, 'round')} were removed by something other than a prune`];
@@ -177,7 +174,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
   const warnings = warningsOf(catalog);
   if (found.length === 0) {
     const saved = sum(catalog.chains.map(({ snapshots }) => snapshots.length));
-    const blocks = count(sum(lanes.map(({ heightFrom, height }) => height - heightFrom + 1)), 'block');
+    const blocks = count(sum(catalog.chains.map((chain) => sizeOf(heldOf(chain)))), 'block');
     return {
       data,
       verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
@@ -186,6 +183,9 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
       tables: [{ columns: HELD, rows: heldRows(catalog) }],
     };
   }
+  const toMove = found.some(({ file }) => file !== null)
+    ? 'move the damaged files out of the backup (-o wide names them); '
+    : '';
   const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
   const columns = [
     LANE,
@@ -201,10 +201,13 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     warnings,
     tables: [{ columns, rows: damages.map(damageRow) }],
     next: [
-      advice('move the damaged files out of the backup (-o wide names them); the next command writes what is missing'),
+      advice(`${toMove}the next command writes what is missing`),
       seq('backup create', target, { store: blank('DIR') }),
       advice(`what no store has any more stays missing${untilOf(catalog, found)}`),
-      advice('after the loss of all stores, seq backup restore says what it can still restore'),
+      ...(catalog.chains.every(({ note }) => note === undefined)
+        ? []
+        : [advice('after the loss of all stores, seq backup restore says what it can still restore')]),
+      ...stepsWithoutNote(catalog),
     ],
     exit: EXIT.no,
   };

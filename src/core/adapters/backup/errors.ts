@@ -136,8 +136,8 @@ export function keysMissing(target: string, [short, ...others]: readonly ShortOf
   });
 }
 
-/** `lacks`: the part that was asked for. Without it there is no backup at all. */
-export function backupNotFound(target: string, lacks?: string): SeqError {
+/** `lacks`: the part that was asked for. Without it there is no backup at all. `more`: what it has instead. */
+export function backupNotFound(target: string, lacks?: string, more: NextStep[] = []): SeqError {
   const outer = outerTarget(target);
   if (lacks === undefined && outer !== undefined)
     return new SeqError({
@@ -152,7 +152,7 @@ export function backupNotFound(target: string, lacks?: string): SeqError {
     message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
     why: lacks === undefined ? 'no backup has been written there' : 'it was never saved there, or it was pruned',
     changed: 'nothing',
-    next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target)],
+    next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target), ...more],
   });
 }
 

@@ -54,6 +54,13 @@ export function neverSaved(chain: BackedChain, held: readonly Range[] = heldOf(c
   );
 }
 
+/** A warning for each gap above `height`. A backup that begins above block 1 has no gap. */
+export function trimmedGaps(chain: BackedChain, height: Height = 1): string[] {
+  return neverSaved(chain)
+    .filter(({ from }) => from > height)
+    .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`);
+}
+
 export function missingOf(chain: BackedChain, held: readonly Range[] = heldOf(chain)): Range[] {
   return without(gapsIn(held, floorOf(chain), headOf(chain)), neverSaved(chain, held));
 }

@@ -1,6 +1,7 @@
 // Decides what a restore takes of each lane: its range of blocks, and its snapshot. Whatever a listing can show to be
 // missing is refused here, before a block is written.
 import type { RegistryCopy } from '../../base/ports.js';
+import { advice } from '../../base/steps.js';
 import { formatDuration } from '../../base/units.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
@@ -30,7 +31,7 @@ import {
 } from './holdings.js';
 import { rangeAt, within, type Range } from './ranges.js';
 import { headersAt } from './read.js';
-import { heightsAt, keyWindows, type AtTime, type KeyWindow } from './search.js';
+import { heightsAt, keyWindows, timeOfLatest, type AtTime, type KeyWindow } from './search.js';
 import type { BackedSnapshot } from './snapshot-list.js';
 
 export interface RestoreWish {
@@ -78,7 +79,7 @@ export async function planRestore(
     damages: concerned.filter(({ isHarmless }) => !isHarmless),
     warnings: [...concerned.filter(({ isHarmless }) => isHarmless).map(describeDamage), ...doubtsOf(whole, wish)],
   };
-  if (atTime) plan.warnings.push(...endsEarlier(atTime, toTimeMs!));
+  if (atTime) plan.warnings.push(...outsideOfBackup(atTime, toTimeMs!));
   const ends: { chain: NotedChain; to: Height }[] = [];
   const widened: NotedChain[] = [];
   for (const chain of await currentChains(catalog, timesMs)) {
@@ -130,11 +131,13 @@ export function mustHaveBegun({ target, chains }: Catalog): void {
   if (unfinished && chains.every((chain) => headOf(chain) === 0)) throw notBegun(target.name, unfinished.lane);
 }
 
-/** The lanes may have rested until that time, or the backup may have been behind. */
-function endsEarlier(atTime: ReadonlyMap<BackedChain, AtTime>, timeMs: number): string[] {
+/** The time may be a slip. If it is a late one, the lanes may also have rested, or the backup may have been behind. */
+function outsideOfBackup(atTime: ReadonlyMap<BackedChain, AtTime>, timeMs: number): string[] {
+  if ([...atTime.values()].every(({ height }) => height === 0))
+    return ['the backup has no block of that time or before it: every lane of the store is empty'];
   if ([...atTime].some(([chain, { height }]) => height < headOf(chain))) return [];
   const lastMs = [...atTime.values()].reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
-  if (lastMs === 0 || lastMs === timeMs) return [];
+  if (lastMs === timeMs) return [];
   return [`the backup ends before that time: its newest block is of ${new Date(lastMs).toISOString()}`];
 }
 
@@ -155,9 +158,16 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
   if (!isUnsaved) return damage ?? height;
   const [first] = await headersAt(catalog, [{ chain, height: firstOf(chain) }]);
   const time = first ? `, which is of ${new Date(first.timestamp).toISOString()}` : '';
+  const places = catalog.chains
+    .filter((one) => firstOf(one) > 1)
+    .map((one) => ({ chain: one, height: Math.max(firstOf(one), keysWholeAt(one, firstOf(one))) }));
+  const safe = places.every((place) => place.height <= headOf(place.chain))
+    ? await timeOfLatest(catalog, places)
+    : undefined;
   throw backupNotFound(
     catalog.target.name,
     `the blocks of ${laneName(chain.lane)} at that time: it begins at ${firstOf(chain)}${time}`,
+    safe === undefined ? [] : [advice(`from --to-time ${safe} on, it has these lanes with all their remembered keys`)],
   );
 }
 

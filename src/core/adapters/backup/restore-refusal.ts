@@ -5,9 +5,9 @@ import type { SeqError } from '../../base/errors.js';
 import { advice, blank, seq, type NextStep, type StepFlags } from '../../base/steps.js';
 import type { Catalog } from './catalog.js';
 import { backupDamaged, keysMissing, type Damage } from './errors.js';
-import { headOf } from './holdings.js';
-import { headersAt } from './read.js';
+import { firstOf, headOf } from './holdings.js';
 import { lacksKeys, type PlannedLane, type RestoreWish } from './restore-plan.js';
+import { timeOfLatest } from './search.js';
 
 /** More damaged lanes than these are not left out by a printed command. */
 const MOST_LEFT_OUT = 50;
@@ -58,9 +58,22 @@ export function restoreRefused(
       advice('the next command takes an older snapshot; where there is none, the child needs a state of its own'),
       again({ 'accept-missing-snapshots': true }),
     );
-  if (damages.some(({ range }) => range !== null && range.from > 1))
+  const firsts = new Map(catalog.chains.map((chain) => [chain.lane, firstOf(chain)]));
+  if (damages.some(({ lane, range }) => range !== null && range.from > (firsts.get(lane) ?? 1)))
     next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
-  return backupDamaged(name, damages, next);
+  return backupDamaged(name, damages, [...next, ...stepsWithoutNote(catalog)]);
+}
+
+/** Blocks do not name their cluster or generation, and a guess could bring back a chain that was given up. */
+export function stepsWithoutNote({ chains }: Catalog): NextStep[] {
+  const chain = chains.find(({ note }) => note === undefined);
+  if (chain === undefined) return [];
+  return [
+    advice(
+      `no flag restores a lane without a note: copy a note-….json into ${chain.folder} from any copy of the backup, ` +
+        'or give any store of the lane, however old, to seq backup create',
+    ),
+  ];
 }
 
 /** `planned`: all lanes that were asked for. The steps keep them, or say which they leave out. */
@@ -98,9 +111,8 @@ async function laterEnd(
   // A height was given, so it is a single lane.
   if (toTimeMs === undefined) return { 'to-height': short[0]!.keysWholeAt };
   const places = short.map(({ chain, keysWholeAt }) => ({ chain, height: keysWholeAt }));
-  const headers = await headersAt(catalog, places);
-  const timeMs = headers.reduce((latest, header) => Math.max(latest, header?.timestamp ?? Infinity), 0);
-  return Number.isFinite(timeMs) ? { 'to-time': new Date(timeMs).toISOString() } : undefined;
+  const time = await timeOfLatest(catalog, places);
+  return time === undefined ? undefined : { 'to-time': time };
 }
 
 function onlySound(

@@ -10,7 +10,7 @@ import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
 import { chainFolder } from './files.js';
-import { absencesOf, childUnserved, headOf, missingOf } from './holdings.js';
+import { absencesOf, childUnserved, headOf, missingOf, trimmedGaps } from './holdings.js';
 import { Lookout } from './lookout.js';
 import { sizeOf, within } from './ranges.js';
 import type { BackupSource } from './source.js';
@@ -179,8 +179,10 @@ class Round {
         watcher.signal.throwIfAborted();
       };
       const copying = { ...how, draft, ownFiles, copied };
+      const last = headOf(pair.chain);
       try {
         await copyBlocks(pair, copying, left.get(pair.chain.folder)?.last ?? 0);
+        if (last > 0) this.warnings.push(...trimmedGaps(pair.chain, last));
         await copyHistory(pair, copying);
       } catch (error) {
         this.fail(pair, error);

@@ -8,7 +8,7 @@ import { eachAhead, fewAtOnce } from './ahead.js';
 import type { Damage } from './errors.js';
 import { firstOf, headOf, heldOf, type BackedChain } from './holdings.js';
 import { rangeAt, within } from './ranges.js';
-import { readChains, type Backup } from './read.js';
+import { headersAt, readChains, type Backup } from './read.js';
 
 /** The blocks whose time and number of keys are in memory together. */
 const WINDOW_BLOCKS = 500_000;
@@ -54,6 +54,16 @@ export async function heightsAt(
     else found.set(chain, { height: piece.blocks.at(-1)!.height, timestamp: piece.blocks.at(-1)!.timestamp });
   }
   return found;
+}
+
+/** The time of the latest of these blocks, as `--to-time` takes it. Undefined: one of them cannot be read. */
+export async function timeOfLatest(
+  backup: Backup,
+  places: readonly { chain: BackedChain; height: Height }[],
+): Promise<string | undefined> {
+  const headers = await headersAt(backup, places);
+  const timeMs = headers.reduce((latest, header) => Math.max(latest, header?.timestamp ?? Infinity), 0);
+  return Number.isFinite(timeMs) ? new Date(timeMs).toISOString() : undefined;
 }
 
 /** Among the lane's own segments. Each probe rules out the rest of a whole file. */
