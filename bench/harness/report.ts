@@ -109,10 +109,16 @@ function pageCells({ unit, rows }: Table): string[][] {
   ].map((cells) => (hasRates ? cells : cells.slice(0, -1)));
 }
 
-function missedGoals({ name, ratios, figures }: Outcome): string[][] {
+function missedGoals({ name, ratios, figures, measuredOn = '' }: Outcome): string[][] {
+  const release = /^Release (\S+)/.exec(measuredOn)?.[1] ?? '?';
   return [...ratios.map((ratio) => ({ ...ratio, unit: '×' })), ...figures]
     .filter(({ value, goal }) => met(value, goal) === 'MISSED')
-    .map(({ what, value, unit, goal }) => [`${name}: ${what}`, `${digits(value)} ${unit}`.trim(), goalText(goal)]);
+    .map(({ what, value, unit, goal }) => [
+      `${name}: ${what}`,
+      release,
+      `${digits(value)} ${unit}`.trim(),
+      goalText(goal),
+    ]);
 }
 
 /** The sections of benches in a page, by name. */
@@ -159,7 +165,7 @@ export function markdownOf(
     '',
     '## Missed goals',
     '',
-    missed.length > 0 ? markdown([['bench and figure', 'measured', 'goal'], ...missed]) : 'None.',
+    missed.length > 0 ? markdown([['bench and figure', 'release', 'measured', 'goal'], ...missed]) : 'None.',
     '',
   ];
   const sections = new Map(outcomes.map((outcome) => [outcome.name, sectionOf(outcome)]));

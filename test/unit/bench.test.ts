@@ -195,13 +195,13 @@ describe('bench report', () => {
 
   test('bench: a report → every ratio with its goal, what was skipped and what broke', () => {
     const outcomes = [
-      outcome('x', [['x.a', 3, atMost(1)]], { skipped: ['no etcd here'] }),
+      outcome('x', [['x.a', 3, atMost(1)]], { skipped: ['no etcd here'], measuredOn: 'Release 0.2.0 on 2 × EPYC' }),
       outcome('y', [], { failure: 'boom\nstack' }),
     ];
     const page = markdownOf(outcomes, { node: 'v1' });
     for (const part of [
       '| x.a: x.a | 3.00 | 3.00 … 3.00 | ≤ 1 | MISSED |',
-      '## Missed goals\n\n| bench and figure | measured | goal |\n|---|--:|--:|\n| x: x.a | 3.00 × | ≤ 1 |\n\n',
+      '## Missed goals\n\n| bench and figure | release | measured | goal |\n|---|--:|--:|--:|\n| x: x.a | 0.2.0 | 3.00 × | ≤ 1 |\n\n',
       'Not measured: no etcd here',
       'The bench broke: boom',
       '| node | v1 |',
