@@ -14,6 +14,8 @@ export const FAULTS = {
     UNLINKED,
     ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
     ['change/recovery/recovery.ts', '[...request.peers, ...running.map(', '[...request.peers, ...[].map('],
+    ['change/recovery/next-steps.ts', "(has('unread') || store.length > 0) &&", 'false &&'],
+    ['change/recovery/next-steps.ts', 'doubts.length > 0 ? idleHere : []', '[]'],
   ],
   'longest-chain-wins': [
     ['protocol/provenance.ts', 'export function isEarlier(', 'export const isEarlier = () => false;\nfunction unused('],
@@ -27,6 +29,7 @@ export const FAULTS = {
   'anew-given-up': [
     ['change/members/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
     ['change/members/add-lanes.ts', 'await forgetPredecessors(piece, options);', ''],
+    ['protocol/roster.ts', 'return !provenances.some((one) => one?.timeUs', 'return true || ![].some((one) => one?.timeUs'],
   ],
   'dump-refuses-start': [
     ['host/start/preflight.ts', 'const agreed = hasLostQuorum(cluster, replies)', 'const agreed = false'],

@@ -431,7 +431,7 @@ function cautions(
         'else to the defaults; start it with the former --dedup-window, --dedup-items and --max-block-bytes',
     unlisted.length > 0 &&
       `only stores know ${laneNamesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
-        'repeat seq lane rm before the sequencers start',
+        'if it is to stay removed, repeat seq lane rm before the sequencers start',
     shortOfKeys.length > 0 &&
       `a store may lack remembered keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING): an item of a block below ` +
         'its first one would be sequenced again if its key is repeated',
