@@ -29,7 +29,11 @@ export const FAULTS = {
   'anew-given-up': [
     ['change/members/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
     ['change/members/add-lanes.ts', 'await forgetPredecessors(piece, options);', ''],
-    ['protocol/roster.ts', 'return !provenances.some((one) => one?.timeUs', 'return true || ![].some((one) => one?.timeUs'],
+    [
+      'protocol/roster.ts',
+      'return !provenances.some((one) => one?.timeUs',
+      'return true || ![].some((one) => one?.timeUs',
+    ],
   ],
   'dump-refuses-start': [
     ['host/start/preflight.ts', 'const agreed = hasLostQuorum(cluster, replies)', 'const agreed = false'],

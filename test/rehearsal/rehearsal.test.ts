@@ -42,6 +42,7 @@ const MENDED = [
   ['two recoveries do not know of each other, and the earlier one has a lead over the clocks', 1962],
   ['the only store that is left is that of one lane of a fleet', 2555],
   ['a recovery has read a store that does not run, and those that run are far behind', 2883],
+  ['a sequencer with an empty store has started on dumps, and the others recover them', 3554],
 ] as const;
 
 describe('rehearsal', () => {

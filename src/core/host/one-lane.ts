@@ -1,11 +1,12 @@
 // The source of a host without --lanes: the one lane that its cluster was opened for. That lane has the host's address
 // and log to itself, and its failure ends the process.
+import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { aborted } from '../nodes/pause.js';
 import type { NodePort, SequencerStatus } from '../base/ports.js';
 import { findLane, memberViews } from '../nodes/find-lane.js';
-import { continues, generationOf } from '../format/generation.js';
+import { continues, familyOf, generationOf, losslessSince } from '../format/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
@@ -19,7 +20,6 @@ type OwnLane = Pick<HostCluster, 'identity' | 'agreed' | 'nodes' | 'openNode'>;
 
 export class OneLane implements LaneSource {
   readonly only: string;
-  readonly endsHost = (): boolean => true;
   readonly isListed = (): boolean => true;
   readonly isClosed = (): boolean => false;
   readonly leave = aborted;
@@ -28,6 +28,10 @@ export class OneLane implements LaneSource {
   /** The lane as it runs now. A lossless recovery gives it another generation, and other connections. */
   private now: OwnLane;
   private wasSeated = false;
+  /** No node was admitted since the process started, so it has taken no part in the generation that it started in. */
+  private hasOnlyWaited = true;
+  /** A recovery may have lost blocks. */
+  private isOutlived = false;
 
   constructor(private readonly host: HostParts) {
     this.now = host.ports.cluster;
@@ -43,7 +47,16 @@ export class OneLane implements LaneSource {
     return { identity, agreed, nodes, openNode, path: '', schedule: loneSchedule({ id, priority, clock, timing }) };
   }
 
+  /**
+   * An empty store joins the roster only beside a quorum, so no round tells it of an automatic recovery. Whether that
+   * has lost anything shows when the lane is opened again.
+   */
+  endsHost({ code }: SeqError): boolean {
+    return code !== 'CLUSTER_RECOVERED' || this.isOutlived || !this.hasOnlyWaited || !this.now.agreed.autoRecover;
+  }
+
   log(_lane: string, event: SeqEvent): void {
+    if (event.type === 'node' && event.state === 'admitted') this.hasOnlyWaited = false;
     this.host.ports.log.event(event);
   }
 
@@ -85,8 +98,13 @@ export class OneLane implements LaneSource {
     // It may have started on nodes that came back from a dump, in an earlier generation than its store had reached.
     const stored = this.host.ports.roster?.folder().chainOf(this.only)?.cluster ?? '';
     const last = generationOf(stored) > generationOf(before.cluster) ? stored : before.cluster;
-    if (isLater && !continues({ ...found, lossless: found.configuration?.settings.lossless }, last)) {
+    const lossless = found.configuration?.settings.lossless;
+    // An operator's recovery before the dump was loaded is none of its matter: the store is judged as at any start.
+    const generation = generationOf(found.cluster);
+    const isAutomatic = familyOf(found.cluster) === familyOf(last) && losslessSince(generation, lossless) < generation;
+    if (isLater && !continues({ ...found, lossless }, last) && !(this.hasOnlyWaited && isAutomatic)) {
       const reason = `this cluster was recovered: it is ${found.cluster} now, this sequencer ran in ${before.cluster}`;
+      this.isOutlived = true;
       throw fatalError('CLUSTER_RECOVERED', reason, undefined);
     }
     const identity = isLater ? { ...before, cluster: found.cluster } : before;
