@@ -55,7 +55,7 @@ export default class Wait extends SeqCommand {
     const { met, now, waitedMs, next, meta } = await waitFor({
       read: async () => {
         const round = await readScope(scope, home, condition);
-        if (round.met || !(await scope.wasRecoveredWithoutLoss())) return round;
+        if (round.met || !(await scope.wasRecovered())) return round;
         ({ scope, home } = await this.scopes(condition, flags.lanes));
         return readScope(scope, home, condition);
       },

@@ -10,7 +10,7 @@ import { isLate } from '../../protocol/no-answer.js';
 import { aborted } from '../../nodes/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { Fleet, Listing } from './fleet.js';
-import { showsLosslessRecovery } from '../../nodes/recovered.js';
+import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/recovered.js';
 import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
 import type { StartCommands } from '../view/cluster-view.js';
 
@@ -64,11 +64,11 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   /** The nodes have gone on to a later generation, and the cluster has to be opened again under that name. */
-  async wasRecoveredWithoutLoss(): Promise<boolean> {
-    const { configuration } = this.cluster;
-    return (
-      (configuration === null || configuration.settings.autoRecover === true) && showsLosslessRecovery(this.cluster)
-    );
+  async wasRecovered(): Promise<boolean> {
+    const { configuration, settings } = this.cluster;
+    if (configuration !== null && configuration.settings.autoRecover !== true) return false;
+    // Nodes that came back from dumps have shown an earlier generation than the one that is continued.
+    return settings.cluster === '' ? showsLaterGeneration(this.cluster) : showsLosslessRecovery(this.cluster);
   }
 
   /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
