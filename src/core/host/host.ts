@@ -58,6 +58,7 @@ export class Host {
       clock,
       start: (lane) => this.openLane(lane),
       endsHost: (error) => this.source.endsHost(error),
+      reopensAfter: (error) => this.source.reopensAfter?.(error) ?? false,
       failHost: (error) => this.fail(error),
       failed: (lane, error, retryMs) => this.tellFailed(lane, error, retryMs),
     });

@@ -22,6 +22,7 @@ export interface LaneSetOptions<L extends RunningLane> {
   /** Rejects when the lane cannot be started now. */
   start(lane: string): Promise<L>;
   endsHost(error: SeqError): boolean;
+  reopensAfter?(error: SeqError): boolean;
   failHost(error: SeqError): void;
   /** The lane failed, and is started again after `retryMs`. */
   failed(lane: string, error: Error, retryMs: number): void;
@@ -163,6 +164,7 @@ export class LaneSet<L extends RunningLane> {
   private async fellOut(name: string, slot: Slot<L>, lane: L, error: SeqError): Promise<void> {
     const { clock, endsHost, failHost } = this.options;
     if (slot.running !== lane || slot.busy !== null) return;
+    if (this.options.reopensAfter?.(error)) return this.restart([name], error.message);
     if (endsHost(error)) return failHost(error);
     if (this.stopping) return;
     if (clock.now() - slot.startedAt > HOST_TIMES.laneRestart.mostMs) slot.failures = 0;

@@ -17,6 +17,8 @@ export interface LaneSource extends Pick<LaneDirectory, 'isListed' | 'isClosed' 
   seat(lane: string, chosen: ChosenSettings): Promise<LaneSeat>;
   /** Whether this failure of one lane ends the process. Otherwise the lane is started again. */
   endsHost(error: SeqError): boolean;
+  /** Whether a lane that has run is opened again at once after this failure. Then `seat` decides. */
+  reopensAfter?(error: SeqError): boolean;
   log(lane: string, event: SeqEvent): void;
   /** The members of the lane that the cluster was opened for, as they are now. */
   members(): readonly NodePort[];

@@ -20,6 +20,7 @@ type OwnLane = Pick<HostCluster, 'identity' | 'agreed' | 'nodes' | 'openNode'>;
 
 export class OneLane implements LaneSource {
   readonly only: string;
+  readonly endsHost = (): boolean => true;
   readonly isListed = (): boolean => true;
   readonly isClosed = (): boolean => false;
   readonly leave = aborted;
@@ -30,8 +31,6 @@ export class OneLane implements LaneSource {
   private wasSeated = false;
   /** No node was admitted since the process started, so it has taken no part in the generation that it started in. */
   private hasOnlyWaited = true;
-  /** A recovery may have lost blocks. */
-  private isOutlived = false;
 
   constructor(private readonly host: HostParts) {
     this.now = host.ports.cluster;
@@ -51,8 +50,8 @@ export class OneLane implements LaneSource {
    * An empty store joins the roster only beside a quorum, so no round tells it of an automatic recovery. Whether that
    * has lost anything shows when the lane is opened again.
    */
-  endsHost({ code }: SeqError): boolean {
-    return code !== 'CLUSTER_RECOVERED' || this.isOutlived || !this.hasOnlyWaited || !this.now.agreed.autoRecover;
+  reopensAfter({ code }: SeqError): boolean {
+    return code === 'CLUSTER_RECOVERED' && this.hasOnlyWaited && this.now.agreed.autoRecover === true;
   }
 
   log(_lane: string, event: SeqEvent): void {
@@ -104,7 +103,6 @@ export class OneLane implements LaneSource {
     const isAutomatic = familyOf(found.cluster) === familyOf(last) && losslessSince(generation, lossless) < generation;
     if (isLater && !continues({ ...found, lossless }, last) && !(this.hasOnlyWaited && isAutomatic)) {
       const reason = `this cluster was recovered: it is ${found.cluster} now, this sequencer ran in ${before.cluster}`;
-      this.isOutlived = true;
       throw fatalError('CLUSTER_RECOVERED', reason, undefined);
     }
     const identity = isLater ? { ...before, cluster: found.cluster } : before;

@@ -31,7 +31,8 @@ function isObject(line: string): boolean {
 }
 
 function checkKey(key: unknown, at: string, facts?: Record<string, number>): string {
-  const problem = typeof key === 'string' ? keyProblem(key) : 'a key is a string';
+  const problem =
+    typeof key === 'string' ? keyProblem(key) : 'a key is a string; an item without one has no field "key"';
   if (problem !== null) throw malformed(`${at}: this is no key`, problem, [], facts);
   return key as string;
 }
