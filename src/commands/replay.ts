@@ -1,6 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayLane, replayLanes, type ReplayRequest } from '../cli/compose/replay.js';
+import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { asLane } from '../cli/config/settings.js';
 import { presentReplay } from '../cli/present/replay.js';
 import type { Result } from '../cli/present/result.js';
@@ -59,6 +60,7 @@ export default class Replay extends SeqCommand {
     const [command, ...args] = this.words;
     if (argv.length > 0 || !command) throw usageError("the child's command must follow --", [FORM]);
     if (!store && !backup) throw usageError('name the blocks with --store or --backup', [FORM]);
+    warnOfAcceptedLoss(store, (text) => this.warning(text));
     this.step('replaying the chain');
     const progress = this.longReading('replayed', lanes === undefined ? 'blocks' : 'lanes');
     const request: ReplayRequest = {

@@ -193,6 +193,9 @@ test('journal: it has outlived its lanes.mdb → it is set aside, and the store 
   const { at } = await threeFrames();
   fs.rmSync(lanesPath(at));
   const journal = fs.readFileSync(journalPath(at));
+  const alone = { code: 'STORE_NOT_FOUND', why: expect.stringContaining('its lanes.mdb is missing') as unknown };
+  await expect(async () => openStoreFolder(at)).rejects.toMatchObject(alone);
+  await expect(downgrade(at, '')).rejects.toMatchObject(alone);
   const setAside = vi.fn((path: string) => fs.readFileSync(path).equals(journal));
   const store = await laneOf(await open(at, { setAside }));
   expect(setAside).toHaveReturnedWith(true);
@@ -212,6 +215,32 @@ test.each([
   const setAside = vi.fn();
   expect((await laneOf(await open(dir, { setAside }))).head().height).toBe(blocks);
   expect([setAside.mock.calls.length > 0, fs.existsSync(join(dir, 'journal.damaged'))]).toEqual([isKept, isKept]);
+});
+
+test('journal: a store is moved while it runs, and another takes its place → a stop harms neither', async () => {
+  const first = await LaneStores.open(dir);
+  await (await laneOf(first)).append(new ChainMaker().block(keyed('a')));
+  const moved = join(base, 'moved');
+  fs.renameSync(dir, moved);
+  await (await laneOf(await open())).append(new ChainMaker().block(keyed('b')));
+  await first.close();
+  expect((await laneOf(await open(crashed()))).receipt('b')).toMatchObject({ height: 1 });
+  const setAside = vi.fn();
+  expect((await laneOf(await open(moved, { setAside }))).receipt('a')).toMatchObject({ height: 1 });
+  expect(setAside).not.toHaveBeenCalled();
+});
+
+test.each([
+  ['stream tail', (at: string) => ['stream', 'tail', '--offline', '--store', at], 'may be missing'],
+  ['backup create', (at: string) => ['backup', 'create', join(base, 'backup'), '--store', at], 'may be missing'],
+  ['store downgrade', (at: string) => ['store', 'downgrade', '--store', at, '--to', '0.2.0'], 'seq store forget'],
+])('journal: damaged, and the loss is accepted → seq %s warns', async (_, argsOf, warning) => {
+  const { at } = await threeFrames();
+  overwrite(at, 2 * PAIR_BYTES, Buffer.alloc(PAIR_BYTES));
+  fs.writeFileSync(join(at, 'accept-journal-loss'), '');
+  const env = { PATH: process.env['PATH'], HOME: base };
+  const { status, stderr } = spawnSync(process.execPath, ['bin/run.js', ...argsOf(at)], { env, encoding: 'utf8' });
+  expect([status, stderr]).toEqual([0, expect.stringContaining(warning)]);
 });
 
 describe('journal, torn or changed', () => {

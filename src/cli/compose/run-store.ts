@@ -9,6 +9,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { networkDisk } from '../../core/adapters/store/disk-kind.js';
+import { lossAcceptedWarning, setAsideWarning } from '../../core/adapters/store/journal/errors.js';
 import type { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { foreign } from '../../core/adapters/store/store-errors.js';
 import { threadHangs } from '../support/hung-threads.js';
@@ -49,20 +50,8 @@ export async function openRunStore(
       const text = `process ${pid} stands still in a read of ${dir}: the store grows fast until it goes on or ends`;
       log.line('warn', text, { event: 'store', reader: pid });
     },
-    lossAccepted: () =>
-      log.line(
-        'warn',
-        `the store in ${dir} goes on without its damaged journal, and is a new store to the roster: with automatic ` +
-          'recovery, it may lead only after seq store forget for its old self, which seq status names',
-        { event: 'store' },
-      ),
-    setAside: (path) =>
-      log.line(
-        'warn',
-        `the journal in ${dir} does not belong to its lanes.mdb, and is kept as ${path}: if lanes.mdb was removed or ` +
-          'replaced, the store lacks its newest blocks',
-        { event: 'store' },
-      ),
+    lossAccepted: () => log.line('warn', lossAcceptedWarning(dir), { event: 'store' }),
+    setAside: (path) => log.line('warn', setAsideWarning(dir, path), { event: 'store' }),
     noJournal: () =>
       log.line(
         'warn',

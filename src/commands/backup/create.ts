@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
+import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { presentSaved } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
@@ -56,6 +57,7 @@ export default class BackupCreate extends BackupCommand {
       ofSnapshot: this.watcher('saved', 'bytes of a snapshot').progress,
     };
     const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs);
+    warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
     const outer = outerTarget(args.target);
     if (outer !== undefined)
       saved.warnings.push(`${args.target} has the name of a folder inside a backup: was ${outer} meant?`);

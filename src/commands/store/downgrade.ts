@@ -38,11 +38,12 @@ export default class StoreDowngrade extends SeqCommand {
     const { flags } = await this.parse(StoreDowngrade);
     const lane = (await this.setting('lane', asLane, '')).value;
     const progress = this.longReading('moved', 'blocks');
-    const { outcome, height } = await downgradeStore(flags.store, lane, {
-      to: flags.to,
-      signal: this.signal,
-      progress: ({ done, total }) => progress.at(done, total),
-    });
+    const { outcome, height } = await downgradeStore(
+      flags.store,
+      lane,
+      { to: flags.to, signal: this.signal, progress: ({ done, total }) => progress.at(done, total) },
+      (text) => this.warning(text),
+    );
     return {
       data: { store: flags.store, lane, height, moved: outcome === 'moved' },
       verdict: { verdict: 'OK', reason: REASONS[outcome], reasonCode: 'OK' },

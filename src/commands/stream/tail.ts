@@ -8,6 +8,7 @@ import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.j
 import type { Result } from '../../cli/present/result.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
+import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import { parseCursor } from '../../core/format/cursor.js';
@@ -84,6 +85,7 @@ export default class StreamTail extends SeqCommand {
     const { store, backup } = flags;
     const isLocal = store !== undefined || backup !== undefined;
     if (flags.offline && !isLocal) throw usageError('--offline needs --store or --backup', []);
+    warnOfAcceptedLoss(store, (text) => this.warning(text));
     const cluster = flags.offline
       ? null
       : await this.cluster().catch((error: SeqError) => {

@@ -12,7 +12,7 @@ import { META, claimFor, readAbout, requireOwn, verifiedHead, written, type Chai
 import { Commits } from './commits.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { markFleet } from './fleet-mark.js';
-import { setAsidePath, setAsideStray, settleJournal } from './journal/settle.js';
+import { setAsideStray, settleJournal, type JournalWatcher } from './journal/settle.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
@@ -25,13 +25,9 @@ import { cannotBeMade, closed as storeClosed, readFailed } from './store-errors.
 import { settleRecords } from './stored-history.js';
 import { takeWriterLock } from './writer-lock.js';
 
-interface StoreWatcher extends MoveWatcher {
+interface StoreWatcher extends MoveWatcher, JournalWatcher {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
-  /** An operator has let the store open with as much of its journal as could be read. */
-  lossAccepted?: () => void;
-  /** A journal that `lanes.mdb` does not name has been moved to this path. */
-  setAside?: (path: string) => void;
   /** The disk has no room for a journal, so every block goes straight to LMDB. */
   noJournal?: () => void;
 }
@@ -80,9 +76,8 @@ export class LaneStores {
     let environment: Environment | undefined;
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
-      const settled = existsSync(lanesPath(dir)) ? await settleJournal(opened(), dir) : setAsideStray(dir);
-      if (settled === 'lossAccepted') watcher.lossAccepted?.();
-      if (settled === 'setAside') watcher.setAside?.(setAsidePath(dir));
+      if (existsSync(lanesPath(dir))) await settleJournal(opened(), dir, watcher);
+      else setAsideStray(dir, watcher);
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);
       const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));

@@ -25,13 +25,14 @@ import {
 import { readEarlierWindows } from './chain-notes.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
+import { noStore } from './journal/checkpoint.js';
 import type { JournalEntry } from './journal/entries.js';
 import { acceptLossPath } from './journal/errors.js';
 import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
 import { readProof } from './proof-record.js';
 import { readRecentRecords } from './recent-records.js';
 import { readRosterRecord } from './roster-record.js';
-import { absent, damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
+import { damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 import { readMark, readRecord, type BlockAt } from './stored-history.js';
 
 export type { StoreFolder, StoreReader };
@@ -73,7 +74,7 @@ export function openStoreFolder(dir: string): StoreFolder {
         const chain = about && { file, about, environment, journal };
         if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);
       }
-    } else if (chains.size === 0) throw absent(dir);
+    } else if (chains.size === 0) throw noStore(dir);
   } catch (error) {
     void close();
     throw readFailed(dir, error);

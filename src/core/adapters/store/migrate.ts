@@ -21,7 +21,8 @@ import {
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
 import { chainsIn, isOfFleet } from './fleet-mark.js';
-import { settleJournal } from './journal/settle.js';
+import { noStore } from './journal/checkpoint.js';
+import { settleJournal, type JournalWatcher } from './journal/settle.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
 import { absent, noRoom, noSuchLane, notForEarlier, ofFleet, readFailed, twoChains } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
@@ -84,7 +85,7 @@ export interface Downgrade {
   height: Height;
 }
 
-export interface Downgrading extends MoveWatcher {
+export interface Downgrading extends MoveWatcher, JournalWatcher {
   /** The release that is to open the store. Default: 0.1.0. */
   to?: '0.1.0' | '0.2.0';
 }
@@ -94,13 +95,13 @@ export interface Downgrading extends MoveWatcher {
  * fleet. Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
  */
 export async function downgrade(dir: string, lane: string, watcher: Downgrading = {}): Promise<Downgrade> {
-  if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw absent(dir);
+  if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw noStore(dir);
   const lock = takeWriterLock(dir);
   let environment: Environment | undefined;
   try {
     if (!existsSync(lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
-    await settleJournal(lanes, dir);
+    await settleJournal(lanes, dir, watcher);
     if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
     const isFleet = isOfFleet(lanes) || !existsSync(chainPath(dir));
@@ -139,7 +140,7 @@ function aboutForEarlier(file: ChainFile, dir: string): About {
 
 async function alreadyThere(dir: string, lane: string, others: string[]): Promise<Downgrade> {
   const first = openFirstChain(dir, {});
-  if (typeof first === 'string') throw noSuchLane(dir, lane, others);
+  if (typeof first === 'string') throw others.length === 0 ? noStore(dir) : noSuchLane(dir, lane, others);
   const height = lastHeight(first.file);
   await first.close();
   if (first.about.lane !== lane) throw noSuchLane(dir, lane, [first.about.lane, ...others]);

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync, rmSync, statSync, writeSync } from '
 import { join } from 'node:path';
 import type { Height } from '../../protocol/types.js';
 import { lanesPath } from './environment.js';
+import { isAt } from './open-file.js';
 
 /** About 12,000 records. LMDB takes them within 1.2 s. */
 const RING_BYTES = 2 * 1024 * 1024;
@@ -31,9 +32,11 @@ export class RecentRecords {
 
   /** `isStored`: LMDB has every record. */
   close(isStored: boolean): void {
-    if (this.fd !== undefined) closeSync(this.fd);
+    const { fd } = this;
+    if (fd === undefined) return;
+    if (isStored && isAt(fd, pathIn(this.dir))) removeRecentRecords(this.dir);
+    closeSync(fd);
     this.fd = undefined;
-    if (isStored) removeRecentRecords(this.dir);
   }
 
   private write(text: string): void {

@@ -2,22 +2,12 @@
 // across containers and users, and ends with its process. The lock comes from file-lock.ts. Release 0.1.0 takes
 // another kind of lock (the program `flock`) or only names its pid in the file, so both of these are respected too.
 import { spawnSync } from 'node:child_process';
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  readFileSync,
-  readlinkSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, constants, ftruncateSync, openSync, readFileSync, readlinkSync, rmSync, writeSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { networkDisk } from './disk-kind.js';
 import { tryLock } from './file-lock.js';
+import { isAt } from './open-file.js';
 import { locked, noLocks, unreadable } from './store-errors.js';
 import { bootId, statOf } from '../../base/processes.js';
 
@@ -102,16 +92,6 @@ function flock(fd: number): 'taken' | 'busy' | 'missing' {
     timeout: FLOCK_LIMIT_MS,
   });
   return status === 0 ? 'taken' : status === 1 ? 'busy' : 'missing';
-}
-
-function isAt(fd: number, path: string): boolean {
-  try {
-    const mine = fstatSync(fd);
-    const there = statSync(path);
-    return mine.ino === there.ino && mine.dev === there.dev;
-  } catch {
-    return false;
-  }
 }
 
 function keep(

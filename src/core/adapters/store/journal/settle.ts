@@ -12,21 +12,22 @@ import { acceptLossPath, damagedJournal } from './errors.js';
 import { PAIR_BYTES, offsetOf } from './pages.js';
 import { JournalReader, entriesAbove } from './reader.js';
 
-/**
- * `lossAccepted`: an operator has let the store open with as much of its journal as can be read. `setAside`: it had a
- * journal that its `lanes.mdb` does not name.
- */
-export type Settled = 'none' | 'whole' | 'lossAccepted' | 'setAside';
+export interface JournalWatcher {
+  /** An operator has let the store open with as much of its journal as could be read. */
+  lossAccepted?: () => void;
+  /** A journal that `lanes.mdb` does not name has been moved to this path. */
+  setAside?: (path: string) => void;
+}
 
-export const setAsidePath = (dir: string): string => `${journalPath(dir)}.damaged`;
+const setAsidePath = (dir: string): string => `${journalPath(dir)}.damaged`;
 
 /**
  * For a journal without a checkpoint. Its `lanes.mdb` may have been moved or replaced by mistake, and then it is the
  * only place of the newest blocks. One that never had a block is removed.
  */
-export function setAsideStray(dir: string): Settled {
+export function setAsideStray(dir: string, watcher: JournalWatcher): void {
   const path = journalPath(dir);
-  if (!existsSync(path)) return 'none';
+  if (!existsSync(path)) return;
   // The first frame is empty.
   const second = Buffer.alloc(PAIR_BYTES);
   const fd = openSync(path, 'r');
@@ -35,14 +36,13 @@ export function setAsideStray(dir: string): Settled {
   } finally {
     closeSync(fd);
   }
-  const isUsed = second.some((byte) => byte !== 0);
-  if (isUsed) renameSync(path, setAsidePath(dir));
-  else rmSync(path);
-  return isUsed ? 'setAside' : 'none';
+  if (second.every((byte) => byte === 0)) return rmSync(path);
+  renameSync(path, setAsidePath(dir));
+  watcher.setAside?.(setAsidePath(dir));
 }
 
 /** The caller holds the writer's lock. Throws STORE_UNREADABLE or STORE_WRITE_FAILED. */
-export async function settleJournal(environment: Environment, dir: string): Promise<Settled> {
+export async function settleJournal(environment: Environment, dir: string, watcher: JournalWatcher): Promise<void> {
   const path = journalPath(dir);
   const hasJournal = readCheckpoint(environment) !== undefined || journaledChains(environment).length > 0;
   const isAccepted = existsSync(acceptLossPath(dir));
@@ -62,9 +62,9 @@ export async function settleJournal(environment: Environment, dir: string): Prom
     rmSync(acceptLossPath(dir));
     syncDirectory(dir);
   }
-  if (!hasJournal) return setAsideStray(dir);
+  if (!hasJournal) return setAsideStray(dir, watcher);
   rmSync(path, { force: true });
-  return isAccepted ? 'lossAccepted' : 'whole';
+  if (isAccepted) watcher.lossAccepted?.();
 }
 
 /** For each lane, the entries that LMDB lacks. */

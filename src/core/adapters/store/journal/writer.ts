@@ -6,6 +6,7 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { syncDirectory, written } from '../chain-file.js';
 import { lanesPath, type Environment } from '../environment.js';
+import { isAt } from '../open-file.js';
 import { journalPath, putCheckpoint, removeCheckpoint, type Checkpoint } from './checkpoint.js';
 import { encodeEntries, entryBytes, type JournalEntry } from './entries.js';
 import { FRAME_PAGES, ID_BYTES, JOURNAL_BYTES, PAIR_BYTES, RING_PAGES } from './pages.js';
@@ -98,7 +99,10 @@ export class JournalWriter {
   /** LMDB must have every block. Throws STORE_WRITE_FAILED. */
   async remove(): Promise<void> {
     await removeCheckpoint(this.environment, this.dir);
-    fs.rmSync(journalPath(this.dir), { force: true });
+    const path = journalPath(this.dir);
+    if (isAt(this.fd, path)) fs.rmSync(path, { force: true });
+    // The store was moved. Its next start removes an empty journal without a warning.
+    else fs.ftruncateSync(this.fd);
   }
 
   close(): void {
