@@ -217,7 +217,7 @@ export class Host {
     this.source.log(lane, event);
     this.server?.observe(event, lane);
     if (event.type === 'committed') this.keeper?.committed(event.bytes);
-    // A node that has come back, or has another incarnation, is given the lane registry at once.
+    // A node that has come back, or has another incarnation, is given the lane registry soon.
     if (lane === DEFAULT_LANE && event.type === 'node') this.turns.soon();
     // All lanes write to one disk.
     if (event.type === 'alarm' && event.code === 'STORE_STALLED')

@@ -3,14 +3,14 @@
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
-import { aborted } from '../nodes/pause.js';
+import { aborted, pause } from '../nodes/pause.js';
 import type { NodePort, SequencerStatus } from '../base/ports.js';
 import { findLane, memberViews } from '../nodes/find-lane.js';
 import { continues, familyOf, generationOf, losslessSince } from '../format/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
-import { HOST_TIMES } from '../base/times.js';
+import { HOST_TIMES, TIMES } from '../base/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { HostCluster, HostPorts } from './ports.js';
@@ -84,6 +84,8 @@ export class OneLane implements LaneSource {
       if (all && all !== read?.lanes) read = await keepAndTell(at, all, ports.log, 'debug');
       if (read !== null) copy.keep(read.lanes);
       await turns.next(HOST_TIMES.registryKeepMs, !leads || read?.whole === true, over);
+      // The claims of a takeover end that wait, and a reading would go ahead of the first block.
+      await pause(ports.clock, TIMES.takeoverMs, over);
     }
   }
 
