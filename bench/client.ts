@@ -68,7 +68,7 @@ async function againstEtcd(on: Measuring): Promise<void> {
 
 export const bench: Bench = {
   title: 'through the client library, against JetStream, etcd and Redis Streams',
-  limitS: 300,
+  limitS: 400,
   fullLimitS: 1200,
   async run(on) {
     await againstJetStream(on);

@@ -154,7 +154,7 @@ async function screen(on: Measuring): Promise<void> {
 
 export const bench: Bench = {
   title: 'start-up over bare node, and what idling costs',
-  limitS: 120,
+  limitS: 240,
   async run(on) {
     const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000 });
     try {

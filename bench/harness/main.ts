@@ -44,6 +44,8 @@ const ORDER = [
   'rent',
 ];
 const CHECK_LIMIT_S = 1500;
+/** The other cases of these benches give no ratio, so a check leaves them out, unless it writes the page. */
+const CHECKED_CASES: Record<string, string> = { items: 'reading', disk: 'commit', startup: 'start' };
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const REPORT = 'docs/BENCHMARKS.md';
@@ -111,19 +113,14 @@ async function runOne(name: string, at: number): Promise<Outcome> {
     `\n[${at + 1}/${names.length}] ${name}: ${bench.title} (${short ? 'short' : 'full'}, at most ` +
       `${Math.round(limitS)} s, load ${loadavg()[0]!.toFixed(1)})\n`,
   );
+  const checked = values['check'] && !values['write'] ? CHECKED_CASES[name] : undefined;
+  const only = (values['only'] as string | undefined) ?? checked ?? '';
   const folder = mkdtempSync(join(tmpdir(), 'seq-bench-'));
   const file = join(folder, 'outcome.json');
   try {
     const child = spawn(
       process.execPath,
-      [
-        join(bundle, 'one.mjs'),
-        name,
-        module,
-        file,
-        short ? 'short' : 'full',
-        (values['only'] as string | undefined) ?? '',
-      ],
+      [join(bundle, 'one.mjs'), name, module, file, short ? 'short' : 'full', only],
       { stdio: ['ignore', 2, 2] },
     );
     running = child;
