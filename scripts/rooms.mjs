@@ -127,7 +127,8 @@ export const DOORS = {
     act chaos/faults/index chaos/report chaos/run demo demo-file down fleet/demo plan processes self state status up`,
   tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
   'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
-  'core/adapters/store': 'chain-file disk-kind lane-stores lmdb-reader migrate restore store-errors take-over-chain',
+  'core/adapters/store': `
+    chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
   'core/adapters/produce': 'apply batch child-host exec read-ahead replay shown-command',
   'core/adapters/snapshot': 'folder peer',
   'core/adapters/serve': `
