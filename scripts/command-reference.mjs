@@ -134,7 +134,7 @@ export function commandReference({ commands: byId }, topics) {
     '',
     '## On every command',
     '',
-    'Where a command lists one of these flags itself, its own row holds.',
+    'Where a command lists one of these flags itself, its own row holds. So the default of `--timeout` differs between commands.',
     '',
     ...flagTable(Object.values(shared)),
     '',

@@ -3,6 +3,7 @@
 import { advice } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
 import { SeqError } from '../core/base/errors.js';
+import { RAISE_BLOCK_LIMIT } from '../core/base/remedies.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
@@ -19,8 +20,8 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
   ITEM_SET_ASIDE: ['change the item, or fix the producer and start the sequencers again'],
   WRONG_CLUSTER: ['name sequencers of one cluster in `urls`', 'or leave out `cluster` and `lane`'],
   LANE_NOT_FOUND: ['name one of their lanes in `lane`: GET /v1/lanes lists them'],
-  KEY_CONFLICT: ['give this item a key of its own: its key was used for other bytes'],
-  ITEM_TOO_LARGE: ['split the item, or raise --max-block-bytes on every sequencer'],
+  KEY_CONFLICT: ['give only this item a new key; the others keep theirs, because they may be in the chain'],
+  ITEM_TOO_LARGE: [`split the item, or ${RAISE_BLOCK_LIMIT}`],
   BODY_TOO_LARGE: ['raise the limit of request bodies of the proxy', 'or name the sequencers themselves in `urls`'],
   NOT_CONFIRMED: ['call head() again', 'ask the cluster what it lacks: status()'],
   PEER_LACKS_BLOCKS: ['name a sequencer that has the whole chain in `urls`', 'or begin at a higher height: `from`'],

@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { shellLine } from '../../src/core/base/steps.js';
 import { allCodes, explain } from '../../src/cli/codes/codes.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { SUBMIT_MISSING_LINES } from '../../src/core/base/remedies.js';
 import { stepdownCode } from '../../src/core/protocol/term-codes.js';
 
 const src = resolve(import.meta.dirname, '../../src');
@@ -56,6 +57,30 @@ describe('explain', () => {
   test('explain: what nobody knows → nothing', () => {
     expect(explain('zzzz')).toEqual([]);
     expect(explain('')).toEqual([]);
+  });
+});
+
+describe('remedies', () => {
+  const entry = (code: string) => allCodes().get(code);
+
+  test.each(['KEY_CONFLICT', 'ITEM_TOO_LARGE', 'ITEM_REFUSED', 'ITEM_SET_ASIDE', 'OUT_OF_ORDER', 'BUSY'])(
+    'remedies: %s concerns one item of a batch → it says that others may be in the chain',
+    (code) => {
+      expect(entry(code)?.meaning).toContain('may be in the chain');
+    },
+  );
+
+  test.each(['KEY_CONFLICT', 'OUT_OF_ORDER', 'INPUT_CHANGED', 'RESUME_UNSAFE'])(
+    'remedies: %s ends a submission in its middle → new keys only for the lines that the chain lacks',
+    (code) => {
+      expect(entry(code)?.todo.filter((step) => step.includes('--key-prefix'))).toEqual([SUBMIT_MISSING_LINES]);
+    },
+  );
+
+  test('remedies: an agreed setting → no text raises or lowers it as a flag of the sequencers', () => {
+    const asFlag = /\b(?:raise|lower|the same|larger|smaller) `?--(?:max-block-bytes|dedup-window|dedup-items)/;
+    const explained = [...allCodes().values()].map(({ code, todo }) => ({ file: code, text: todo.join('\n') }));
+    expect([...sources, ...explained].filter(({ text }) => asFlag.test(text)).map(({ file }) => file)).toEqual([]);
   });
 });
 

@@ -1,5 +1,10 @@
 // Errors of submissions, queries, feeds and the HTTP server.
+import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../../core/base/remedies.js';
 import type { Code } from './code.js';
+
+const OTHERS = 'Other items of the same request or input may be in the chain.';
+/** The keys of a file, and of a batch under Idempotency-Key, come from its content: an edit changes all of them. */
+const CHANGE_ITEM = 'change the item, and send it without the items that are in the chain';
 
 export const CALLERS = {
   FEED_BROKEN: {
@@ -13,10 +18,12 @@ export const CALLERS = {
     todo: ['read from another sequencer'],
   },
   ITEM_REFUSED: {
-    meaning: 'The child that makes the blocks has refused this item, so it is in no block. The error has its reason.',
+    meaning:
+      'The child that makes the blocks has refused this item, so it is in no block. The error has its reason. ' +
+      OTHERS,
     causes: ['an item that the application does not accept, or not in its present state'],
     todo: [
-      'change the item; its key may be used again',
+      `${CHANGE_ITEM}; its key may be used again`,
       'to have the same item judged anew: another key, or a minute later',
     ],
   },
@@ -49,14 +56,19 @@ export const CALLERS = {
   ITEM_SET_ASIDE: {
     meaning:
       'The exec child failed each time it was offered this item, also when the item was alone. The sequencer no ' +
-      "longer offers it, so that other items are not held up. The message has the child's reason.",
+      "longer offers it, so that other items are not held up. The message has the child's reason. " +
+      OTHERS,
     causes: ['an item that the child cannot take', 'a bug of the child'],
-    todo: ['change the item', 'fix the child and start the sequencers again: they forget what was set aside'],
+    todo: [CHANGE_ITEM, 'fix the child and start the sequencers again: they forget what was set aside'],
   },
   ITEM_TOO_LARGE: {
-    meaning: 'One item does not fit into one block.',
-    causes: ['a line or frame above --max-block-bytes'],
-    todo: ['split it', 'raise --max-block-bytes on every sequencer'],
+    meaning: `One item does not fit into one block. ${OTHERS}`,
+    causes: ["a line or frame above the lane's limit of a block"],
+    todo: [
+      'split it',
+      RAISE_BLOCK_LIMIT,
+      'then go on with seq submit --resume: without it, an edited file has new keys',
+    ],
   },
   BATCH_TOO_LARGE: {
     meaning: 'One request has more items than a sequencer accepts at once.',
@@ -83,9 +95,13 @@ export const CALLERS = {
     ],
   },
   KEY_CONFLICT: {
-    meaning: 'The key was used before for other bytes. No item was accepted.',
+    meaning: `The key of this item was used before for other bytes, so the item is refused. ${OTHERS}`,
     causes: ['one key for two contents', 'a file changed between two submissions'],
-    todo: ['use a new key for new content'],
+    todo: [
+      'give only this item a new key; the others keep theirs',
+      'after seq submit, seq stream tail --items shows what the chain has',
+      SUBMIT_MISSING_LINES,
+    ],
   },
   FILE_UNREADABLE: {
     meaning: 'The input file cannot be read.',
@@ -105,22 +121,35 @@ export const CALLERS = {
   INPUT_CHANGED: {
     meaning: 'The input is not the one that was submitted before, so --resume cannot go on.',
     causes: ['the file was changed'],
-    todo: ['submit it as a new file (without --resume)'],
+    todo: ['restore the beginning of the input, and --resume again', SUBMIT_MISSING_LINES],
   },
   RESUME_UNSAFE: {
     meaning: 'The input was submitted before, and --resume cannot tell which of its items are in the chain.',
     causes: ['a damaged state file', 'other flags than in the first run', 'a recovery, after which the keys are gone'],
-    todo: ['use the flags of the first run', 'submit only the new lines, under a --key-prefix of their own'],
+    todo: ['use the flags of the first run', SUBMIT_MISSING_LINES],
   },
   OUT_OF_ORDER: {
-    meaning: 'An item was sequenced before an earlier item of the same input.',
-    causes: ['its key was used by another submission before', 'a bug'],
-    todo: ['give this input a --key-prefix of its own', 'if it has one, report it with --trace'],
+    meaning: `An item was sequenced before an earlier item of the same input. Both are in the chain. ${OTHERS}`,
+    causes: [
+      'the producer refused the earlier item, the answer was lost, and the next leader took it',
+      'its key was used by another submission before',
+      'a bug',
+    ],
+    todo: [
+      'seq stream tail --items shows what the chain has',
+      SUBMIT_MISSING_LINES,
+      'if neither of the first two causes fits, report it with --trace',
+    ],
   },
   OUTCOME_UNKNOWN: {
     meaning: 'The request was sent, and it is not known whether it took effect.',
     causes: ['leadership was lost before the commit was established'],
-    todo: ['send it again with the same key: it is sequenced once', 'seq submit --resume'],
+    todo: [
+      'send it again with the same key: it is sequenced once',
+      'seq submit --resume',
+      'without a key, or from a pipe without --key-prefix: look for it in the chain before you send it again',
+      'after a command that changes the cluster: seq status',
+    ],
   },
   SHORT_ANSWER: {
     meaning: 'The sequencer answered for fewer items than were sent.',
@@ -135,17 +164,17 @@ export const CALLERS = {
   NOT_LEADER: {
     meaning: 'This sequencer does not lead and knows no leader to forward the request to.',
     causes: ['leadership is moving'],
-    todo: ['send it again'],
+    todo: ['send the refused items again, under the same keys: in a batch, each line has its own outcome'],
   },
   STOPPING: {
     meaning: 'The sequencer is stopping and accepts no new items.',
     causes: ['SIGTERM'],
-    todo: ['send it to another one'],
+    todo: ['send the refused items to another one, under the same keys: in a batch, each line has its own outcome'],
   },
   NO_SEQUENCER: {
     meaning: 'No sequencer answered.',
     causes: ['none runs', 'wrong addresses'],
-    todo: ['seq status', '--peer URL'],
+    todo: ['seq status', 'name a sequencer: --http URL'],
   },
   NO_PROGRESS: {
     meaning: 'Sequencers answer, but nothing was sequenced within the limit.',
@@ -197,7 +226,7 @@ export const CALLERS = {
     ],
   },
   HOST_REFUSED: {
-    meaning: 'Without a token, the server accepts only requests whose Host header names loopback.',
+    meaning: 'Without a token and without TLS, the server accepts only requests whose Host header names loopback.',
     causes: [
       'a web page whose host name resolves to 127.0.0.1 (DNS rebinding)',
       'a proxy that passes its own host name on',

@@ -4,8 +4,18 @@ import type { Code } from './code.js';
 export const DATA = {
   STORE_UNREADABLE: {
     meaning: 'The store cannot be read.',
-    causes: ['permissions', 'a damaged file, or a file of another program'],
-    todo: ['check the folder of --store', 'start with an empty store: it is filled from nodes and peers'],
+    causes: [
+      'permissions',
+      'a damaged file, or a file of another program',
+      'its journal is damaged or missing',
+      'a later release wrote it',
+    ],
+    todo: [
+      'check the folder of --store, and keep it: it may hold acknowledged blocks that nobody else has',
+      'for a store of a later release: run that release, or its seq store downgrade',
+      'for a damaged journal: touch DIR/accept-journal-loss keeps what lies before the damage (docs/DISK.md)',
+      'otherwise start with an empty store in another folder: it is filled from nodes and peers',
+    ],
   },
   STORE_DAMAGED: {
     meaning:
@@ -33,7 +43,7 @@ export const DATA = {
     todo: ['name a new directory: the store that is there may hold blocks that the backup lacks'],
   },
   STORE_TRIMMED: {
-    meaning: 'The store begins above block 1, so no earlier release can read it.',
+    meaning: 'The store begins above block 1, so release 0.1.0 cannot read it.',
     causes: ['its sequencer ran with --keep', 'it joined from a snapshot, or from peers that were trimmed'],
     todo: ['restore a backup of the whole chain into a new directory, and downgrade that store'],
   },
@@ -49,7 +59,7 @@ export const DATA = {
     meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [
       'the nodes retain them (--retain-blocks, --retain-bytes)',
-      'their keys are remembered (--dedup-window, --dedup-items)',
+      'their keys are remembered (seq cluster set --dedup-window, --dedup-items)',
       'a child needs them, because it has no newer snapshot',
       'the backup does not hold them yet',
     ],
@@ -139,9 +149,12 @@ export const DATA = {
     todo: ['name a sequencer (--peer URL) or a store (--store DIR) that has it', 'start at the floor in the message'],
   },
   BLOCK_UNREADABLE: {
-    meaning: 'The block is committed, but no node gave it in time.',
-    causes: ['nodes silent or slow'],
-    todo: ['run it again', 'raise --node-timeout'],
+    meaning: 'The block is committed, but no node gave it in time, or its data cannot be cut into items.',
+    causes: ['nodes silent or slow, or their copies are damaged', 'a later release wrote the block'],
+    todo: [
+      'if no node gave it: run it again, or raise --node-timeout',
+      'otherwise read blocks instead of items, or use the release that wrote it',
+    ],
   },
   ARCHIVE_CHANGED: {
     meaning: 'A feed or store gave different blocks the second time.',

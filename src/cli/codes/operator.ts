@@ -362,7 +362,7 @@ export const OPERATOR = {
   },
   REPLICA: {
     meaning: 'A server is a replica: it cannot be written to, and its data is that of its master.',
-    causes: ['the address of a replica in --nodes', 'a server that was demoted by Sentinel'],
+    causes: ['the address of a replica in --node', 'a server that was demoted by Sentinel'],
     todo: ['name independent masters as nodes'],
   },
 } satisfies Record<string, Code>;

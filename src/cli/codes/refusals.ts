@@ -155,9 +155,11 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['wait; then run seq status'],
   },
   BUSY: {
-    meaning: "The node runs a script for too long, or the sequencer's inbox is full; nothing was accepted.",
+    meaning:
+      "The node runs a script for too long, or the sequencer's inbox is full. In a batch, the items before the " +
+      'first refused one may be in the chain.',
     causes: ['a long script of another client', 'more submissions than blocks can carry'],
-    todo: ['send again after Retry-After', 'redis-cli slowlog get'],
+    todo: ['send the refused items again after Retry-After, under the same keys', 'redis-cli slowlog get'],
   },
   READONLY: {
     meaning: 'The server is a replica and takes no writes.',

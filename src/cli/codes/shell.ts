@@ -128,7 +128,10 @@ export const SHELL = {
   INTERRUPTED: {
     meaning: 'A signal ended the command. The field "changed" says what the command may have changed.',
     causes: ['Ctrl-C', 'SIGTERM'],
-    todo: ['run it again: it finishes what was begun'],
+    todo: [
+      'run it again: it finishes what was begun',
+      'for seq submit, add --resume; a pipe without --key-prefix gets new keys, so leave out what the chain has',
+    ],
   },
   CONFIRMATION_NEEDED: {
     meaning: 'The change must be confirmed before anything is done.',

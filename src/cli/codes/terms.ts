@@ -1,5 +1,6 @@
 // Why a promotion failed, a term ended or a process stopped: the codes in logs, history and status.
 import type { AlarmCode } from '../../core/base/events.js';
+import { RAISE_BLOCK_LIMIT } from '../../core/base/remedies.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { Code } from './code.js';
 
@@ -163,9 +164,9 @@ export const TERMS = {
     todo: ['ask again'],
   },
   BLOCK_TOO_LARGE: {
-    meaning: 'The producer made a block above --max-block-bytes, so its term ended.',
+    meaning: 'The producer made a block above the limit of the lane, so its term ended.',
     causes: ['a producer that ignores the limit'],
-    todo: ['fix the producer', 'raise --max-block-bytes on every sequencer'],
+    todo: ['fix the producer', RAISE_BLOCK_LIMIT],
   },
   RENEWAL_FAILED: {
     meaning: 'The leader could not renew its term under a higher epoch and stepped down.',

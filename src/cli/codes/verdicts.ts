@@ -370,7 +370,10 @@ export const VERDICTS = {
       'its key is older than what sequencers remember',
       'a typo',
     ],
-    todo: ['submit it again under the same key'],
+    todo: [
+      'submit it again under the same key',
+      'if it may be older than the de-duplication window, look for it first: seq stream tail --items',
+    ],
   },
   ITEM_UNKNOWN: {
     meaning: 'No sequencer that answered has the item in its chain, but some sequencers did not answer.',

@@ -24,7 +24,7 @@ export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Give the cluster a new generation when fewer than a quorum of nodes are admitted';
   static override description = [
     'Use it after a power cut, or when too many nodes were restarted at once. Gathers what every node and ' +
-      "every reachable sequencer's store holds, shows the longest provable chain and what may be lost, and asks " +
+      "every reachable sequencer's store holds, shows the best provable chain and what may be lost, and asks " +
       "for the plan's digest.",
     'If the evidence rules out the loss of an acknowledged block, one confirmation is enough; otherwise ' +
       '--accept-possible-loss is needed as well. If it is interrupted, run the same command again to continue. ' +
@@ -66,7 +66,7 @@ export default class ClusterRecover extends ChangeCommand {
     'fence-above': Flags.string({
       helpGroup: 'CHANGE',
       helpValue: 'N',
-      description: "every fence after the recovery is above N; needed only when the nodes' clocks were set back",
+      description: 'every fence after the recovery is above N; for fences that are ahead of the clocks (docs/LOCKS.md)',
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'CHANGE',

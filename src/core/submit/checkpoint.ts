@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { advice, seq } from '../base/steps.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { Receipt } from '../base/ports.js';
+import { SUBMIT_MISSING_LINES } from '../base/remedies.js';
 import type { RawItem } from './item-reader.js';
 
 /** Everything before this point has been sequenced. `--resume` goes on from here. */
@@ -100,7 +101,8 @@ export function inputChanged(bytes: number, why: string): SeqError {
     why,
     changed: 'nothing',
     next: [
-      advice('submit it without --resume, or with a --key-prefix of its own, if it is meant to be sequenced anew'),
+      advice(SUBMIT_MISSING_LINES),
+      advice('only if all of it is meant to be sequenced anew: leave out --resume, and give it a new --key-prefix'),
     ],
   });
 }
@@ -116,10 +118,7 @@ function outOfOrder(name: string, receipt: Receipt, last: Receipt): SeqError {
       'its key was used by another submission before, or the producer took its predecessor only when that was sent ' +
       'again, or the sequencer broke the order of one request',
     changed: 'some',
-    next: [
-      seq('stream tail', { items: true, from: receipt.height }),
-      advice('give this input a --key-prefix of its own'),
-    ],
+    next: [seq('stream tail', { items: true, from: receipt.height }), advice(SUBMIT_MISSING_LINES)],
   });
 }
 

@@ -1,6 +1,7 @@
 // The failures of a submission, in words. A fault becomes a SeqError once it is known what the failed call has changed:
 // one fault may end many calls, and each has made different progress.
 import { advice, seq, type NextStep } from '../base/steps.js';
+import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../base/remedies.js';
 import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
 import { EXIT, type ExitCode, type Fault } from '../base/errors.js';
 
@@ -86,7 +87,7 @@ export function itemTooLargeFault(name: string, bytes: number, why: string): Fau
     code: 'ITEM_TOO_LARGE',
     message: `${name} has ${bytes} bytes, and does not fit into one block`,
     why,
-    next: [advice(`split ${name}, or raise --max-block-bytes on every sequencer`)],
+    next: [advice(`split ${name}, or ${RAISE_BLOCK_LIMIT}`), advice('then the same command with --resume')],
   };
 }
 
@@ -107,7 +108,10 @@ export function keyConflictFault(name: string, key: string, why: string): Fault 
     code: 'KEY_CONFLICT',
     message: `${name}: its key ${key} was used before for other bytes`,
     why,
-    next: [advice('give this input a --key-prefix of its own')],
+    next: [
+      advice('other lines of this input may be in the chain: seq stream tail --items shows them'),
+      advice(SUBMIT_MISSING_LINES),
+    ],
   };
 }
 
@@ -117,7 +121,7 @@ export function itemRefusedFault(name: string, why: string): Fault {
     code: 'ITEM_REFUSED',
     message: `the producer refused ${name}`,
     why,
-    next: [advice('change the item; its key may be used again')],
+    next: [advice('change the item, and send it alone; its key may be used again')],
   };
 }
 

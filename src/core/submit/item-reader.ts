@@ -3,6 +3,7 @@
 // chunk. An item over the limit, or a frame that is cut short, ends the reading with its number, before it is read
 // whole. All earlier items are handed over first.
 import { advice, blank, seq } from '../base/steps.js';
+import { RAISE_BLOCK_LIMIT } from '../base/remedies.js';
 import { SeqError } from '../base/errors.js';
 
 export interface RawItem {
@@ -31,7 +32,7 @@ function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: s
     why: 'one item has to fit into one block together with its key',
     changed: number > firstNumber ? 'some' : 'nothing',
     next: [
-      advice(`split ${what} ${number}, or raise --max-block-bytes on every sequencer`),
+      advice(`split ${what} ${number}, or ${RAISE_BLOCK_LIMIT}`),
       ...(binary && number === 1 ? [advice('leave out --binary if the items are lines of text')] : []),
       seq('submit', blank('FILE'), { resume: true }),
     ],

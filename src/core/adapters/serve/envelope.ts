@@ -3,6 +3,7 @@
 import type { SubmitOutcome } from '../../base/ports.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { RAISE_BLOCK_LIMIT } from '../../base/remedies.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 
 export interface HttpFailure {
@@ -106,28 +107,28 @@ const REFUSED: Record<
     code: 'ITEM_TOO_LARGE',
     message: 'the item does not fit into one block',
     retryable: false,
-    next: 'split the item, or raise --max-block-bytes on every sequencer',
+    next: `split the item, or ${RAISE_BLOCK_LIMIT}`,
   },
   'set-aside': {
     status: 422,
     code: 'ITEM_SET_ASIDE',
     message: 'the producer fails at this item, so it is in no block',
     retryable: false,
-    next: 'change the item, or fix the producer and start the sequencers again',
+    next: 'change the item and send it alone, or fix the producer and start the sequencers again',
   },
   'by-producer': {
     status: 422,
     code: 'ITEM_REFUSED',
     message: 'the producer has refused this item, so it is in no block',
     retryable: false,
-    next: 'change the item; its key may be used again',
+    next: 'change the item, and send it alone; its key may be used again',
   },
   'key-conflict': {
     status: 409,
     code: 'KEY_CONFLICT',
     message: 'this key was used for other bytes',
     retryable: false,
-    next: 'use a new key for new content',
+    next: 'give only this item a new key: the other items of a batch have their own outcomes',
   },
 };
 

@@ -3,6 +3,7 @@
 // would silently change what is sequenced.
 import { isUtf8 } from 'node:buffer';
 import { itemDigest, keyProblem } from '../../format/items.js';
+import { RAISE_BLOCK_LIMIT } from '../../base/remedies.js';
 import { excessOf } from '../../format/json-text.js';
 import type { Interruptible } from '../../base/interruptible.js';
 import type { Item, SequencerApi } from '../../base/ports.js';
@@ -46,7 +47,7 @@ export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: Re
     message: `${at} has ${item.data.length} bytes; at most ${most} fit into one block`,
     why: `a block holds ${limits.maxBlockBytes} bytes, less its framing and the key`,
     retryable: false,
-    next: ['split the item, or raise --max-block-bytes on every sequencer'],
+    next: [`split the item, or ${RAISE_BLOCK_LIMIT}`],
     facts: { ...facts, limit: most },
   });
 }

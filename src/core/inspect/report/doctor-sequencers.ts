@@ -81,7 +81,10 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
         ['retained', 'retainBlocks', ' blocks'],
         ['retained', 'retainBytes', ' bytes'],
       ]),
-      advice('start every sequencer with the same --max-block-bytes, --retain-blocks and --retain-bytes'),
+      advice(
+        'restart the sequencers one by one with the same --retain-blocks and --retain-bytes, and without ' +
+          '--max-block-bytes, which seq cluster set changes',
+      ),
     ),
     ...differ(
       'WARN',

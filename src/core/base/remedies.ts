@@ -1,0 +1,11 @@
+// Remedies that errors, the client and `seq explain` share, because a shorter wording would do harm.
+
+/** The limit is an agreed setting: a sequencer that is started with another value ends with SETTINGS_DIFFER. */
+export const RAISE_BLOCK_LIMIT =
+  'raise the limit of the lane with seq cluster set --max-block-bytes SIZE, and restart the sequencers one by one ' +
+  'without that flag';
+
+/** A new prefix gives every line a new key, also the lines that are in the chain already. */
+export const SUBMIT_MISSING_LINES =
+  'submit only the lines that the chain lacks, under a --key-prefix of their own: the whole input under new keys ' +
+  'would repeat the others';
