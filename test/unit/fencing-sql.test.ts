@@ -1,11 +1,13 @@
-// The two lines of SQL that docs/HTTP.md gives a consumer, tried: an old write changes no row.
+// The SQL that docs/HTTP.md gives a consumer and docs/LOCKS.md a writer, tried: an old write changes no row.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 
-const page = readFileSync(resolve(import.meta.dirname, '../../docs/HTTP.md'), 'utf8');
-const [cursor, fence] = (/```sql\n([\s\S]*?)```/.exec(page)?.[1] ?? '').trim().split('\n') as [string, string];
+const updateIn = (page: string) =>
+  /^UPDATE .*$/m.exec(readFileSync(resolve(import.meta.dirname, '../../docs', page), 'utf8'))![0];
+const cursor = updateIn('HTTP.md');
+const fence = updateIn('LOCKS.md');
 
 /** Changed rows, one number for each statement. */
 function changes(setup: string, statements: string[]): string[] {
@@ -38,8 +40,8 @@ test('fencing: a fence, the same again, a later one, the old one → 1, 1, 1, 0'
   if (!sqlite) return context.skip('sqlite3 is not installed: apt-get install sqlite3');
   expect(
     changes(
-      'CREATE TABLE fences (fence BIGINT NOT NULL); INSERT INTO fences VALUES (0);',
-      [3, 3, 5, 3].map((last) => filled(fence, { fence: `900000000000000000${last}` })),
+      "CREATE TABLE fences (name TEXT, fence BIGINT NOT NULL); INSERT INTO fences VALUES ('job', 0);",
+      [3, 3, 5, 3].map((last) => filled(fence, { name: 'job', fence: `900000000000000000${last}` })),
     ),
   ).toEqual(['1', '1', '1', '0']);
 });
