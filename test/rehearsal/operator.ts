@@ -62,7 +62,7 @@ export class Operator {
       for (let act = this.choose(status, isStuck, isStuck); act !== undefined;) {
         const answer = await act();
         if (++steps > MOST_STEPS || this.commands.length > MOST_COMMANDS) throw this.failure('go on and on', status);
-        if (this.manner.isCareful && this.answered?.includes('--confirm')) await this.forgetLost();
+        if (this.manner.isCareful) await this.forgetLostAfterRecovery();
         await site.stage.sleep(this.manner.isCareful ? SLOW_READING_MS : READING_MS);
         act = answer && this.choose(answer, isStuck, false);
       }
@@ -73,7 +73,8 @@ export class Operator {
     }
   }
 
-  private async forgetLost(): Promise<void> {
+  private async forgetLostAfterRecovery(): Promise<void> {
+    if (!this.answered?.includes('--confirm')) return;
     for (const { id, state } of this.site.services)
       if (state === 'lost') await this.changes.type(['store', 'forget', id, '--yes']);
   }

@@ -27,7 +27,7 @@ const TIME = long('ms since 1970');
 const FENCE = text('The fencing token of a term. Compare two of them as text.');
 const ROLE = text('follower, promoting, leader or stopping');
 const SEEN_LEADER = orNull(object({ id: text(), epoch: long(), url: text() }));
-const PROVENANCE = object({ generation: whole(), 'base?': text() });
+const PROVENANCE = object({ generation: whole(), 'timeUs?': text() });
 const SNAPSHOT = { id: text(), height: long(), digest: text() };
 
 export const SCHEMAS: Record<string, Schema> = {
