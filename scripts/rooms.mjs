@@ -138,9 +138,9 @@ export const DOORS = {
   'core/adapters/lock': 'job job-processes',
   'core/adapters/bundle': 'export file format node writer',
   'core/adapters/backup': `
-    ahead backed-blocks catalog chain-state current errors expire files folder-target holdings listed-lanes peer-source
-    prove-snapshots prune prune-schedule ranges read read-history restore-plan restore-refusal s3-target save
-    snapshots source target verify`,
+    ahead backed-blocks catalog chain-state current errors expire files folder-target holdings listed-lanes
+    lost-notes peer-source prove-snapshots prune prune-schedule ranges read read-history restore-plan
+    restore-refusal s3-target save snapshots source target verify`,
 };
 
 /** Package → rooms that may import it. */

@@ -292,9 +292,18 @@ describe('rounds: their folder is lost', () => {
     expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['25-65', '36-65']]);
   });
 
-  test('and the spare records → no step is promised', async () => {
+  test('and the spare records → the printed step, where a snapshot names the cluster', async () => {
     const { target } = await withoutRounds();
     remove(target, /record-/);
+    await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining(ROUNDS_MARKER)] });
+    target.files.delete(ROUNDS_MARKER);
+    const { warnings } = await restore(target, { lane: 't-1', fromHeight: Infinity, acceptsMissingKeys: true });
+    expect(warnings).toContainEqual(expect.stringContaining('the notes of lane t-1 are lost'));
+  });
+
+  test('and all that names the cluster → no step is promised', async () => {
+    const { target } = await withoutRounds();
+    remove(target, /record-|note-|snapshots/);
     await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining('copy the backup')] });
   });
 });
@@ -340,20 +349,51 @@ describe('a backup of release 0.2.0', () => {
   });
 });
 
-test('notes: an age rule takes them with the oldest blocks → the refusal says what helps, and an old store does', async () => {
-  const lanes = new Lanes(['t-1'], 2);
-  const target = await withSnapshots(lanes);
+test.each([
+  ['the list of lanes', /\.[0-9a-f]{8}\/note-|snapshots/, {}],
+  ['the note of another lane', /(t-1\..*|_registry)\/note-|snapshots/, {}],
+  ['the note of a lane that was not asked for', /(t-1\..*|_registry)\/note-|snapshots/, { lane: 't-1' }],
+  ['its snapshot', /note-/, { lane: 't-1' }],
+])(
+  'notes: a lane has lost all, and %s names its cluster → restored with its keys, and a warning',
+  async (_, lost, asked) => {
+    const target = await withSnapshots(new Lanes(['t-1', 't-2'], 2));
+    remove(target, lost);
+    const { dir, ranges, warnings } = await restore(target, { ...asked, fromHeight: Infinity });
+    expect(ranges[0]).toBe('t-1 1-60');
+    expect(warnings).toEqual([expect.stringMatching(/^the notes of lane t-1.* are lost/)]);
+    const stores = await LaneStores.open(dir);
+    const store = await stores.lane({ cluster: 'c1', lane: 't-1' });
+    expect([store.receipt('k1'), store.keptSettings()]).toMatchObject([{ height: 1 }, '']);
+    await stores.close();
+    expect(await damagesIn(target)).toContainEqual(expect.objectContaining({ lane: 't-1', range: null }));
+  },
+);
+
+test('notes: an age rule takes them with the oldest blocks → the printed steps restore the rest', async () => {
+  const target = await withSnapshots(new Lanes(['t-1'], 2));
   remove(target, /note-|0001-0+30-/);
-  const asked = { fromHeight: Infinity };
-  const { steps } = await restore(target, asked).catch((error) => error);
-  const help = { text: expect.stringMatching(/^no flag restores .* seq-backup-1\/t-1\./) };
-  expect(steps.at(-1)).toMatchObject(help);
-  expect(JSON.stringify(steps)).not.toContain('below the damage');
-  const { next } = presentVerified('memory', await requireCatalog(target), await damagesIn(target));
-  expect(next!.at(-1)).toMatchObject(help);
-  expect(JSON.stringify(next)).not.toMatch(/backup restore|-o wide/);
+  const { next } = await restore(target).catch((error) => error);
+  expect(next).toContainEqual(expect.stringContaining('--from-height 31'));
+  await expect(restore(target, { fromHeight: 31 })).rejects.toMatchObject({ code: 'KEYS_MISSING' });
+  const restored = await restore(target, { fromHeight: 31, acceptsMissingKeys: true });
+  expect(restored).toMatchObject({ ranges: ['t-1 31-60'], snapshots: [45] });
+});
+
+test('notes: only another cluster is named → the refusal is final and names no command, and an old store helps', async () => {
+  const lanes = new Lanes(['t-1'], 2).grow(10);
+  const target = memoryTarget();
+  await save(target, lanes.source());
+  remove(target, /note-/);
+  const other = await encodeNote(REGISTRY_FOLDER, { cluster: 'c2.1', entries: [] }, 1);
+  for (const { name, bytes } of other) target.files.set(name, bytes);
+  expect((await restore(target).catch((error) => error)).steps).toMatchObject([
+    { text: expect.stringContaining('no command or flag restores it') },
+    { text: expect.stringMatching(/^that is final.* seq-backup-1\/t-1\./) },
+  ]);
+  remove(target, /note-/);
   await save(target, lanes.source({ head: 3 }));
-  expect((await restore(target, asked)).ranges).toEqual(['t-1 46-60']);
+  expect(await restore(target)).toMatchObject({ ranges: ['t-1 1-10'], warnings: [] });
 });
 
 test('notes: they are lost beside a running writer → its next round puts them back', async () => {

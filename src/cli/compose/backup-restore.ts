@@ -4,6 +4,7 @@ import { readCatalog, requireCatalog, type Catalog } from '../../core/adapters/b
 import { floorOf } from '../../core/adapters/backup/chain-state.js';
 import { backupNotFound, laneName, snapshotNotRestored, type Damage } from '../../core/adapters/backup/errors.js';
 import { ListedLanes } from '../../core/adapters/backup/listed-lanes.js';
+import { withFoundNotes } from '../../core/adapters/backup/lost-notes.js';
 import { asDamage, manifestIn } from '../../core/adapters/backup/prove-snapshots.js';
 import { readHistory } from '../../core/adapters/backup/read-history.js';
 import { headersAt, readChains } from '../../core/adapters/backup/read.js';
@@ -62,7 +63,7 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
   const spoilt: Damage[] = [];
   for (let plans = 1; ; plans++) {
     const listed = new ListedLanes(target);
-    const catalog = await requireCatalog(listed.surveyed(), { lane });
+    const catalog = await withFoundNotes(await requireCatalog(listed.surveyed(), { lane }));
     const lost = catalog.damages.filter(({ of }) => of === 'lane');
     const names = new Set([...catalog.chains, ...lost].map((one) => one.lane));
     const chosen = [...names].filter(fits);

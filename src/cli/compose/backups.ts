@@ -5,6 +5,7 @@ import { backupDamaged } from '../../core/adapters/backup/errors.js';
 import type { ChainNote } from '../../core/adapters/backup/files.js';
 import { folderTarget } from '../../core/adapters/backup/folder-target.js';
 import { firstOf, headOf, noteMissing } from '../../core/adapters/backup/holdings.js';
+import { withFoundNotes } from '../../core/adapters/backup/lost-notes.js';
 import { historyOf } from '../../core/adapters/backup/read-history.js';
 import { readBackup } from '../../core/adapters/backup/read.js';
 import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
@@ -80,7 +81,7 @@ export interface BackupChain {
 
 /** One lane of a backup, as a reader of blocks needs it. Its memory does not grow with the chain. */
 export async function backupChain(target: BackupTarget, lane: string): Promise<BackupChain> {
-  const catalog = await requireCatalog(target, { lane });
+  const catalog = await withFoundNotes(await requireCatalog(target, { lane }));
   const [chain] = await currentChains(catalog);
   const damages = catalog.damages.filter(
     (one) => !one.isHarmless && (one.of === 'round' || one.lane === (chain?.lane ?? lane)),

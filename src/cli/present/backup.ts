@@ -15,7 +15,6 @@ import {
 } from '../../core/adapters/backup/holdings.js';
 import { sizeOf } from '../../core/adapters/backup/ranges.js';
 import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
-import { stepsWithoutNote } from '../../core/adapters/backup/restore-refusal.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -151,8 +150,9 @@ export function presentCatalog(target: string, catalog: Catalog): Result {
   };
 }
 
-/** No prune gives up a whole lane, or a block that a child without snapshots may need. */
+/** No prune gives up a whole lane, one without a note, or a block that a child without snapshots may need. */
 function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
+  if (chains.some(({ note }) => note === undefined)) return '';
   const byLane = new Map(chains.map((chain) => [chain.lane, chain]));
   const lasting = damages.find(({ lane, of, range }) => {
     const chain = byLane.get(lane);
@@ -204,10 +204,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
       advice(`${toMove}the next command writes what is missing`),
       seq('backup create', target, { store: blank('DIR') }),
       advice(`what no store has any more stays missing${untilOf(catalog, found)}`),
-      ...(catalog.chains.every(({ note }) => note === undefined)
-        ? []
-        : [advice('after the loss of all stores, seq backup restore says what it can still restore')]),
-      ...stepsWithoutNote(catalog),
+      advice('after the loss of all stores, seq backup restore says what it can still restore'),
     ],
     exit: EXIT.no,
   };

@@ -365,7 +365,7 @@ async function readNotes(target: BackupTarget, files: NoteFile[], known: Catalog
   return { read, states, registries, damaged, sound, lone };
 }
 
-function clustersOf(chains: readonly BackedChain[]): Catalog['clusters'] {
+export function clustersOf(chains: readonly BackedChain[]): Catalog['clusters'] {
   const clusters = new Map<string, { id: string; hasBlocks: boolean; begunAtMs: number }>();
   for (const chain of chains) {
     if (chain.note === undefined) continue;

@@ -39,13 +39,18 @@ export function describeDamages(damages: readonly Damage[], most = 3): string {
 }
 
 /** `next`: what can be done all the same. */
-export function backupDamaged(target: string, damage: Damage | Damage[], next: NextStep[] = []): SeqError {
+export function backupDamaged(
+  target: string,
+  damage: Damage | Damage[],
+  next: NextStep[] = [],
+  { offersVerify = true } = {},
+): SeqError {
   return new SeqError({
     code: 'BACKUP_DAMAGED',
     message: `the backup in ${target} is damaged`,
     why: describeDamages([damage].flat()),
     changed: 'nothing',
-    next: [seq('backup verify', target), ...next],
+    next: offersVerify ? [seq('backup verify', target), ...next] : next,
   });
 }
 

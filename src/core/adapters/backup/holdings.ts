@@ -19,6 +19,8 @@ export interface ListedChain {
   filed: Record<Track, Range[]>;
   /** Some of `filed` lies only in rounds that a prune has merged already (left-over.ts). */
   hasLeftOver?: boolean;
+  /** Other files have shown whose chain it is (lost-notes.ts). */
+  hasLostNotes?: boolean;
   /** The first height of the segment that reaches highest. */
   lastFrom: Height;
   /** Its segments. */

@@ -99,7 +99,7 @@ export async function planRestore(
       ends.push({ chain: then, to });
     }
   }
-  plan.warnings.push(...describeWidened(widened));
+  plan.warnings.push(...describeWidened(widened), ...describeLostNotes(ends.map(({ chain }) => chain)));
   const searched = ends.filter(({ chain, to }) => {
     const first = firstOf(chain, to);
     return to > 0 && (fromHeight > first || to < keysWholeAt(chain, first));
@@ -122,6 +122,16 @@ function describeWidened([chain, ...others]: readonly NotedChain[]): string[] {
   return [
     `${laneName(chain.lane)} gets the de-duplication window that it had before that was lowered: ` +
       `${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
+  ];
+}
+
+function describeLostNotes(chains: readonly NotedChain[]): string[] {
+  const names = chains.filter(({ hasLostNotes }) => hasLostNotes).map(({ lane }) => laneName(lane));
+  if (names.length === 0) return [];
+  return [
+    `the notes of ${someOf(names)} are lost: other files prove the cluster, but not the generation or the agreed ` +
+      'settings; seq backup create puts them back from any store that is left; without one, start the first ' +
+      'sequencer after a recovery with the former --dedup-window, --dedup-items and --max-block-bytes',
   ];
 }
 

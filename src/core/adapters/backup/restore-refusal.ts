@@ -6,6 +6,7 @@ import { advice, blank, seq, type NextStep, type StepFlags } from '../../base/st
 import type { Catalog } from './catalog.js';
 import { backupDamaged, keysMissing, type Damage } from './errors.js';
 import { firstOf, headOf } from './holdings.js';
+import { stepsWithoutNote } from './lost-notes.js';
 import { lacksKeys, type PlannedLane, type RestoreWish } from './restore-plan.js';
 import { timeOfLatest } from './search.js';
 
@@ -61,19 +62,12 @@ export function restoreRefused(
   const firsts = new Map(catalog.chains.map((chain) => [chain.lane, firstOf(chain)]));
   if (damages.some(({ lane, range }) => range !== null && range.from > (firsts.get(lane) ?? 1)))
     next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
-  return backupDamaged(name, damages, [...next, ...stepsWithoutNote(catalog)]);
-}
-
-/** Blocks do not name their cluster or generation, and a guess could bring back a chain that was given up. */
-export function stepsWithoutNote({ chains }: Catalog): NextStep[] {
-  const chain = chains.find(({ note }) => note === undefined);
-  if (chain === undefined) return [];
-  return [
-    advice(
-      `no flag restores a lane without a note: copy a note-….json into ${chain.folder} from any copy of the backup, ` +
-        'or give any store of the lane, however old, to seq backup create',
-    ),
-  ];
+  // A lane's abandoned chain may lack its notes, too, and keeps nothing from being restored.
+  const withoutNote = new Set(ofBlocks.filter(({ range, of }) => !range && !of).map(({ lane }) => lane));
+  const unknown = catalog.chains.find(({ lane, note }) => note === undefined && withoutNote.has(lane));
+  if (unknown === undefined) return backupDamaged(name, damages, next);
+  // `verify` would say no more of such a lane, and would name `restore` again.
+  return backupDamaged(name, damages, [...next, ...stepsWithoutNote(unknown)], { offersVerify: false });
 }
 
 /** `planned`: all lanes that were asked for. The steps keep them, or say which they leave out. */
