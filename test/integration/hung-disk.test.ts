@@ -1,6 +1,7 @@
 // The disk under the leader's store hangs for 100 s, on real processes. Another sequencer leads, and whoever waits for a
 // receipt gets it from there. How soon: test/scenarios/hung-disk.test.ts, in virtual time.
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { statOf } from '../../src/core/base/processes.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { hangDisk, mayHang, type HungDisk } from '../../src/lab/chaos/faults/hung-disk.js';
 import { checkAll, logLines, Traffic } from '../support/traffic.js';
@@ -68,12 +69,16 @@ test.skipIf(!mayHang())('hung disk: SIGTERM → it ends without its store, and t
   await client.more(5);
   disk = await hangDisk(lab.pid(leader));
   await lab.waitFor('another leader', 20_000, async () => ((await lab.leader()) === other(leader) ? true : undefined));
-  expect(await lab.kill(leader, 'SIGTERM', 20_000), 'it ends by itself').toBe(true);
+  const pid = lab.pid(leader);
+  process.kill(pid, 'SIGTERM');
+  // No signal ends a thread that waits for a disk. The kernel keeps that one, and with it the lock of the store.
+  await lab.waitFor('it to end by itself', 20_000, () => (statOf(pid)?.letter ?? 'Z') === 'Z' || undefined);
   const last = logLines(lab, leader).slice(-3);
   expect(last.map(({ code }) => code)).toContain('STORE_STALLED');
   expect(last.map(({ event, code }) => [event, code])).toContainEqual(['stopped', 'SIGTERM']);
   await disk.release();
   disk = undefined;
+  await lab.waitFor('its last thread to end', 20_000, () => lab.state(leader) === 'dead' || undefined);
   await lab.startProcess(leader);
   await client.more(5);
   await client.stop();
