@@ -14,7 +14,9 @@ describe('memory: full', () => {
         async (lab) => {
           const cluster = await clusterOf(lab);
           const leader = await lab.waitForLeader();
-          const { epoch } = (await lab.status(leader)) as { epoch: string };
+          // The first leader renews its term once, when the nodes have noted its settings.
+          const renewed = await lab.waitForLog(leader, /"event":"term-renewed"/, { timeoutMs: 60_000 });
+          const { to: epoch } = JSON.parse(renewed) as { to: number };
           let sent = 0;
           let loading = true;
           const load = (async () => {
