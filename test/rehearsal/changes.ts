@@ -39,6 +39,8 @@ export class Changes {
     if (forfeit !== undefined) {
       forfeit();
       const without = site.services.filter(({ state }) => state !== 'enabled');
+      const isReversal = site.services.some(({ state, dir }) => state === 'enabled' && ledger.givenUp.has(dir));
+      if (isReversal) for (const { dir } of without) ledger.rivals.add(dir);
       for (const { dir } of without) ledger.givenUp.add(dir);
       if (site.wereClocksBack && without.length > 0) ledger.forgetFences();
     }

@@ -15,6 +15,8 @@ export const nameOf = (lane: string): string => (lane === '' ? 'the default lane
 export class Ledger {
   /** Stores that a person has done without. While they are away, they hold nothing that counts. */
   readonly givenUp = new Set<string>();
+  /** Those of them that a recovery did without in favour of a store that was given up before. */
+  readonly rivals = new Set<string>();
   private readonly receipts = new Map<string, Kept[]>();
   /** The highest fence of each lane, and the process that gave it. */
   private readonly fences = new Map<string, { fence: bigint; by: unknown }>();

@@ -89,7 +89,9 @@ export class Operator {
       steps.some(({ text }) => text.startsWith('if the cluster had a chain')) &&
       this.site.services.some((service) => this.hasStore(service));
     const open = steps.filter(({ text }) => !(isOld && text.startsWith('seq cluster init')));
-    const isHasty = this.haste-- > 0;
+    // Haste does not skip a sequencer that it can start at once: to the command, that store is as good as away.
+    const canStart = ({ text }: Step) => text.includes('or run this command there') && this.advice(text, false);
+    const isHasty = this.haste-- > 0 && !open.some(canStart);
     const ordered = isHasty ? [...open.filter(({ label }) => label === 'next'), ...open] : open;
     const keyOf = ({ text }: Step) => `${code} ${says.replace(/[\d.]+ ?(ms|s|min)\b/g, '')} ${text}`;
     const untried = ordered.filter((step) => !this.taken.has(keyOf(step)));
@@ -133,7 +135,9 @@ export class Operator {
     const lane = value('--lane') ?? '';
     const lanes = value('--lanes');
     // A lane that its owner has a sequencer for is not given another one.
-    const own = site.services.filter((service) => (lanes ? 'lanes' in service.duty : site.runs(service, lane)));
+    const isOwn = (service: Service) =>
+      lanes ? 'lanes' in service.duty || site.lanes.some((one) => site.runs(service, one)) : site.runs(service, lane);
+    const own = site.services.filter(isOwn);
     if (own.length > 0) return this.starting(own, true);
     return async () => this.start([await site.add(lanes ? { lanes } : { lane }, `${value('--id') ?? 'seq'}${lane}`)]);
   }
@@ -163,7 +167,9 @@ export class Operator {
       const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
       const [, lane] = /--lane (\S+)/.exec(given ?? '') ?? [];
       const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
-      const stored = services.filter(has);
+      // With a roster, a plan that asks for any further store has seen those that run.
+      const isFurther = this.changes.autoRecover === true && /^(seq cluster|if a store that was drained)/.test(text);
+      const stored = services.filter((service) => has(service) && !(isFurther && service.running));
       const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
       const away = stored.filter(({ state }) => state === 'away');
       if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
@@ -180,8 +186,10 @@ export class Operator {
       return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
     }
     const [, asFleet] = /^only if the other lanes are of seq lane add, .*?: (seq .*)/.exec(text) ?? [];
-    if (asFleet !== undefined && site.deployment.lanes.length > 0 && !services.some((one) => site.headOf(one, '')))
-      return this.command(asFleet);
+    const isOfOwnLane = (one: Service) =>
+      asFleet?.includes(one.dir) && site.deployment.ownLanes.some((lane) => site.runs(one, lane));
+    const isFleet = site.deployment.lanes.length > 0 && !services.some(isOfOwnLane);
+    if (asFleet !== undefined && isFleet && !services.some((one) => site.headOf(one, ''))) return this.command(asFleet);
     const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
     if (unread !== undefined && services.every((one) => one.running || !this.hasStore(one) || unread.includes(one.dir)))
       return this.command(unread);
@@ -208,6 +216,13 @@ export class Operator {
       return async () => {
         site.listed = new Map([...site.listed].filter(([id]) => members.split(', ').includes(id)));
         return this.start([refused]);
+      };
+    const [, stranger] = /^take (\S+) out of the nodes that/.exec(text) ?? [];
+    if (stranger !== undefined && site.listed.has(stranger))
+      return async () => {
+        site.note(`# ${stranger} is taken off the list of nodes`);
+        site.listed = new Map([...site.listed].filter(([id]) => id !== stranger));
+        return undefined;
       };
     if (refused !== undefined && /with an empty one/.test(text))
       return async () => {
@@ -244,6 +259,8 @@ export class Operator {
   private type(words: string[]): Promise<Answer> {
     this.answered = words.join(' ');
     this.commands.push(this.answered);
+    // A recovery gives the list of lanes back.
+    if (words.includes('--confirm')) for (const key of this.taken) if (key.endsWith(' lane ls')) this.taken.delete(key);
     return this.changes.type(words);
   }
 }

@@ -27,6 +27,7 @@ export class Play {
   private readonly copies = new Map<Service, string>();
   /** Since the last OK a store was lost or replaced, or a command has stopped a lane on purpose. */
   private needsPerson = false;
+  private hasLostStore = false;
 
   constructor(private readonly site: Site) {
     this.ledger = new Ledger(site);
@@ -172,6 +173,7 @@ export class Play {
     if (is === 'away') return;
     site.stage.removeStore(service.dir);
     this.needsPerson = true;
+    this.hasLostStore = true;
     if (site.wereClocksBack) this.ledger.forgetFences();
   }
 
@@ -253,6 +255,7 @@ export class Play {
     const isKnowable = stage.now() - site.killedAt > LATE_MS;
     const { data } = await site.ask(['status', '-o', 'json']);
     const isPromised = isKnowable && (data?.['powerCut'] as { recovers: unknown } | undefined)?.recovers === true;
+    const isHeld = await this.isHeld();
     const ran = site.services.filter(({ running }) => running !== undefined);
     const lanes = site.servedLanes().filter((lane) => ran.some((service) => site.runs(service, lane)));
     const underWay = lanes.map((lane) => ledger.submit(lane, 0));
@@ -263,7 +266,7 @@ export class Play {
     if (casualty) await this.strike(casualty, cut.casualty!.is);
     await stage.sleep(cut.hitsSequencers ? cut.downMs : Math.min(cut.downMs, 2000));
     site.setClocksBack(site.clockBackMs + cut.clockBackMs);
-    if (cut.clockBackMs > 0 && this.needsPerson) ledger.forgetFences();
+    if ((cut.clockBackMs > 0 && this.needsPerson) || (site.wereClocksBack && this.hasLostStore)) ledger.forgetFences();
     const isMountedLate = cut.unmountedAt !== undefined && cut.hitsSequencers && isPromised && !casualty;
     await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined);
     if (cut.againAfterMs !== undefined) {
@@ -273,9 +276,11 @@ export class Play {
     }
     // A store that a recovery did without is not back: it may hold an abandoned chain.
     const isBack = ({ state, dir }: Service) => state === 'enabled' && !ledger.givenUp.has(dir);
-    const isAllBack = site.services.every(isBack) && !this.needsPerson && !site.hasStoreAside;
+    const isAllBack = site.services.every(isBack) && !this.needsPerson && !site.hasStoreAside && !isHeld;
     const isDue = this.changes.autoRecover === true && isAllBack;
-    if (isDue || (isPromised && !casualty)) {
+    // Two recoveries have each done without the other's store. Only a person can choose between their chains.
+    const meetsRival = site.services.some(({ running, dir }) => running && ledger.rivals.has(dir));
+    if (isDue || (isPromised && !casualty && !meetsRival)) {
       // Automatic recovery is a setting of a cluster, and a lane of `cluster init --lane` is not part of that.
       const isCovered = ({ duty }: Service) => !('lane' in duty && site.deployment.ownLanes.includes(duty.lane));
       const due = [...(isDue ? site.services.filter(isCovered) : []), ...(isPromised ? ran : [])];
@@ -295,6 +300,12 @@ export class Play {
       }
     } else await stage.sleep(2000);
     await this.operate(cut.manner);
+  }
+
+  /** A hold outlasts a power cut on purpose. */
+  private async isHeld(): Promise<boolean> {
+    const views = await Promise.all(['', ...this.site.lanes].map((lane) => this.site.views(lane)));
+    return views.flat().some(({ hold }) => hold);
   }
 
   private async switchOff({ hitsSequencers }: PowerCut): Promise<void> {
@@ -355,9 +366,13 @@ export class Play {
       throw new Failure(3, `after an OK a lane does not commit, at ${code}`, `${nameOf(stalled)}: ${says}`);
     }
     for (const lane of site.servedLanes()) await ledger.repeat(lane, FAILOVER_MS);
-    for (const { dir, running } of site.services) if (running !== undefined) ledger.givenUp.delete(dir);
+    for (const { dir } of site.services.filter(({ running }) => running)) {
+      ledger.givenUp.delete(dir);
+      ledger.rivals.delete(dir);
+    }
     this.changes.isUnsettled = false;
     this.needsPerson = false;
+    this.hasLostStore = false;
   }
 
   private async work(manner: Manner, lane: string): Promise<string> {

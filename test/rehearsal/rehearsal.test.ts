@@ -43,6 +43,9 @@ const MENDED = [
   ['the only store that is left is that of one lane of a fleet', 2555],
   ['a recovery has read a store that does not run, and those that run are far behind', 2883],
   ['a sequencer with an empty store has started on dumps, and the others recover them', 3554],
+  ['a store that a recovery did without returns before the next block', 4307],
+  ['dumps of two generations hold a lane of cluster init --lane', 4444],
+  ['only a forgotten store is left', 5230],
 ] as const;
 
 describe('rehearsal', () => {

@@ -247,6 +247,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['x9@3 x9@3 hung', said([leads, waits]), 'r3: no answer at call within 100 ms: no answer', 'seq node list --on r3 --node-timeout 5s'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; when it leads, it writes back what its store has`, 'seq wait --for height=12 --timeout 1m'],
+    ['x9@3 x9@3 x9@3', said([leads, waits], SET_BACK), `${SET_BACK_TEXT}; when it leads, it writes back what its store has`, 'seq stepdown --to seq-b'],
     ['-x9@3 -x9@3 -x9@3', said([], SET_BACK), `${SET_BACK_TEXT}; start seq-b again with its store: when it leads, it writes back what its store has`, 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its disk is slow' } })], SET_BACK), `${SET_BACK_TEXT}; seq-b has to lead, and cannot: its disk is slow`, 'seq wait --for height=12 --timeout 1m'],
   ])('inspect: %s and %o → what is said, and the command', (words, told, reason, next) => {

@@ -159,9 +159,11 @@ export const VERDICTS = {
     causes: [
       'snapshots of the whole machines of a quorum of nodes were resumed',
       'DEBUG RELOAD, or FLUSHALL with all keys restored from an old copy',
+      'a recovery went on without a store, which has come back before another block was made',
     ],
     todo: [
       'nothing, when that sequencer leads a moment later',
+      'seq stepdown --to ID, when another sequencer leads',
       'seq status -o wide says why it does not lead: make it ready',
       'stop it if its store is lost: the others then continue, without those blocks',
     ],

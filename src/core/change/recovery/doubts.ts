@@ -25,6 +25,10 @@ export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Dou
   return { kind, text, remedy };
 }
 
+export const GIVE_FORMER_STORE: NextStep = advice(
+  'if a store that was drained or forgotten is still there, start its sequencer, or give it by --store DIR',
+);
+
 /** The command reads a store only on the host where it runs. */
 export function giveStore({ name, host, dir }: Seat): NextStep {
   const there = `run this command on ${host}, with --store ${dir}: that is the store of ${name}`;

@@ -9,7 +9,7 @@ import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextS
 import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
-import type { Doubt } from './doubts.js';
+import { GIVE_FORMER_STORE, type Doubt } from './doubts.js';
 import type { ProbeOptions } from './probe.js';
 import type { RecoveryDecision } from './plan.js';
 import type { KnownRoster } from './roster-evidence.js';
@@ -68,12 +68,15 @@ export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, ro
   ].find((text) => text !== false);
   const apply = onlyTo === undefined ? confirmed : advice(`only to ${onlyTo}: ${stepLine(confirmed).text}`);
   const unnamed = has('gap') && !(roster && isOn(roster)) ? [EVERY_STORE] : [];
+  // Where no store of the roster was read, even one that has left it may hold more than the nodes.
+  const former = has('unread') && (roster?.gone.size ?? 0) > 0 ? [GIVE_FORMER_STORE] : [];
   const why = relists && recovers.length === 0 ? [RELISTS] : [];
   // A refused lane is given up only after the others have been recovered: that needs the list of lanes on the nodes.
   return distinct([
     ...wider,
     ...remedies,
     ...unnamed,
+    ...former,
     ...later.filter((step) => !isSeq(step, 'lane add')),
     ...why,
     apply,

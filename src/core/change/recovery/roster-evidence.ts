@@ -1,13 +1,12 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
 import { createHash } from 'node:crypto';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { advice } from '../../base/steps.js';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Provenance } from '../../protocol/provenance.js';
 import { lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
-import { doubt, giveStore, startStore, type Doubt } from './doubts.js';
+import { doubt, GIVE_FORMER_STORE, giveStore, startStore, type Doubt } from './doubts.js';
 import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
 import { hasReadNoStore } from './unseen-blocks.js';
 
@@ -100,7 +99,7 @@ export function rosterDoubts(
       doubt(
         'unknown',
         `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
-        advice('if a store that was drained or forgotten is still there, start its sequencer, or give it by --store'),
+        GIVE_FORMER_STORE,
       ),
     isVouched &&
       !plan.configuration.settings.autoRecover &&

@@ -1,6 +1,7 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { familyOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
@@ -49,6 +50,8 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   const own = facts.sequencers.find((one) => one.id === id);
   const able = own?.alive === true && own.ready;
   const start = known(options.startSequencers?.(id), ...restartSteps(facts, id));
+  // A recovery may have gone on without these blocks. Its leader keeps its term, and its next block ends their chain.
+  const handOver = able && facts.leader !== null && facts.leader.id !== id ? [seq('stepdown', { to: id })] : [];
   return [
     crit(
       'NODES_SET_BACK',
@@ -58,7 +61,7 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
           : `${able ? '' : `start ${id} again with its store: `}when it leads, it writes back what its store has`),
       idsOf(admitted),
       [
-        ...(own?.alive === true ? [] : start),
+        ...(own?.alive === true ? handOver : start),
         seq('wait', { for: `height=${height}`, timeout: '1m' }),
         advice(`if the store of ${id} is lost: stop ${id}; the others go on then, without the blocks above ${head}`),
       ],
@@ -110,6 +113,8 @@ function otherCluster(facts: Facts): Finding | null {
   const names = new Map<string, string[]>();
   for (const { id, cluster } of facts.clusters)
     if (cluster !== '') names.set(cluster, [...(names.get(cluster) ?? []), id]);
+  // Generations of one cluster: some nodes came back from dumps that are older than a recovery. They do not vote.
+  if (new Set([...names.keys()].map(familyOf)).size < 2 && isMostlyLost(facts)) return null;
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
   return crit(
     'CLUSTER_MIXED',
@@ -118,6 +123,11 @@ function otherCluster(facts: Facts): Finding | null {
     [...names.values()].flat(),
     [advice('name the nodes of one cluster only'), seq('config show')],
   );
+}
+
+/** Also with the silent nodes, too few are admitted for a quorum. */
+function isMostlyLost(facts: Facts): boolean {
+  return members(facts).filter((n) => n.admitted || isSilent(n)).length < facts.quorum;
 }
 
 const ONE_OF_MANY: NextStep = advice(
