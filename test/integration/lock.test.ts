@@ -278,6 +278,29 @@ describe('a lease that ends', () => {
       if (!fault.startsWith('SIGKILL')) expect(first.stderr).toContain('LOCK_LOST');
     },
   );
+
+  test('lock: seq is killed before it has told a new guard anything → that guard ends the command', async () => {
+    const nodes = await cluster();
+    const preload = join(newHome(), 'preload.mjs');
+    writeFileSync(
+      preload,
+      `import children from 'node:child_process';
+      import { syncBuiltinESMExports } from 'node:module';
+      const { spawn } = children;
+      let guards = 0;
+      children.spawn = (program, words, options) => {
+        const child = spawn(program, words, options);
+        if (words[0].endsWith('guard.js') && ++guards === 2) process.kill(process.pid, 'SIGKILL');
+        return child;
+      };
+      syncBuiltinESMExports();`,
+    );
+    const first = lock(nodes, STUBBORN, ['--ttl', '3s'], 'job', { NODE_OPTIONS: `--import=${preload}` });
+    await first.says(/child \d+\n/);
+    process.kill(first.children().guards[0]!, 'SIGKILL');
+    expect(await first.closed).toBe('SIGKILL');
+    expect(first.stdout.match(/TERM/g)).toEqual(['TERM']);
+  });
 });
 
 describe('the nodes', () => {

@@ -5,25 +5,30 @@ import { JobProcesses, systemTime, type Deadlines, type JobIdentity } from './jo
 
 export type GuardOrder = JobIdentity & Deadlines;
 
-let order: GuardOrder | undefined;
+// `seq` may be killed before it has written a line, so the first order comes with the start.
+let order = JSON.parse(process.env['FIRST_ORDER']!) as GuardOrder;
 let timer: NodeJS.Timeout | undefined;
 let ending: Promise<void> | undefined;
 let unread = '';
 
 function endJob(): void {
   clearTimeout(timer);
-  if (order === undefined || ending !== undefined) return;
+  if (ending !== undefined) return;
   const { killAt } = order;
   process.stdout.write('ending\n');
   ending = new JobProcesses(order).end(() => killAt).finally(() => process.stdin.destroy());
 }
 
 function watch(): void {
-  clearTimeout(timer);
-  const leftMs = order!.stopAt - systemTime();
-  // If this process was the slow one, a later deadline waits in its input. Input is read before an immediate runs.
-  if (leftMs > 0) timer = setTimeout(() => setImmediate(watch), leftMs);
+  const leftMs = order.stopAt - systemTime();
+  if (leftMs > 0) watchAfter(leftMs);
   else endJob();
+}
+
+/** If this process was the slow one, a later deadline waits in its input. Input is read before an immediate runs. */
+function watchAfter(ms: number): void {
+  clearTimeout(timer);
+  timer = setTimeout(() => setImmediate(watch), ms);
 }
 
 // A service manager signals every process of a service. `seq` passes that on, and the command must stay guarded.
@@ -38,3 +43,4 @@ process.stdin.on('data', (text: string) => {
   order = JSON.parse(lines.at(-1)!) as GuardOrder;
   watch();
 });
+watchAfter(0);

@@ -127,8 +127,12 @@ export class Job {
   }
 
   private tellGuard(): void {
+    this.guard?.stdin?.write(`${this.orderText()}\n`);
+  }
+
+  private orderText(): string {
     const order: GuardOrder = { ...this.processes.identity, ...this.deadlines };
-    this.guard?.stdin?.write(`${JSON.stringify(order)}\n`);
+    return JSON.stringify(order);
   }
 
   /** The guard sends the signals, so that the command gets each once. This is for a guard that is gone or stopped. */
@@ -143,7 +147,8 @@ export class Job {
   private startGuard(): ChildProcess {
     // No variable of the caller, such as NODE_OPTIONS or the mark of an outer lock, is meant for the guard.
     const words = [GUARD, guardNameOf(this.owner, process.pid)];
-    const guard = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, env: {} });
+    const env = { FIRST_ORDER: this.orderText() };
+    const guard = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'ignore'], detached: true, env });
     this.guard = guard;
     guard.on('error', () => undefined);
     guard.stdin?.on('error', () => undefined);
@@ -153,7 +158,6 @@ export class Job {
       if (!this.isOver) void this.processes.end(() => this.deadlines.killAt);
     });
     guard.once('exit', () => setTimeout(() => this.isOver || this.isLost || this.startGuard(), GUARD_AGAIN_MS).unref());
-    this.tellGuard();
     return guard;
   }
 }
