@@ -112,9 +112,10 @@ async function memory(on: Measuring, base: string, kind: Parameters<typeof manyF
   const target = join(base, 'backup');
   const store = join(base, 'store');
   await manyFiles(target, kind, files);
-  const commands = [['ls'], ['verify'], ['restore', '--store', store], ['create', '--store', store], ['prune']];
-  for (const [command, ...flags] of commands) {
-    const { peakMb } = await runSeq(['backup', command!, target, ...flags], { watchMemory: true, limitMs: LIMIT_MS });
+  for (const command of ['ls', 'ls -o json', 'verify', 'restore', 'create', 'prune']) {
+    const flags = ['restore', 'create'].includes(command) ? ['--store', store] : [];
+    const args = ['backup', ...command.split(' '), target, ...flags];
+    const { peakMb } = await runSeq(args, { watchMemory: true, limitMs: LIMIT_MS });
     const what = `${thousands(files)} files of ${kind}: most memory of ${command}`;
     on.figure({ what, value: peakMb, unit: 'MB', goal: atMost(200) });
   }

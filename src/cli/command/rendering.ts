@@ -15,6 +15,8 @@ import type { OutputFormat } from '../support/flags.js';
 import { ReaderGone, writeErr, writeOut } from '../support/output.js';
 import type { MachineFormat } from './asked-format.js';
 
+const PART_LENGTH = 256 * 1024;
+
 /** Breaks lines at words where the output is a terminal. */
 export interface Wraps {
   stdout: typeof whole;
@@ -135,8 +137,18 @@ async function writeDocument(document: unknown, format: MachineFormat, watched: 
     await writeOut(`${watched ? '---\n' : ''}${printableDocument(stringify(document, { lineWidth: 0 }))}`);
   } else {
     const indent = format === 'json' && !watched ? 2 : undefined;
-    await writeOut(`${printableDocument(JSON.stringify(document, null, indent))}\n`);
+    await writeJson(JSON.stringify(document, null, indent));
   }
+}
+
+/** A single write would copy a long text twice. A part ends at a comma, so that no character is split. */
+async function writeJson(text: string): Promise<void> {
+  let from = 0;
+  for (let to = text.indexOf(',', PART_LENGTH); to >= 0; to = text.indexOf(',', to + PART_LENGTH)) {
+    await writeOut(printableDocument(text.slice(from, to)));
+    from = to;
+  }
+  await writeOut(`${printableDocument(text.slice(from))}\n`);
 }
 
 /** After a change it is too late to refuse. Then an unknown field is a warning. */

@@ -32,8 +32,10 @@ export function wire(value: unknown, aim: Aim = {}, name = ''): unknown {
   const fields = value as Record<string, unknown>;
   const fit: Record<string, unknown> = {};
   // Plain loops for speed: a matrix has tens of thousands of fields.
-  for (const key of Object.keys(fields))
-    if (fields[key] !== undefined && key !== '__proto__') fit[key] = wire(fields[key], aim, key);
+  for (const key of Object.keys(fields)) {
+    const field = fields[key];
+    if (field !== undefined && key !== '__proto__') fit[key] = wire(field, aim, key);
+  }
   const { next } = fields;
   // An answer of another command may be part of this one. Its steps are lines already.
   if (Array.isArray(next) && !next.some((step) => typeof step === 'string'))

@@ -45,7 +45,9 @@ export class SnapshotList {
     const start = index * ENTRY_BYTES;
     const height = this.entries.toString('hex', start, start + HEIGHT_BYTES);
     const digest = this.entries.toString('hex', start + HEIGHT_BYTES, start + ID_BYTES);
-    return { id: `${height}-${digest}`, height: Number(height), bytes: this.entries.readDoubleBE(start + ID_BYTES) };
+    // A template would keep its parts alive, which takes twice the memory.
+    const id = [height, digest].join('-');
+    return { id, height: Number(height), bytes: this.entries.readDoubleBE(start + ID_BYTES) };
   }
 
   get(id: string): BackedSnapshot | undefined {
