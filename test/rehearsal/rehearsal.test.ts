@@ -46,6 +46,7 @@ const MENDED = [
   ['a store that a recovery did without returns before the next block', 4307],
   ['dumps of two generations hold a lane of cluster init --lane', 4444],
   ['only a forgotten store is left', 5230],
+  ['only dumps are left of a lane, and they are older than its last recovery', 10169],
 ] as const;
 
 describe('rehearsal', () => {

@@ -34,10 +34,10 @@ export function evidenceOf(
 /** The generation after the one that was given up belongs to the round that gave it up. A person takes the next. */
 export function firstFreeGeneration(roster: RosterEvidence | undefined): number {
   const free = roster?.givenUp === undefined ? 0 : roster.givenUp + (roster.isVouched ? 1 : 2);
+  if (roster === undefined || roster.isVouched) return free;
   // A store knows the generation of the default lane also where it has no chain of it, and the nodes have forgotten it.
-  return roster === undefined || roster.isVouched || roster.isOtherLane
-    ? free
-    : Math.max(free, (roster.homeGeneration ?? 0) + 1);
+  const home = roster.isOtherLane ? 0 : (roster.homeGeneration ?? 0);
+  return Math.max(free, home + 1, (roster.least?.generation ?? 0) + 1);
 }
 
 /** More than a cluster recovers between two rounds of its backup, and the number of different leaps. */

@@ -19,7 +19,10 @@ export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
 export function hasOnlyDumps(scene: Scene): boolean {
   const { stores, roster } = scene;
   if (dumpedNodes(scene).length === 0) return false;
-  return roster === undefined ? stores.every(({ chain }) => chain === null) : roster.isEveryMemberAway === true;
+  const hasNoChain = stores.every(({ chain }) => chain === null);
+  if (roster === undefined) return hasNoChain;
+  // The members that answer may never have run this lane.
+  return roster.isEveryMemberAway === true || (hasNoChain && roster.others.some(({ isRunning }) => !isRunning));
 }
 
 function isFromDump({ view }: AnsweringNode): boolean {
