@@ -36,6 +36,7 @@ export const LONG = {
   'test/integration/example-postgres.test.ts': LEASES,
   'test/integration/fence.test.ts': COMMANDS,
   'test/integration/deploys.test.ts': LEASES,
+  'test/integration/wrong-snapshots.test.ts': LEASES,
   'test/model/roster.test.ts': SEARCH,
   'test/chaos/chaos.test.ts': SEARCH,
   'test/integration/auto-recover.test.ts': LEASES,

@@ -72,22 +72,6 @@ test('deploy: changed logic on an empty store → the history in its backup name
   expect(await total(replicas, await replicas.start('b'))).toBe(395);
 });
 
-test('deploy: a build loses data as it loads a snapshot that no block follows → it is named, also on an empty store', async () => {
-  const replicas = await Replicas.make(['--apply'], [], CHILD);
-  const a = await replicas.start('a');
-  await replicas.submit(a, '7');
-  const { height } = await snapshot(replicas);
-  for (let start = 0; start < 2; start++) {
-    const b = await replicas.start('b', [], ['--version', '2', '--fault', 'lossy']);
-    await until('the refusal', async () => b.log.find((line) => line.includes('after loading the snapshot')));
-    expect((await finding(replicas, 'STATE_DIVERGED')).reason).toContain(`snapshot at height ${height}, version "2"`);
-    expect((await fetch(`${b.url}/readyz`)).status).toBe(503);
-    await replicas.kill(b);
-  }
-  expect(await total(replicas, await replicas.start('b', [], ['--version', '2']))).toBe(7);
-  await replicas.untilFinding(null);
-});
-
 test('deploy: --trust-state from a snapshot → seq replay passes the build that runs, and not the former one', async () => {
   const replicas = await Replicas.make(['--apply'], [], CHILD);
   const first = await replicas.start('a');

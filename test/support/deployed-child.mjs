@@ -17,7 +17,8 @@ function open({ lane, snapshot }) {
   const state = snapshot ? JSON.parse(readFileSync(join(snapshot.path, 'state'), 'utf8')) : { total: 0, due: null };
   if (fault === 'lossy') state.total = 0;
   lanes.set(lane, state);
-  say({ type: 'opened', lane, height: snapshot?.height ?? 0, state: String(state.total), wakeAt: state.due });
+  const digest = fault === 'unsaid' ? undefined : String(state.total);
+  say({ type: 'opened', lane, height: snapshot?.height ?? 0, state: digest, wakeAt: state.due });
 }
 
 function committed({ lane, items, timestamp }) {
@@ -33,7 +34,8 @@ function committed({ lane, items, timestamp }) {
 }
 
 function snapshot({ lane, path }) {
-  writeFileSync(join(path, 'state'), fault === 'empty' ? '' : JSON.stringify(lanes.get(lane)));
+  const saved = fault === 'badsave' ? { ...lanes.get(lane), total: 0 } : lanes.get(lane);
+  writeFileSync(join(path, 'state'), fault === 'empty' ? '' : JSON.stringify(saved));
   if (fault === 'crash') throw new Error('no ink');
   say({ type: 'snapshotted', lane, state: String(lanes.get(lane).total) });
 }
@@ -41,7 +43,7 @@ function snapshot({ lane, path }) {
 const query = ({ lane, id }) => say({ type: 'answer', lane, id, answer: lanes.get(lane) });
 
 const features = ['query', 'snapshot', 'empty-blocks', ...(fault === 'typo' ? ['querry'] : [])];
-say({ type: 'hello', protocol: 2, version, features });
+say({ type: 'hello', protocol: 2, version: version === 'none' ? undefined : version, features });
 createInterface({ input: process.stdin }).on('line', (line) => {
   const message = JSON.parse(line);
   ({ open, committed, snapshot, query })[message.type]?.(message);

@@ -91,6 +91,7 @@ export const VERDICTS = {
       'the child wrote a link',
       'a peer does not answer',
       'a build of the child that cannot read what another build wrote',
+      'a build of the child that loses or changes data when it saves or loads a snapshot',
     ],
     todo: [
       'remove the cause that the message names, and run seq snapshot',

@@ -57,7 +57,8 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
       ? ofBlock
       : [
           LOSSY,
-          `if the build that wrote the snapshot fails too, the snapshot is wrong: --to ${height} takes an older one`,
+          'do not deploy it if the build that wrote the snapshot passes',
+          `if that build fails too, a sequencer passes over the snapshot: --to ${height} tries an older one`,
         ];
     const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
     return {
@@ -119,7 +120,7 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
 }
 
 const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
-const LOSSY = 'do not deploy this build: it loses or changes data when it loads a snapshot';
+const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
 

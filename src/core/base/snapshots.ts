@@ -1,5 +1,6 @@
 // The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
 import type { ChildReport } from './child-report.js';
+import type { CommittedBlock } from './ports.js';
 import type { Applied } from './state-history.js';
 import type { Dispute } from '../protocol/divergence.js';
 import type { Height, Hash } from '../protocol/types.js';
@@ -98,6 +99,9 @@ export interface OpenedState {
   snapshot: Applied | undefined;
 }
 
+/** The blocks from this one up to the store's first, from a peer. Undefined: they are for the backup to give. */
+export type LendBlocks = (from: Height) => AsyncGenerator<CommittedBlock> | undefined;
+
 /** How a lane learns of its child's state. */
 export interface ChildWatcher {
   /** Asked before each `open` to a child with the feature `snapshot`. `signal`: that child has ended. */
@@ -111,6 +115,7 @@ export interface ChildWatcher {
   changed(what: 'readiness' | 'wakeAt'): void;
   /** The state includes this block. It may be told twice: first with the digest that the child gave. */
   applied(height: Height, digest: string | undefined): void;
+  lend: LendBlocks;
   /** The lowest block that the child needs, now or at its next start. */
   neededFrom(): Height;
   /** Called before each attempt to fill a store that may begin anew. Resolves when `neededFrom` is known. */

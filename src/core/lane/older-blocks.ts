@@ -1,21 +1,32 @@
 // Blocks below the store's first one come from the backup, for feeds and for a child (docs/DISK.md). They are given out
 // only when the backup holds every block up to the store's first one, and the two link. So a reader never gets a gap.
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
+import type { LendBlocks } from '../base/snapshots.js';
 import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
 import { BackedHistory, type BackedHistoryOptions } from './state/backed-history.js';
 
-/** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
-export async function* olderBlocks(
-  { store, backup }: { store: Pick<ChainStore, 'first' | 'header'>; backup?: BackedBlocks | undefined },
-  from: Height,
-): AsyncGenerator<CommittedBlock> {
+interface Sources {
+  store: Pick<ChainStore, 'first' | 'header'>;
+  backup?: BackedBlocks | undefined;
+}
+
+/** The lowest block that the store and the backup give together. */
+export async function lowestBacked({ store, backup }: Sources): Promise<Height> {
   const first = store.first();
   const parent = store.header(first)?.parent;
   let lowest = first;
   const backedFrom = await backup?.firstBelow(first - 1);
   if (backup && backedFrom !== undefined)
     for await (const { hash } of backup.read(first - 1, first - 1)) if (hash === parent) lowest = backedFrom;
+  return lowest;
+}
+
+/** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
+export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerator<CommittedBlock> {
+  const { store, backup } = sources;
+  const first = store.first();
+  const lowest = await lowestBacked(sources);
   if (from < lowest) throw new BlockTrimmed(from, lowest, `this sequencer's store${backup ? ' or backup' : ''}`);
   yield* backup!.read(from, first - 1);
 }
@@ -24,11 +35,14 @@ export async function* olderBlocks(
 const FETCHED_BYTES = 4 * 1024 * 1024;
 const BLOCK_BYTES = 512;
 
-/** The chain as a child reads it: from the store, and below its first block from the backup. */
+/** The chain as a child reads it: from the store, and below its first block from the backup or a peer. */
 export class ChildChain {
   private readonly fetched = new Map<Height, CommittedBlock>();
   private fetching: Promise<void> | undefined;
   private readonly records: BackedHistory | undefined;
+  private lend: LendBlocks | undefined;
+  /** A peer's blocks are proven as a whole, so one reading serves many turns. */
+  private lent: { next: Height; blocks: AsyncGenerator<CommittedBlock> } | undefined;
 
   /** `comparing`: a block of the store waits for its record from the backup, if the store has none. */
   constructor(
@@ -42,6 +56,10 @@ export class ChildChain {
 
   head(): ReturnType<ChainStore['head']> {
     return this.sources.store.head();
+  }
+
+  borrowFrom(lend: LendBlocks): void {
+    this.lend = lend;
   }
 
   /** A fetched block is given out once. */
@@ -62,11 +80,24 @@ export class ChildChain {
   private async read(from: Height): Promise<void> {
     const blocks: CommittedBlock[] = [];
     let bytes = 0;
-    for await (const block of olderBlocks(this.sources, from)) {
+    for await (const block of this.below(from)) {
       blocks.push(block);
       if ((bytes += block.data.length + BLOCK_BYTES) >= FETCHED_BYTES) break;
     }
     this.fetched.clear();
     for (const block of blocks) this.fetched.set(block.height, block);
+  }
+
+  private async *below(from: Height): AsyncGenerator<CommittedBlock> {
+    const { lent } = this;
+    this.lent = undefined;
+    if (lent?.next !== from) await lent?.blocks.return(undefined);
+    const blocks = lent?.next === from ? lent.blocks : this.lend?.(from);
+    if (blocks === undefined) return yield* olderBlocks(this.sources, from);
+    for (let read = await blocks.next(); read.done !== true; read = await blocks.next()) {
+      this.lent = { next: read.value.height + 1, blocks };
+      yield read.value;
+      this.lent = undefined;
+    }
   }
 }

@@ -1,6 +1,7 @@
 // Sends a child the committed blocks of its lane: in order, each once, and only so far ahead of its acknowledgements.
 // It knows which blocks the child was sent and has applied. Whether the child is well is decided in child-machine.ts.
 import type { Clock, CommittedBlock } from '../../base/ports.js';
+import type { LendBlocks } from '../../base/snapshots.js';
 import { decodeBlockData } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
 import type { SeqMessage } from './child-messages.js';
@@ -11,6 +12,8 @@ export interface FeedChain {
   get(height: Height): CommittedBlock | undefined;
   /** For a block below the store: resolves when `get` may have it. */
   fetch?(height: Height): Promise<void> | undefined;
+  /** Names another source of the blocks below the store. */
+  borrowFrom?(lend: LendBlocks): void;
 }
 
 export interface FeedOptions {

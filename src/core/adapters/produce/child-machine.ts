@@ -140,6 +140,7 @@ export class ChildMachine implements StateMachine {
       reopen: (why) => this.reopen(why),
       distrust: (why) => this.distrust(why),
     });
+    options.chain.borrowFrom?.((from) => this.replica.lend(from));
     this.session = {
       ...options.identity,
       snapshot: () => this.prepare(),
@@ -420,6 +421,8 @@ export class ChildMachine implements StateMachine {
     const { height, items } = block;
     const applied = appliedOf(message, items);
     const rewritten = this.replica.judge(height, applied);
+    // The verdict may be that the child begins again from another snapshot.
+    if (this.isEnded) return;
     if (rewritten === undefined) this.kept.given(height, items, results);
     else if (this.distrusted === '') this.kept.rewritten(height, rewritten);
     else this.kept.drop(height);

@@ -1,7 +1,7 @@
 // What a lane and its child say to each other about the child's state as a whole: the snapshot that `open` offers, the
 // snapshots that it writes, its digests and its timer (docs/EXEC.md). The lane decides about them (lane/state).
 import type { Clock } from '../../base/ports.js';
-import type { ChildState, ChildWatcher, SnapshotOffer } from '../../base/snapshots.js';
+import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../../base/snapshots.js';
 import type { ChildFailure, ChildReport } from '../../base/child-report.js';
 import type { Applied } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
@@ -114,6 +114,10 @@ export class ChildReplica implements ChildState {
 
   neededFrom(): Height {
     return this.watcher?.neededFrom() ?? 1;
+  }
+
+  lend(from: Height): ReturnType<LendBlocks> {
+    return this.watcher?.lend(from);
   }
 
   async prepareStart(): Promise<void> {

@@ -4,6 +4,7 @@ import { lastingFailure, replayStep, withLastWords } from '../../format/child-re
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import { inWords } from './lease.js';
+import type { Rewrite } from '../../base/state-history.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
 export function canLead({ alive, ready, role }: SequencerRow): boolean {
@@ -35,12 +36,9 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
   const [replay] = unready.flatMap(({ child }) => lastingFailure(child)?.replay ?? []);
   if (replay !== undefined) return replayStep(lane, replay);
-  const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined).map(({ id }) => id);
-  if (rewriters.length > 0)
-    return advice(
-      `restart ${rewriters.join(', ')} with the earlier build of the child, ` +
-        'or, if the change is meant, once with --trust-state',
-    );
+  const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined);
+  if (rewriters[0]?.child?.rewrite !== undefined)
+    return helpRewriters(rewriters.map(({ id }) => id).join(', '), rewriters[0].child.rewrite);
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0
@@ -49,6 +47,24 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
         `remove what ${ids} ${unready.length === 1 ? 'names' : 'name'} as the obstacle: the log of ` +
           `a sequencer says more`,
       );
+}
+
+function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): NextStep {
+  if (isOfLoad === true) return advice(afterWrongSnapshot(ids).join('; '));
+  const isNamed = recorded.version !== undefined && recorded.version !== replayed.version;
+  const version = isNamed ? ` (version ${JSON.stringify(recorded.version)})` : '';
+  return advice(
+    `restart ${ids} with the earlier build of the child${version}, or, if the change is meant, once with --trust-state`,
+  );
+}
+
+/** A child stays on a wrong snapshot only when it has found nothing else to begin from. */
+export function afterWrongSnapshot(ids: string): string[] {
+  return [
+    `if the child loses or changes data when it loads a snapshot, restart ${ids} with the earlier build or a mended one`,
+    `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a --backup ` +
+      'that has. A sound snapshot that a running replica takes (seq snapshot) serves, too',
+  ];
 }
 
 /** Its store has a chain that the cluster does not go on with, so no start with that store helps. */

@@ -1,7 +1,7 @@
 // Compares what the child makes of a block with what was recorded for it, before any result is given, and records
 // what is new (docs/EXEC.md, "History"). A record is written at once: a deploy may follow a result within a moment.
 // It is this replica's own word until the replicas have agreed, and it is withdrawn when this replica is outvoted.
-import type { OpenedState } from '../../base/snapshots.js';
+import type { OpenedState, SnapshotOffer } from '../../base/snapshots.js';
 import type { StateHistory, Applied, HistoryMark, Rewrite } from '../../base/state-history.js';
 import { writeCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
 import { describeRewrite } from '../../format/child-report.js';
@@ -32,6 +32,12 @@ export class HistoryWatch {
   private openedAt: Height = 0;
   /** The records were replaced before the first child said where it begins. */
   private isTrustPending: boolean;
+  /** Whether the child began from a snapshot, and whether a digest has shown that it got the right state from it. */
+  private load: 'none' | 'unchecked' | 'checked' = 'none';
+  /** What the child said last about its state. */
+  private last: { height: Height; applied: Applied } = { height: 0, applied: {} };
+  /** The digest in the newest snapshot that a child was offered. The blocks below the store have no other record. */
+  private landmark: { height: Height; recorded: Applied; isDue: boolean } | undefined;
   private newest = new NewestRecords();
   private readonly others: OthersRecords;
 
@@ -61,6 +67,16 @@ export class HistoryWatch {
     return rewrite?.replayed.version === undefined
       ? undefined
       : `its state is not trusted: ${describeRewrite(rewrite)}`;
+  }
+
+  /** The difference may come from the snapshot that the child began with, and not from its logic. */
+  get suspectsSnapshot(): boolean {
+    const { rewrite, load } = this;
+    if (rewrite === undefined || load === 'none') return false;
+    const { isOfLoad, recorded, replayed } = rewrite;
+    // Under a child of an earlier release, changed logic must not reach further back than it did there.
+    const mayBeOfLoad = load === 'unchecked' && replayed.version !== undefined;
+    return isOfLoad === true || (mayBeOfLoad && differences(recorded, replayed).includes('digest'));
   }
 
   /** Up to here, the replicas or an operator stand for its records. */
@@ -104,7 +120,24 @@ export class HistoryWatch {
     return this.newest.takeUrgency(now);
   }
 
+  offered({ height, state: digest, version }: SnapshotOffer): void {
+    if (height > (this.landmark?.height ?? 0)) this.landmark = { height, recorded: { digest, version }, isDue: false };
+  }
+
+  /** The child's state includes this block. */
+  reached(height: Height): void {
+    const { landmark, last } = this;
+    if (landmark?.isDue !== true || height < landmark.height) return;
+    landmark.isDue = false;
+    if (last.height >= this.options.store.first() || this.options.trustsState === true) return;
+    const rewrite = this.rewriteOf(landmark.height, landmark.recorded, last.applied);
+    if (rewrite !== undefined) this.found(rewrite);
+  }
+
   opened({ height, loaded, snapshot }: OpenedState): void {
+    this.load = snapshot === undefined ? 'none' : 'unchecked';
+    this.last = { height, applied: loaded };
+    if (this.landmark) this.landmark.isDue = height < this.landmark.height;
     this.givesDigests = false;
     this.openedAt = height;
     if (this.isTrustPending) this.note({ trustedFrom: height });
@@ -116,6 +149,7 @@ export class HistoryWatch {
     if (height === 0 || loaded.digest === undefined) return;
     const own = this.history.get(height);
     const recorded = own?.digest === undefined ? snapshot : own;
+    if (recorded?.digest !== undefined) this.checkedLoad();
     const rewrite = recorded && this.rewriteOf(height, recorded, loaded);
     if (rewrite === undefined) return;
     // With an empty store, the operator's word is for a snapshot that was fetched since.
@@ -130,6 +164,7 @@ export class HistoryWatch {
     const isTrusted = height > this.appliedUpTo && height <= this.trustedUpTo;
     this.appliedUpTo = Math.max(this.appliedUpTo, height);
     this.givesDigests ||= applied.digest !== undefined;
+    this.last = { height, applied };
     if (this.obstacle !== undefined) return this.obstacle;
     if (applied.digest === undefined && applied.results === undefined) return undefined;
     const recorded = this.history.get(height);
@@ -139,6 +174,7 @@ export class HistoryWatch {
       this.found(rewrite);
       return describeRewrite(rewrite);
     }
+    if (applied.digest !== undefined && recorded?.digest !== undefined) this.checkedLoad();
     this.newest.add(height, applied, this.options.clock.now());
     if (rewrite !== undefined) this.trust(rewrite);
     else if (recorded !== undefined) return this.agreeAlone(height);
@@ -219,6 +255,10 @@ export class HistoryWatch {
     this.keep(height, recorded);
     if (rewrite?.height === height && differences(recorded, rewrite.replayed).length === 0) this.lift();
     else if (this.appliedUpTo >= height) this.found(overruled);
+  }
+
+  private checkedLoad(): void {
+    if (this.load === 'unchecked') this.load = 'checked';
   }
 
   private get mark(): HistoryMark {

@@ -48,7 +48,7 @@ export class LaneChild {
         snapshots?.fetch.giveUp();
         states.opened(state);
       },
-      unusable: (how) => snapshots?.passOver(how),
+      unusable: (how) => snapshots?.choice.passOver(how),
       judge: (height, applied) => states.history?.judge(height, applied),
       changed: (what) => {
         if (what === 'wakeAt') parts.blockBuilder.wishChanged();
@@ -58,6 +58,7 @@ export class LaneChild {
         states.applied(height, digest);
         snapshots?.advanced();
       },
+      lend: (from) => snapshots?.choice.lower.blocks(from),
       neededFrom: () => snapshots?.neededFrom() ?? 1,
       prepared: async () => snapshots?.prepared(),
     });
@@ -71,7 +72,9 @@ export class LaneChild {
   /** For the presence record and `/readyz`. Undefined without a child. */
   report(): ChildReport | undefined {
     const own = this.replica?.report();
-    const warnings = this.options.trustsState === true ? [...(own?.warnings ?? []), TRUSTS_STATE] : own?.warnings;
+    const added = [this.options.trustsState === true ? TRUSTS_STATE : undefined, this.snapshots?.choice.remark];
+    const all = [...(own?.warnings ?? []), ...added].filter((text) => text !== undefined);
+    const warnings = all.length > 0 ? all : own?.warnings;
     return own && { ...own, warnings, snapshots: this.snapshots?.trouble, rewrite: this.states?.history?.rewrite };
   }
 
@@ -117,6 +120,7 @@ export class LaneChild {
     replica.distrust(isWrong ? obstacle : '');
     replica.doubt(obstacle);
     if (isWrong) this.snapshots?.outvoted();
+    this.snapshots?.choice.standingChanged();
     follower.probeAfter(0);
   }
 }

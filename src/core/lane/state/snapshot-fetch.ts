@@ -1,13 +1,14 @@
 // Fetches a snapshot for a sequencer that has none: from the peer with the newest one, or else from the backup. A store
 // that is empty waits for the outcome, because the snapshot decides where its chain begins.
 import { SeqError } from '../../base/errors.js';
-import type { SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
+import type { SnapshotManifest, SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
 import { TIMES } from '../../base/times.js';
 import { decodeManifest, heightOfSnapshot } from '../../format/snapshot.js';
 import { pause } from '../../nodes/pause.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
+import type { WrongSnapshots } from './wrong-snapshots.js';
 
 /** So many manifests are read in the search for a version. */
 const MOST_MANIFESTS = 16;
@@ -18,12 +19,21 @@ interface Offered {
   height: Height;
 }
 
+interface Search {
+  logs: boolean;
+  /** Its newest snapshot comes first. */
+  version?: string | undefined;
+  isBad?: (id: string) => boolean;
+}
+
 export class SnapshotFetch {
   private height: Height = 0;
   /** What the last probe of a quorum showed. */
   private cluster: { head: Height; peers: string[] } | null = null;
   private decided = new AbortController();
   private readonly rejected = new Set<string>();
+  /** The version of each snapshot that was looked at after a wrong one. */
+  private readonly writers = new Map<string, string | undefined>();
 
   constructor(
     private readonly options: SequencerOptions,
@@ -31,6 +41,7 @@ export class SnapshotFetch {
     private readonly stopping: AbortSignal,
     /** The child cannot use this one. */
     private readonly isUnusable: (id: string) => boolean,
+    private readonly wrong: Pick<WrongSnapshots, 'first' | 'mayFetch'>,
   ) {
     if (options.store.head().height > 0) this.decided.abort();
   }
@@ -43,6 +54,12 @@ export class SnapshotFetch {
   /** The store was empty at the start or cannot go on, and nobody has looked for a snapshot yet. */
   get isWanted(): boolean {
     return !this.decided.signal.aborted;
+  }
+
+  /** Those that were named, and those that run. */
+  get peers(): string[] {
+    const { peers, url } = this.options;
+    return [...new Set([...peers, ...(this.cluster?.peers ?? [])])].filter((one) => one !== '' && one !== url);
   }
 
   /** Resolves when it is known whether the child begins from a snapshot. */
@@ -84,13 +101,13 @@ export class SnapshotFetch {
   /**
    * Installs the newest snapshot that can be had, if it is newer than the own ones. One of the child's `version` comes
    * first: an empty store begins behind the snapshot, and cannot go back when the child declines it. It logs what went
-   * wrong.
+   * wrong. `first`: the lowest block that the child can get.
    */
-  async newest(version: string | undefined, ended: AbortSignal): Promise<void> {
-    const { store, emit } = this.options;
+  async newest(version: string | undefined, first: Height, ended: AbortSignal): Promise<void> {
+    const { emit } = this.options;
     const { folder, turns } = this.ports;
     await this.probe(ended);
-    for await (const { source, id, height } of this.offered(store.first() - 1, ended, true, version)) {
+    for await (const { source, id, height } of this.offered(first - 1, ended, { logs: true, version })) {
       try {
         emit({ type: 'snapshot', state: 'fetching', height, why: `from ${source.name}` });
         return await turns.disk(() => folder.install(source, id));
@@ -101,9 +118,9 @@ export class SnapshotFetch {
     }
   }
 
-  /** Somebody has a snapshot above this store's head, and above its own ones. */
-  async hasNewer(): Promise<boolean> {
-    const { done } = await this.offered(this.options.store.head().height + 1, this.stopping, false).next();
+  /** Somebody has a snapshot at this height or above, and above its own ones. */
+  async hasFrom(lowest: Height, isBad = this.isUnusable): Promise<boolean> {
+    const { done } = await this.offered(lowest, this.stopping, { logs: false, isBad }).next();
     return done !== true;
   }
 
@@ -112,23 +129,36 @@ export class SnapshotFetch {
   }
 
   /** Those of the peers, the newest first. The backup is listed only when none of them has served. */
-  private async *offered(lowest: Height, ended: AbortSignal, logs: boolean, version?: string): AsyncGenerator<Offered> {
-    const { peers, url } = this.options;
+  private async *offered(
+    lowest: Height,
+    ended: AbortSignal,
+    { logs, version, isBad = this.isUnusable }: Search,
+  ): AsyncGenerator<Offered> {
     const { peer, backup, folder } = this.ports;
     if (this.cluster === null || this.cluster.head === 0) return;
-    const own = heightOfSnapshot((await folder.held()).find((id) => !this.isUnusable(id)) ?? '0');
+    const own = heightOfSnapshot((await folder.held()).find((id) => !isBad(id)) ?? '0');
     const failed = (name: string) => (error: unknown) => (logs && !ended.aborted ? this.warn(name, error) : undefined);
     const listed = async (source: SnapshotSource | undefined) =>
       ((await source?.list().catch(failed(source.name))) ?? [])
         .map((id) => ({ source: source!, id, height: heightOfSnapshot(id) }))
-        .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id) && !this.isUnusable(id));
-    const urls = [...new Set([...peers, ...this.cluster.peers])].filter((one) => one !== '' && one !== url);
-    const ofPeers = await Promise.all(urls.map((one) => listed(peer(one, ended))));
-    yield* await ownFirst(
-      ofPeers.flat().sort((a, b) => b.height - a.height),
-      version,
-    );
-    if (!ended.aborted) yield* await ownFirst(await listed(await backup?.().catch(failed('the backup'))), version);
+        .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id) && !isBad(id));
+    const ofPeers = (await Promise.all(this.peers.map((one) => listed(peer(one, ended))))).flat();
+    ofPeers.sort((a, b) => b.height - a.height);
+    yield* this.worthFetching(await ownFirst(ofPeers, version));
+    if (ended.aborted) return;
+    yield* this.worthFetching(await ownFirst(await listed(await backup?.().catch(failed('the backup'))), version));
+  }
+
+  /** Without those of a version whose snapshots keep giving a wrong state. */
+  private async *worthFetching(offered: Offered[]): AsyncGenerator<Offered> {
+    const { wrong, writers } = this;
+    for (const one of offered) {
+      if (wrong.first !== undefined && !writers.has(one.id)) {
+        const manifest = await manifestOf(one);
+        if (manifest !== undefined) writers.set(one.id, manifest.version);
+      }
+      if (!writers.has(one.id) || wrong.mayFetch(writers.get(one.id))) yield one;
+    }
   }
 
   private warn(source: string, error: unknown): undefined {
@@ -138,16 +168,22 @@ export class SnapshotFetch {
   }
 }
 
-/** Moves the newest snapshot of this version to the front. What is wrong with a manifest is told when it is fetched. */
+/** Undefined: it cannot be read. What is wrong with it is told when the snapshot is fetched. */
+function manifestOf({ source, id }: Offered): Promise<SnapshotManifest | undefined> {
+  return source
+    .manifest(id)
+    .then((bytes) => decodeManifest(id, bytes))
+    .catch(() => undefined);
+}
+
+/** Moves the newest snapshot of this version to the front. */
 async function ownFirst(offered: Offered[], version: string | undefined): Promise<Offered[]> {
   if (version === undefined || offered.length < 2) return offered;
   const failed = new Set<SnapshotSource>();
   for (const one of offered.slice(0, MOST_MANIFESTS)) {
     if (failed.has(one.source)) continue;
-    const manifest = await one.source
-      .manifest(one.id)
-      .then((bytes) => decodeManifest(one.id, bytes))
-      .catch(() => void failed.add(one.source));
+    const manifest = await manifestOf(one);
+    if (manifest === undefined) failed.add(one.source);
     if (manifest?.version === version) return [one, ...offered.filter((other) => other !== one)];
   }
   return offered;

@@ -1,6 +1,5 @@
-// The snapshots of one lane's child (docs/EXEC.md, "Snapshots"): when one is taken, which are kept, and which one a
-// child is offered. A snapshot is offered only when its files match their digests, its block is in this chain, and
-// the state that it was made from is not in doubt.
+// The snapshots of one lane's child (docs/EXEC.md, "Snapshots"): when one is taken, and which are kept. None is taken
+// or kept of a state that is in doubt. Which one a child is offered is for snapshot-choice.ts to say.
 import { SeqError } from '../../base/errors.js';
 import type { Cancel } from '../../base/schedule.js';
 import type {
@@ -13,24 +12,13 @@ import type {
   SnapshotManifest,
 } from '../../base/snapshots.js';
 import { seq } from '../../base/steps.js';
-import { TIMES } from '../../base/times.js';
 import { withLastWords } from '../../format/child-report.js';
-import {
-  bytesOf,
-  decodeManifest,
-  heightOfSnapshot,
-  noSnapshots,
-  provenContent,
-  snapshotDamaged,
-  snapshotFailed,
-} from '../../format/snapshot.js';
-import { pause } from '../../nodes/pause.js';
+import { decodeManifest, heightOfSnapshot, noSnapshots, provenContent, snapshotFailed } from '../../format/snapshot.js';
 import { isOpen, mayLead } from '../../protocol/divergence.js';
-import type { Hash, Height } from '../../protocol/types.js';
+import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
-import { SnapshotFetch } from './snapshot-fetch.js';
-import type { StateWatch } from './state-watch.js';
-import { UnusableSnapshots } from './unusable-snapshots.js';
+import { hashAt, SnapshotChoice, type ChoiceParts } from './snapshot-choice.js';
+import type { SnapshotFetch } from './snapshot-fetch.js';
 
 const KEPT = 3;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
@@ -43,13 +31,10 @@ const WAY_BACK_MS = 60 * 60_000;
 /** A build that mends a bad one must not cost the way back to the one before that. */
 const FORMER_VERSIONS = 2;
 
-export interface SnapshotsParts {
-  commits: { pipeline: { readonly height: Height } };
-  clusterState: { readonly height: Height };
-  role: { readonly stopping: AbortSignal };
-}
+export type SnapshotsParts = Omit<ChoiceParts, 'child' | 'states'>;
 
 export class Snapshots implements SnapshotApi {
+  readonly choice: SnapshotChoice;
   readonly fetch: SnapshotFetch;
   private readonly child: ChildState;
   /** The heights of the snapshots that are believed to be sound, the newest first. */
@@ -59,11 +44,6 @@ export class Snapshots implements SnapshotApi {
   private taking: Promise<SnapshotInfo> | null = null;
   /** A child with the feature has been greeted. */
   private wasAsked = false;
-  private readonly unusable = new UnusableSnapshots();
-  /** The id of the snapshot that the child was offered last. */
-  private offered: string | undefined;
-  /** Why the child could begin neither from a snapshot nor from the chain, until it has caught up. */
-  private stranded: string | undefined;
   private failures = { count: 0, why: '' };
   /** When the present version was first greeted, and the newest snapshot of each former version. */
   private wayBack: { version: string | undefined; since: number; heights: Height[] } | undefined;
@@ -75,16 +55,19 @@ export class Snapshots implements SnapshotApi {
   constructor(
     private readonly options: SequencerOptions,
     private readonly ports: SnapshotPorts,
-    private readonly parts: SnapshotsParts & { child: ChildState; states: StateWatch },
+    private readonly parts: ChoiceParts,
   ) {
     this.child = parts.child;
-    this.fetch = new SnapshotFetch(options, ports, parts.role.stopping, (id) => this.unusable.has(id));
+    this.choice = new SnapshotChoice(options, ports, parts, (error) => this.warn(error));
+    this.fetch = this.choice.fetch;
   }
 
   /** Why the child's snapshots are of no use, while that lasts. */
   get trouble(): string | undefined {
     const { count, why } = this.failures;
-    return this.stranded ?? (count < FAILURES_TOLD ? undefined : `its last ${count} snapshots have failed: ${why}`);
+    return (
+      this.choice.trouble ?? (count < FAILURES_TOLD ? undefined : `its last ${count} snapshots have failed: ${why}`)
+    );
   }
 
   get name(): string {
@@ -96,7 +79,7 @@ export class Snapshots implements SnapshotApi {
     const ids = await this.ports.folder.list();
     // A peer that is rolled back on an empty store needs the last one of its version.
     const heights = [...this.heights, ...this.formerHeights];
-    return ids.filter((id) => heights.includes(heightOfSnapshot(id)));
+    return ids.filter((id) => heights.includes(heightOfSnapshot(id)) && !this.choice.isWrong(id));
   }
 
   manifest(id: string): Promise<Buffer> {
@@ -124,7 +107,7 @@ export class Snapshots implements SnapshotApi {
     // A state that is in doubt may have to be made anew from below the difference.
     const below = this.doubtedFrom;
     const own = Math.max(this.heights.find((height) => height < below) ?? 0, this.fetch.awaited);
-    const base = Math.min(own, this.sparedAbove);
+    const base = Math.min(own, this.sparedAbove, this.choice.provenHeight ?? Infinity);
     const { toldHeight, takesSnapshots } = this.child;
     // The child may yet decline the newest snapshots, as an older build does in a rollback.
     if (toldHeight === null) return Math.min(base, ...this.heights.filter((height) => this.canSpare(height))) + 1;
@@ -134,41 +117,23 @@ export class Snapshots implements SnapshotApi {
   offer(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
     this.wasAsked = true;
     const { version } = this.child;
-    this.unusable.offeredTo(version);
+    this.choice.greeted(version);
     if (this.wayBack === undefined || this.wayBack.version !== version)
       this.wayBack = { version, since: this.options.clock.now(), heights: [] };
     return this.change(async () => {
       await this.ports.folder.clearDrafts().catch((error: unknown) => this.warn(error));
       await this.dropDoubted();
       await this.findWayBack();
-      if (this.fetch.isWanted) await this.fetch.newest(version, ended);
-      const own = await this.newestSound(ended);
-      // Without a snapshot the child needs blocks that this store no longer has.
-      if (own !== undefined || ended.aborted || this.options.store.first() === 1) return own;
-      await this.fetch.newest(version, ended);
-      return this.newestSound(ended);
+      const { offer, heights } = await this.choice.choose(ended);
+      if (!ended.aborted) this.heights = heights;
+      return offer;
     });
-  }
-
-  /** The child has got nowhere with what it was offered. */
-  passOver(how: 'declined' | 'died'): void {
-    const { store, emit } = this.options;
-    if (this.offered !== undefined) {
-      const told = this.unusable.failed(this.offered, how);
-      const reason = `${told}: it gets an older one, a peer's, or the chain`;
-      if (told !== undefined)
-        emit({ type: 'alarm', code: 'SNAPSHOT_FAILED', reason, height: heightOfSnapshot(this.offered) });
-      return;
-    }
-    if (this.unusable.first !== undefined && store.first() > 1)
-      this.stranded = `${this.unusable.first}, no other one serves, and the blocks below ${store.first()} are trimmed`;
-    // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
-    this.unusable.forget();
   }
 
   /** When an attempt to fill the store has failed, the blocks may be trimmed. A later snapshot may have come since. */
   async prepared(): Promise<void> {
-    if (this.attempts++ > 0 && this.wasAsked && (await this.fetch.hasNewer())) {
+    const next = this.options.store.head().height + 1;
+    if (this.attempts++ > 0 && this.wasAsked && (await this.fetch.hasFrom(next))) {
       this.child.reopen('it begins anew from a later snapshot, because its next blocks could not be had');
       this.fetch.again();
     }
@@ -178,12 +143,14 @@ export class Snapshots implements SnapshotApi {
   /** The child has a new block: a snapshot may be due. */
   advanced(): void {
     const { toldHeight, takesSnapshots } = this.child;
-    if (this.stranded !== undefined && this.options.producer.ready().ready) this.stranded = undefined;
+    if (this.choice.isStranded && this.options.producer.ready().ready) this.choice.caughtUp();
     if (!takesSnapshots || toldHeight === null || this.taking !== null || this.parts.role.stopping.aborted) return;
     const { clock, random, store } = this.options;
     const { blocks, ms } = this.ports.every;
     const height = this.heights[0] ?? 0;
     if (toldHeight <= (this.last?.height ?? height) || !this.mayTake) return;
+    // A new snapshot takes the place of a wrong one, also for the peers and the backup.
+    if (this.choice.endDetour()) return this.takeUnasked();
     this.last ??= { height, atMs: Math.min(clock.wall(), store.header(height + 1)?.timestamp ?? Infinity) };
     if (toldHeight - this.last.height >= blocks) return this.takeUnasked();
     if (this.cancelTimer !== null || ms === Infinity) return;
@@ -206,6 +173,7 @@ export class Snapshots implements SnapshotApi {
   }
 
   stop(): void {
+    this.choice.stop();
     this.cancelTimer?.();
   }
 
@@ -283,7 +251,7 @@ export class Snapshots implements SnapshotApi {
     try {
       const about = await turns.child(async () => {
         this.throwRefusal();
-        const hash = this.hashAt(this.child.toldHeight!) ?? '';
+        const hash = hashAt(this.options.store, this.child.toldHeight!) ?? '';
         const { version } = this.child;
         return { ...(await this.child.snapshot(draft.path)), hash, by: this.options.id, version };
       });
@@ -302,14 +270,15 @@ export class Snapshots implements SnapshotApi {
     if (refusal) throw refusal;
   }
 
-  /** Keeps the newest few, one for each height; the last one below a difference; and the last of former versions. */
+  /** Keeps the newest few, one for each height; the last one that is beyond doubt; and the last of former versions. */
   private async prune(taken: string): Promise<void> {
     const { folder } = this.ports;
     const held = await folder.held();
     const former = await this.findWayBack();
-    const older = held.filter((id) => heightOfSnapshot(id) < heightOfSnapshot(taken) && !this.unusable.has(id));
+    const older = held.filter((id) => heightOfSnapshot(id) < heightOfSnapshot(taken) && !this.choice.isPassedOver(id));
     const undisputed = older.find((id) => heightOfSnapshot(id) < (this.parts.states.dispute?.height ?? 0));
-    const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed)];
+    const proven = older.find((id) => heightOfSnapshot(id) === this.choice.provenHeight);
+    const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed || id === proven)];
     this.heights = kept.map(heightOfSnapshot);
     for (const id of held) if (!kept.includes(id) && !former.includes(id)) await folder.remove(id);
   }
@@ -366,52 +335,6 @@ export class Snapshots implements SnapshotApi {
       this.heights = this.heights.filter((height) => height !== manifest.height);
       await folder.setAside(id);
     }
-  }
-
-  private async newestSound(ended: AbortSignal): Promise<SnapshotOffer | undefined> {
-    const { folder } = this.ports;
-    const held = (await folder.held()).filter((id) => !this.unusable.has(id));
-    this.offered = undefined;
-    for (const [index, id] of held.entries()) {
-      const offer = await this.sound(id, ended).catch(async (error: unknown) => {
-        // What a later release wrote stays as it is. After any other error nobody knows that the snapshot is bad.
-        const { code } = error as Partial<SeqError>;
-        if (code !== 'SNAPSHOT_DAMAGED' && code !== 'FORMAT_NEWER') throw error;
-        this.warn(error);
-        if (code === 'SNAPSHOT_DAMAGED') await folder.setAside(id);
-      });
-      if (ended.aborted) return undefined;
-      if (!offer) continue;
-      this.offered = id;
-      this.heights = held.slice(index).map(heightOfSnapshot);
-      this.options.emit({ type: 'snapshot', state: 'offered', height: offer.height, why: offer.path });
-      return offer;
-    }
-    this.heights = [];
-    return undefined;
-  }
-
-  /** Undefined: the blocks after it are trimmed, or the child has ended. */
-  private async sound(id: string, ended: AbortSignal): Promise<SnapshotOffer | undefined> {
-    const { clock, store } = this.options;
-    const { folder, turns } = this.ports;
-    const { commits, clusterState } = this.parts;
-    const manifest = await turns.disk(() => folder.prove(id));
-    const { height, version, state } = manifest;
-    // The blocks of a fetched snapshot may still be on their way.
-    if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
-    while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted)
-      await pause(clock, TIMES.turnMs, ended);
-    if (ended.aborted || height + 1 < store.first()) return undefined;
-    if (this.hashAt(height) === manifest.hash)
-      return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state };
-    this.fetch.reject(id);
-    throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
-  }
-
-  private hashAt(height: Height): Hash | undefined {
-    const { store } = this.options;
-    return store.header(height)?.hash ?? store.header(height + 1)?.parent;
   }
 
   private change<T>(work: () => Promise<T>): Promise<T> {

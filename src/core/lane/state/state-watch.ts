@@ -121,6 +121,7 @@ export class StateWatch {
     // Every term begins with a block, so no leadership is missed.
     this.ledLast ||= this.parts.role.current === 'leader';
     if (this.parts.role.current === 'follower') this.ledAbove = this.options.store.head().height;
+    this.history?.reached(height);
     this.comparison.trail.add(height, digest, clock.now());
     if (this.parts.role.current === 'leader' && this.history?.takeUrgency(clock.now()))
       this.parts.presences.announceSoon();

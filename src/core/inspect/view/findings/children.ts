@@ -5,6 +5,7 @@ import { describeRewrite, NOT_DETERMINISTIC, replayStep, withLastWords } from '.
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import type { Finding } from '../cluster-view.js';
+import { afterWrongSnapshot } from '../why-unable.js';
 import { list, warning, type Facts } from './facts.js';
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
@@ -47,12 +48,7 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
 function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const { recorded, replayed, isOfLoad } = rewrite ?? {};
   const earlier = `restart ${ids} with the earlier build of the child`;
-  if (isOfLoad === true)
-    return [
-      `the child loses or changes data when it saves or loads a snapshot: ${earlier}, or with a mended one`,
-      'if that differs too, the snapshot is wrong: move it, and the others of its version, out of STORE/snapshots of ' +
-        'every sequencer and out of the backup, or it is fetched again. The child then gets an older one, or the chain',
-    ];
+  if (isOfLoad === true) return afterWrongSnapshot(ids);
   if (recorded?.version !== replayed?.version)
     return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`];
   return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC];

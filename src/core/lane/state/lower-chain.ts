@@ -1,0 +1,80 @@
+// The blocks below the store's first one, for a child that cannot begin from a snapshot above them (docs/EXEC.md,
+// "Snapshots"). A store never grows downwards, so they go from the backup or a peer straight to the child. Those of a
+// peer are proven by the parent of the store's first block.
+import { BlockTrimmed } from '../../base/trimmed.js';
+import type { CommittedBlock } from '../../base/ports.js';
+import { fetchFromPeer } from '../../nodes/peer-feed.js';
+import { joined, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { lowestBacked } from '../older-blocks.js';
+import type { SequencerOptions } from '../options.js';
+
+type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerToken' | 'peerTls'>;
+
+export class LowerChain {
+  /** Those that reached up to the store at the last search. */
+  private sources: ReadBlocks[] = [];
+  /** The lowest block that the backup gives by itself. */
+  private backedFrom: Height = Infinity;
+
+  constructor(
+    private readonly options: LowerChainOptions,
+    private readonly stopping: AbortSignal,
+  ) {}
+
+  /** The lowest block from which the child can be led up to the store. A source that gives no answer is left out. */
+  async search(peers: readonly string[]): Promise<Height> {
+    const { store, backup } = this.options;
+    const feeds = peers.map((url) => this.feedOf(url));
+    const [backedFrom, firsts] = await Promise.all([
+      lowestBacked(this.options).catch(() => store.first()),
+      Promise.all(feeds.map((read) => this.firstOf(read).catch(() => Infinity))),
+    ]);
+    this.backedFrom = backedFrom;
+    this.sources = feeds.filter((_, at) => firsts[at] !== Infinity);
+    if (backup && backedFrom < store.first()) this.sources.push((from, to) => backup.read(from, to));
+    return Math.min(backedFrom, ...firsts);
+  }
+
+  /** The hash of a block below the store, as the block after it names it. `blocks` proves that link. */
+  async hashAt(height: Height): Promise<Hash> {
+    for await (const { parent } of joined(this.sources)(height + 1, height + 1)) return parent;
+    throw new Error(`neither a peer nor the backup has given block ${height + 1}`);
+  }
+
+  /** From here up to the store. Undefined: no peer is needed for them, or none has them. */
+  blocks(from: Height): AsyncGenerator<CommittedBlock> | undefined {
+    const { store } = this.options;
+    const anchor = store.header(store.first())?.parent;
+    if (anchor === undefined || from >= this.backedFrom || this.sources.length === 0) return undefined;
+    return provenRange(joined(this.sources), {
+      after: { height: from - 1, hash: null },
+      to: store.first() - 1,
+      anchor,
+      mismatch: (what, why) => new Error(`${what}: ${why}`),
+    });
+  }
+
+  /** Infinity: it does not have the block with which the store's chain goes on downwards. */
+  private async firstOf(read: ReadBlocks): Promise<Height> {
+    const { store } = this.options;
+    const last = store.first() - 1;
+    const parent = store.header(last + 1)?.parent;
+    let links = false;
+    for await (const { hash } of read(last, last)) links = hash === parent;
+    if (!links) return Infinity;
+    try {
+      for await (const { height } of read(1, 1)) return height;
+    } catch (error) {
+      if (error instanceof BlockTrimmed) return error.firstHeight;
+    }
+    return Infinity;
+  }
+
+  private feedOf(url: string): ReadBlocks {
+    const { peerToken, peerTls } = this.options;
+    const access = { ...(peerToken && { token: peerToken() }), ...(peerTls && { tls: peerTls() }) };
+    return (from, to) =>
+      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal: this.stopping, ...access });
+  }
+}
