@@ -34,6 +34,12 @@ const told = (replicas: Replicas, text: RegExp) =>
     return text.test(JSON.stringify(answer)) ? answer : undefined;
   });
 
+const backedUp = (backup: string, height: number) =>
+  until('the snapshot in the backup', async () => {
+    const listed = JSON.stringify(await ask('backup', 'ls', backup));
+    return new RegExp(`"snapshots":\\[[^\\]]*"height":"?${height}\\b`).test(listed) || undefined;
+  });
+
 const logged = ({ log }: LiveSequencer, text: string) =>
   until(`the log says ${text}`, async () => log.find((line) => line.includes(text)));
 
@@ -66,6 +72,11 @@ test("wrong snapshot: an empty store has begun behind it → a peer's older one 
   await replicas.kill(first);
   const a = await replicas.start('a', [], BAD);
   const wrong = await saved(replicas, a, [2, 3, 4, 5, 6]);
+  // A new store copies the blocks of the de-duplication window, too.
+  await until(
+    'old keys are forgotten',
+    async () => Number((await replicas.status(a))['keysFrom']) > sound + 1 || undefined,
+  );
   const changed = await replicas.start('b', [], [...MENDED, '--factor', '2']);
   await told(replicas, /"at height \d+, version ..3.. differs/);
   expect((await fetch(`${changed.url}/readyz`)).status).toBe(503);
@@ -82,10 +93,8 @@ test('wrong snapshot: the store is lost, and the backup has no other → its cha
   const replicas = await cluster('--backup', backup, '--backup-every', '1s');
   const first = await replicas.start('a', [], BAD);
   const wrong = await saved(replicas, first, [1, 2, 3, 4, 5]);
-  await until('the snapshot in the backup', async () => {
-    const listed = JSON.stringify(await ask('backup', 'ls', backup));
-    return new RegExp(`"snapshots":\\[[^\\]]*"height":"?${wrong}\\b`).test(listed) || undefined;
-  });
+  await backedUp(backup, wrong);
+  await replicas.submit(first, '0');
   await replicas.kill(first);
   rmSync(replicas.store('a'), { recursive: true });
   const a = await replicas.start('a', [], MENDED);
@@ -126,4 +135,18 @@ test('wrong snapshot: the running build has written it → a finding, and --keep
   await replicas.kill(third);
   const a = await replicas.start('a', [], sound);
   expect([await total(replicas, a), offers(a).at(-1)]).toEqual([28, base]);
+});
+
+test('a lost store, and only a leader could prove the block of the snapshot → the lane runs without it', async () => {
+  const backup = join(newHome(), 'backup');
+  const replicas = await cluster('--backup', backup, '--backup-every', '1s');
+  const first = await replicas.start('a');
+  await backedUp(backup, await saved(replicas, first, [1, 2, 3, 4, 5]));
+  // A later configuration says nothing of the copies of an earlier term, and a resting lane makes no block for it.
+  expect(await ask('cluster', 'set', '--dedup-window', '48h', '--yes', ...flagsOf(replicas.nodes))).toMatchObject({
+    ok: true,
+  });
+  await replicas.kill(first);
+  rmSync(replicas.store('a'), { recursive: true });
+  expect(await total(replicas, await replicas.start('a'))).toBe(15);
 });

@@ -18,10 +18,12 @@ import { WrongSnapshots } from './wrong-snapshots.js';
 
 /** A child that has nothing but a wrong snapshot looks this often for another start. */
 const SEARCH_MS = 5000;
+/** Without a leader, a snapshot waits this long for the last of its blocks. */
+const LAST_BLOCK_MS = 2000;
 
 export interface ChoiceParts {
   commits: { pipeline: { readonly height: Height } };
-  clusterState: { readonly height: Height };
+  clusterState: { readonly height: Height; readonly leader: object | null };
   role: { readonly stopping: AbortSignal };
   child: ChildState;
   states: StateWatch;
@@ -46,6 +48,8 @@ export class SnapshotChoice {
   /** After a wrong snapshot: the child tries another start, has caught up from one, or gets that snapshot again. */
   private detour: 'trying' | 'made' | 'failed' | undefined;
   private cancelSearch: Cancel | undefined;
+  /** The height of a block that the store could not get without a leader. */
+  private unproven: Height | undefined;
 
   constructor(
     private readonly options: SequencerOptions,
@@ -81,7 +85,9 @@ export class SnapshotChoice {
   }
 
   isPassedOver(id: string): boolean {
-    return this.unusable.has(id) || this.isWrong(id);
+    const height = heightOfSnapshot(id);
+    const isEarly = height === this.unproven && height > this.parts.commits.pipeline.height;
+    return isEarly || this.unusable.has(id) || this.isWrong(id);
   }
 
   isWrong(id: string): boolean {
@@ -222,22 +228,38 @@ export class SnapshotChoice {
     return { offer: undefined, heights: [] };
   }
 
-  /** Undefined: the blocks after it are trimmed, or the child has ended. */
+  /** Undefined: its block is not to be had, the blocks after it are trimmed, or the child has ended. */
   private async sound(id: string, first: Height, ended: AbortSignal): Promise<SnapshotOffer | undefined> {
-    const { clock, store } = this.options;
+    const { store } = this.options;
     const { folder, turns } = this.ports;
-    const { commits, clusterState } = this.parts;
     const manifest = await turns.disk(() => folder.prove(id));
     const { height, version, state } = manifest;
-    // The blocks of a fetched snapshot may still be on their way.
-    if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
-    while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted)
-      await pause(clock, TIMES.turnMs, ended);
+    if (!(await this.awaitBlocks(height, ended))) return undefined;
     if (ended.aborted || height + 1 < Math.min(first, store.first())) return undefined;
     const hash = height + 1 < store.first() ? await this.lower.hashAt(height) : hashAt(store, height);
     if (hash === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state };
     this.fetch.reject(id);
     throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
+  }
+
+  /**
+   * The blocks of a fetched snapshot may still be on their way. False: the nodes do not prove their newest block, as
+   * after a change of the settings. Only the next leader will, and this sequencer may be the only one that can lead.
+   */
+  private async awaitBlocks(height: Height, ended: AbortSignal): Promise<boolean> {
+    const { clock } = this.options;
+    const { commits, clusterState } = this.parts;
+    if (commits.pipeline.height < height) await this.fetch.awaitBlocks(height, ended);
+    let since = clock.now();
+    while (commits.pipeline.height < height && clusterState.height >= height && !ended.aborted) {
+      if (clusterState.leader !== null || commits.pipeline.height + 1 < clusterState.height) since = clock.now();
+      if (clock.now() - since >= LAST_BLOCK_MS) {
+        this.unproven = height;
+        return false;
+      }
+      await pause(clock, TIMES.turnMs, ended);
+    }
+    return true;
   }
 
   private tell(id: string, what: string): void {
