@@ -1,6 +1,6 @@
 // The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
 import type { ChildReport } from './child-report.js';
-import type { CommittedBlock } from './ports.js';
+import type { CommittedBlock } from './public-types.js';
 import type { Applied } from './state-history.js';
 import type { Dispute } from '../protocol/divergence.js';
 import type { Height, Hash } from '../protocol/types.js';

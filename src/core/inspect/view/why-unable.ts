@@ -61,7 +61,7 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): 
 /** A child stays on a wrong snapshot only when it has found nothing else to begin from. */
 export function afterWrongSnapshot(ids: string): string[] {
   return [
-    `if the child loses or changes data when it loads a snapshot, restart ${ids} with the earlier build or a mended one`,
+    `if the child loses or changes data as it loads a snapshot, restart ${ids} with the earlier build or a mended one`,
     `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a --backup ` +
       'that has. A sound snapshot that a running replica takes (seq snapshot) serves, too',
   ];
