@@ -62,8 +62,8 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): 
 export function afterWrongSnapshot(ids: string): string[] {
   return [
     `if the child loses or changes data as it loads a snapshot, restart ${ids} with the earlier build or a mended one`,
-    `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a --backup ` +
-      'that has. A sound snapshot that a running replica takes (seq snapshot) serves, too',
+    `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a ` +
+      '--backup that has. A sound snapshot that a running replica takes (seq snapshot) serves, too',
   ];
 }
 
