@@ -34,6 +34,26 @@ test('cluster init: the name is taken out of the context → a cluster with anot
 });
 
 test(
+  'a sequencer with a chain is refused on the emptied nodes → status leads to a recovery, and init is only advice',
+  async () => {
+    const nodes = await cluster(['t1']);
+    const fleet = await run(nodes, ALL);
+    await fleet.submit('t1', 'k');
+    await fleet.kill();
+    await Promise.all(Object.values(nodes).map((server) => client(server).flushall()));
+    const started = await runSeq(newHome(), ['run', '--id', 'a', ...ALL, '--store', fleet.store, ...flagsOf(nodes)]);
+    expect([started.code, started.stdout + started.stderr]).toEqual([76, expect.stringContaining('NOT_INITIALISED')]);
+    const { data } = await seq(nodes, 'status');
+    expect(data).toMatchObject({
+      reasonCode: 'NOT_INITIALISED',
+      next: [expect.stringMatching(/^seq cluster recover --dry-run/)],
+    });
+    await done(nodes, 'cluster', 'init');
+  },
+  LONG_MS,
+);
+
+test(
   'a mistaken cluster init on the emptied nodes → neither a recovery nor a process takes the old store for its own',
   async () => {
     const nodes = await cluster(['t1', 't2']);

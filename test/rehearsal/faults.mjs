@@ -14,7 +14,7 @@ export const FAULTS = {
     UNLINKED,
     ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
     ['change/recovery/recovery.ts', '[...request.peers, ...running.map(', '[...request.peers, ...[].map('],
-    ['change/recovery/next-steps.ts', "(has('unread') || store.length > 0) &&", 'false &&'],
+    ['change/recovery/next-steps.ts', "(has('unread') || (doubts", "false && (has('unread') || (doubts"],
     ['change/recovery/next-steps.ts', 'doubts.length > 0 ? idleHere : []', '[]'],
   ],
   'longest-chain-wins': [

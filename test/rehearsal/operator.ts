@@ -191,8 +191,11 @@ export class Operator {
     const isFleet = site.deployment.lanes.length > 0 && !services.some(isOfOwnLane);
     if (asFleet !== undefined && isFleet && !services.some((one) => site.headOf(one, ''))) return this.command(asFleet);
     const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
-    if (unread !== undefined && services.every((one) => one.running || !this.hasStore(one) || unread.includes(one.dir)))
-      return this.command(unread);
+    // It has read the advice above this one, and does without a host that is down if the roster names it.
+    const isLeftOut = ({ state }: Service) => state === 'away' && this.changes.autoRecover === true;
+    const isSettled = (one: Service) =>
+      one.running || !this.hasStore(one) || unread?.includes(one.dir) || isLeftOut(one);
+    if (unread !== undefined && services.every(isSettled)) return this.command(unread);
     const [, givingUp] = /^only to give up what [\w ]+: (seq .*)/.exec(text) ?? [];
     if (givingUp !== undefined && repairs && services.every(({ running, state }) => running || state === 'lost'))
       return this.command(givingUp);

@@ -203,7 +203,9 @@ export class Play {
       if (answer.exit !== 0) throw new EndsEarly();
     }
     change.after?.(answer.exit === 0);
-    this.needsPerson ||= event.what === 'hold' || answer.exit !== 0;
+    // With no sequencer running, the answer warns that no store has the change.
+    const isUnkept = !site.services.some(({ running }) => running) && /"warnings": \[\n/.test(answer.text);
+    this.needsPerson ||= event.what === 'hold' || answer.exit !== 0 || isUnkept;
   }
 
   private async confirmed(words: string[], killedAfterMs?: number): Promise<Answer> {
@@ -342,6 +344,11 @@ export class Play {
     await site.stage.sleep(LEASE_MS);
     site.note(`# ${unmounted.id} gets SIGTERM, and its disk is mounted`);
     await site.end(unmounted, 'SIGTERM');
+    // Where its true store had not joined yet, the cluster has recovered, and this one has joined like any other.
+    if (['', ...site.lanes].some((lane) => site.headOf(unmounted, lane))) {
+      site.services.push({ ...unmounted, state: 'lost' });
+      site.stage.removeStore(unmounted.dir);
+    }
     unmounted.dir = mounted!;
     site.start(unmounted);
   }

@@ -47,6 +47,7 @@ const MENDED = [
   ['dumps of two generations hold a lane of cluster init --lane', 4444],
   ['only a forgotten store is left', 5230],
   ['only dumps are left of a lane, and they are older than its last recovery', 10169],
+  ['a process of a fleet is refused on empty nodes, and starts again after the recovery', 4371],
 ] as const;
 
 describe('rehearsal', () => {

@@ -196,10 +196,10 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   test.each([
     ['dumps, and no store', 'r 5', DUMP, [], ['unread']],
     ['dumps, and only empty stores', 'r 5', DUMP, ['0', '0'], ['unread']],
-    ['dumps, and one of two stores', 'r 5', DUMP, ['5'], ['unknown']],
+    ['dumps, and one of two stores', 'r 5', DUMP, ['5'], ['unread']],
     ['dumps, and both stores', 'r 5', DUMP, ['5', '4'], []],
-    ['dumps, and an empty store in the place of one', 'r 5', DUMP, ['5', '0'], ['unknown']],
-    ['dumps, and both stores end below them', 'r 5', DUMP, ['3', '3'], ['unknown']],
+    ['dumps, and an empty store in the place of one', 'r 5', DUMP, ['5', '0'], ['unread']],
+    ['dumps, and both stores end below them', 'r 5', DUMP, ['3', '3'], ['unread']],
     ['dumps from before the first block', 'r 0', { ...DUMP, absent: [] }, [], ['unknown']],
     ['dumps that name no sequencer any more', 'r 5', { ...DUMP, absent: [] }, [], ['unread']],
     ['append-only files', 'r 5', { ...DUMP, info: { aof_enabled: '1' } }, [], []],

@@ -11,24 +11,34 @@ const ON = { ...EMPTY_ROSTER, switched: 1, others: [] };
 const AWAY = { ...ON, others: [{ id: 's', text: '', seat: { name: 'b', host: 'h', dir: '/b' }, isRunning: false }] };
 const ACCEPT = 'seq cluster recover --accept-possible-loss --confirm 12345678';
 
-function stepsFor(kinds: readonly string[], idleHere: readonly string[], roster: typeof ON | undefined) {
+function stepsFor(
+  kinds: readonly string[],
+  idleHere: readonly string[],
+  roster: typeof ON | typeof AWAY | undefined,
+  namesStores = false,
+) {
   const doubts = kinds.map((kind) => ({ kind, text: '' }));
   const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
   const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
-  return stepsToApply(plan, { command, acceptsLoss: false, idleHere, roster });
+  return stepsToApply(plan, { command, acceptsLoss: false, namesStores, idleHere, roster });
 }
 
 const commandsIn = (steps: ReturnType<typeof stepsFor>) =>
   steps.map((step) => stepLine(step)).flatMap(({ label, text }) => (label === 'next' ? text : []));
 
+const WIDER = 'seq cluster recover --store /a --store /b --dry-run';
+
 test.each([
-  ['no doubt', [], [], ['seq cluster recover --confirm 12345678']],
-  ['a store is away', ['unknown'], [], [ACCEPT]],
-  ['stores lie here', ['unknown'], ['/a', '/b'], ['seq cluster recover --store /a --store /b --dry-run']],
-  ['no store was read', ['unread'], [], []],
-  ['a store holds more', ['outdone'], [], []],
-])('%s → the commands after a dry run', (_, kinds, idleHere, commands) => {
-  const steps = stepsFor(kinds, idleHere, ON);
+  ['no doubt', [], [], ON, false, ['seq cluster recover --confirm 12345678']],
+  ['every store has answered', ['unknown'], [], ON, false, [ACCEPT]],
+  ['a store is away', ['unknown'], [], AWAY, false, []],
+  ['a store is away, and the operator has chosen the others', ['unknown'], [], AWAY, true, [ACCEPT]],
+  ['stores lie here', ['unknown'], ['/a', '/b'], AWAY, false, [WIDER]],
+  ['stores lie here, and the operator has chosen others', ['unknown'], ['/a', '/b'], AWAY, true, [WIDER, ACCEPT]],
+  ['no store was read', ['unread'], [], ON, true, []],
+  ['a store holds more', ['outdone'], [], ON, true, []],
+])('%s → the commands after a dry run', (_, kinds, idleHere, roster, namesStores, commands) => {
+  const steps = stepsFor(kinds, idleHere, roster, namesStores);
   expect(commandsIn(steps)).toEqual(commands);
   expect(stepLine(steps.at(-1)!).text).toContain('--confirm 12345678');
 });
@@ -39,7 +49,11 @@ test('a store knows more members than are listed → the next command lists them
   const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
   const listed = { ...command, words: ['--node', 'r1=redis://r1', '--store', '/a', '--old-server-is-gone=r1'] };
   const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
-  expect(commandsIn(stepsToApply(plan, { command: listed, acceptsLoss: false, idleHere: [], roster: ON }))).toEqual([
+  expect(
+    commandsIn(
+      stepsToApply(plan, { command: listed, acceptsLoss: false, namesStores: true, idleHere: [], roster: ON }),
+    ),
+  ).toEqual([
     'seq cluster recover --store /a --node r1=redis://r1 --node r2=redis://r2 --node r3=redis://r3 --dry-run',
   ]);
 });

@@ -116,8 +116,9 @@ export default class ClusterRecover extends ChangeCommand {
     const first = home?.outcome === 'plan' ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover')) : [];
     const { roster, readHere } = request;
     const idleHere = dryRun ? idleStoresHere(roster?.others ?? [], readHere!) : [];
+    const asked = { command, acceptsLoss: acceptLoss, namesStores: stores.length > 0, idleHere, roster };
     const next = dryRun
-      ? [...first, ...stepsToApply(done, { command, acceptsLoss: acceptLoss, idleHere, roster })]
+      ? [...first, ...stepsToApply(done, asked)]
       : done.recovers.length > 0
         ? [restart, seq('status')]
         : [];

@@ -10,7 +10,7 @@ export interface Doubt {
    * - `unknown`: a store or node was not read, or cannot be linked to the chain.
    * - `contradiction`: a node, or a store of an earlier generation, has another chain.
    * - `outdone`: a known store holds what the plan lacks. Such a plan is never printed as a command.
-   * - `unread`: there are stores, and the plan has read none. It is no command either: they may hold anything.
+   * - `unread`: the plan has read no store, or lacks one that no roster can name. It is no command either.
    * - `settings`: the settings or members do not allow a recovery without a person.
    */
   kind: 'gap' | 'unknown' | 'contradiction' | 'outdone' | 'unread' | 'settings';

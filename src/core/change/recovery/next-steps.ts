@@ -1,6 +1,6 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Invariant: whatever may end a doubt comes before the
-// command that accepts it, and that is a command only when a store was read, none holds more than the plan, and no
-// other one is at hand.
+// command that accepts it, and that is a command only when a store was read and none holds more than the plan. While
+// a store of the roster is away, it is one only for an operator who has chosen the stores.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
@@ -39,13 +39,16 @@ interface Asked {
   /** The operator's line without its confirmation. */
   command: GivenStep;
   acceptsLoss: boolean;
+  /** The line names stores by `--store`. */
+  namesStores: boolean;
   /** The directories of the roster's stores on this machine that neither run nor were given. */
   idleHere: readonly string[];
   roster: KnownRoster | undefined;
 }
 
 /** After a dry run. */
-export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, roster }: Asked): NextStep[] {
+export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
+  const { command, acceptsLoss, namesStores, idleHere, roster } = asked;
   const { lanes, recovers, relists, digest } = plan;
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
@@ -64,7 +67,8 @@ export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, ro
   const onlyTo = [
     has('outdone') && 'give up what that store holds',
     members !== undefined && 'go on without the nodes that are not listed',
-    (has('unread') || store.length > 0) && 'give up what the stores that were not read hold',
+    (has('unread') || (doubts.length > 0 && !namesStores && isStoreAway(roster))) &&
+      'give up what the stores that were not read hold',
   ].find((text) => text !== false);
   const apply = onlyTo === undefined ? confirmed : advice(`only to ${onlyTo}: ${stepLine(confirmed).text}`);
   const unnamed = has('gap') && !(roster && isOn(roster)) ? [EVERY_STORE] : [];
@@ -81,6 +85,10 @@ export function stepsToApply(plan: Planned, { command, acceptsLoss, idleHere, ro
     ...why,
     apply,
   ]);
+}
+
+function isStoreAway(roster: KnownRoster | undefined): boolean {
+  return roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
 }
 
 /** What was confirmed of old servers may be about a node that is no member any more. */
@@ -124,14 +132,13 @@ export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],
   roster: KnownRoster | undefined,
 ): LaneOutcome<Result>[] {
-  const isStoreAway = roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
   const isEveryStoreNamed = roster !== undefined && isOn(roster) && roster.gone.size === 0;
   const isNeedless = (step: NextStep): boolean => isEveryStoreNamed && step.kind === 'given';
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
   const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
   const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
-  const mayHaveStore = isStoreAway || roster === undefined || !isOn(roster);
+  const mayHaveStore = isStoreAway(roster) || roster === undefined || !isOn(roster);
   const givingUp = mayHaveStore
     ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
     : [

@@ -125,6 +125,7 @@ function impossible(
   const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: [seq('explain', code)],
+    NO_QUORUM: [...bringBack(evidence.nodes.filter(({ view }) => view === null)), ...insteadOf(code, lane)],
     NOTHING_TO_RECOVER_FROM: outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...insteadOf(code, lane)],
   };
   const usual = unsure.length > 0 ? confirmation : (steps[code] ?? insteadOf(code, lane));
@@ -137,4 +138,14 @@ function impossible(
     next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,
   });
+}
+
+/** `seq status` may not know these nodes: dumps that are older than a resize name others than the stores do. */
+function bringBack(silent: Gathered['nodes']): NextStep[] {
+  if (silent.length === 0) return [];
+  const where = silent.map(({ id, url }) => `${id} (${url})`).join(', ');
+  return [
+    advice(`start ${where}; in place of a server that is gone for good, start an empty one at its address`),
+    ...silent.map(({ url, why }) => reachCommand(url, why)),
+  ];
 }

@@ -44,7 +44,9 @@ function afterDumps(scene: Scene, top: Height): Doubt | undefined {
   if (unread === undefined) return undefined;
   const text = `${namesText(dumped)} came back from dumps, which lack later blocks, and ${unread}`;
   const hasStores = top > 0 || sequencersKnown(scene).size > 0;
-  return doubt(hasStores && hasReadNoStore(scene) ? 'unread' : 'unknown', text, ASK_STORES);
+  // With a roster, `seq status` and the plan name each store that is missing, with its host and path.
+  const isUnread = hasReadNoStore(scene) || !scene.roster?.others.length;
+  return doubt(hasStores && isUnread ? 'unread' : 'unknown', text, ASK_STORES);
 }
 
 /** An empty store does not count: it may stand where the true one is not mounted. */

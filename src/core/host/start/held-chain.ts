@@ -4,6 +4,7 @@ import { SeqError } from '../../base/errors.js';
 import type { ClusterIdentity } from '../../base/ports.js';
 import { ifInitialisedByMistake, type StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf, familyOf } from '../../format/generation.js';
+import { BY_PROCESS } from '../../format/process-lane.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
@@ -69,4 +70,23 @@ export async function warnOfFormerChain(
       await folder?.close();
     }
   }
+}
+
+/**
+ * Emptied nodes look like new ones. The record ends at once and bars nothing, but the nodes remember the id for a day,
+ * so `seq status` leads to a recovery and not to `seq cluster init`.
+ */
+export async function leaveTrace({ nodes, nodeTimeoutMs }: FoundCluster, settings: StartSettings): Promise<void> {
+  const id = settings.lanes === '' ? settings.id : settings.id + BY_PROCESS;
+  const presence = {
+    id,
+    role: 'stopping',
+    height: 0,
+    version: '',
+    url: '',
+    pid: 0,
+    configDigest: '',
+    extra: {},
+  } as const;
+  await Promise.all(nodes.map((node) => node.call({ script: 'announce', presence, ttlMs: 1 }, nodeTimeoutMs)));
 }

@@ -23,7 +23,7 @@ import {
   type Seen,
 } from './node-faults.js';
 import { firstBootstrap } from './first-start.js';
-import { storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
+import { leaveTrace, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { unknownLaneSteps } from '../../nodes/unknown-lane.js';
@@ -109,8 +109,11 @@ async function usable(
     if (cluster.identity.lane === DEFAULT_LANE && (await awaitsRecovery(cluster, ports))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
-    if (!settings.bootstrap)
-      throw notInitialised(cluster.identity.lane, await storeWithChain(cluster.identity, settings, ports));
+    if (!settings.bootstrap) {
+      const held = await storeWithChain(cluster.identity, settings, ports);
+      if (held !== undefined) await leaveTrace(cluster, settings);
+      throw notInitialised(cluster.identity.lane, held);
+    }
     await firstBootstrap(cluster, settings, ports, signal);
     return false; // opened again, under the identity it now has
   }

@@ -155,6 +155,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
       { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE },
     ]);
   }
+  if (bootstrap.length === 0 && facts.absent.length > 0) return lostBefore(facts, empty);
   return crit(
     'NOT_INITIALISED',
     bootstrap.length > 0
@@ -179,6 +180,18 @@ function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): 
   const ids = list(sequencers.map(({ id }) => id));
   const reason = `${empty.length} of ${configured} nodes have lost their data; ${ids} can give the chain back`;
   return crit('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
+}
+
+/** Sequencers with a chain have met these nodes since they became empty, and do not run now. */
+function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Finding {
+  const ids = list(absent.map(({ id }) => id));
+  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} came to them with a chain`;
+  const anew = lane === DEFAULT_LANE ? 'the cluster is new: seq cluster init' : `the lane is new: seq lane add ${lane}`;
+  return crit('NOT_INITIALISED', reason, idsOf(empty), [
+    ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
+    seq('cluster recover', { 'dry-run': true }),
+    advice(`only if ${anew}`),
+  ]);
 }
 
 /** Other lanes of the cluster may stand on the same servers. */
