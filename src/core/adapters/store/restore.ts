@@ -3,6 +3,7 @@
 // and the same restore goes on with it.
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { makeFolder } from '../../base/home.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -13,7 +14,7 @@ import { decodeHistoryRecord } from '../../format/state-history.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { workingSettings } from '../../protocol/open-settings.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { syncDirectory, type About } from './chain-file.js';
+import { commitReason, syncDirectory, type About } from './chain-file.js';
 import { lanesPath } from './environment.js';
 import { chainPath, markFirstChain, openFirstChain } from './first-layout.js';
 import { LaneStores } from './lane-stores.js';
@@ -63,6 +64,7 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
   const lock = takeWriterLock(dir);
   const draft = join(dir, 'restore.draft');
   const discard = (): void => rmSync(draft, { recursive: true, force: true });
+  process.on('unhandledRejection', unlessFailedCommit);
   try {
     if (existsSync(lanesPath(dir)) || (existsSync(chainPath(dir)) && !(await isMarked(dir)))) {
       discard();
@@ -82,7 +84,16 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
     throw error;
   } finally {
     lock.release();
+    // Node reports a rejection only at the end of its turn.
+    await setImmediate();
+    process.off('unhandledRejection', unlessFailedCommit);
   }
+}
+
+/** A failed commit also rejects a promise internal to lmdb. The caller of the write reports the failure. */
+function unlessFailedCommit(cause: unknown): void {
+  if (!(cause instanceof Error && 'commitError' in cause)) throw cause;
+  void commitReason(cause);
 }
 
 /** The source may have grown, and lost its oldest blocks, since the draft was begun. */
