@@ -3,7 +3,12 @@ import { expect, test } from 'vitest';
 import { SeqError } from '../../src/core/base/errors.js';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { given } from '../../src/core/base/steps.js';
-import { insteadOfRecovery, lostTogether, stepsToApply } from '../../src/core/change/recovery/next-steps.js';
+import {
+  insteadOfRecovery,
+  lostTogether,
+  stepsForFormerMembers,
+  stepsToApply,
+} from '../../src/core/change/recovery/next-steps.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 const command = given('cluster recover');
@@ -83,4 +88,14 @@ test.each([
   });
   const [lane] = lostTogether([{ lane: 'x', state: 'refused', text: '', error }], roster);
   expect(commandsIn([...lane!.error!.steps])).toEqual(commands);
+});
+
+test.each([
+  ['the same members', ['r1', 'r2'], undefined],
+  ['a further member', ['r1', 'r2', 'r3'], undefined],
+  ['other members', ['r2', 'r3'], 'the members are r2=redis://r2 r3=redis://r3: take r1 out of the nodes that'],
+])('r1 and r2 were sought, and the recovery has %s → the first advice', (_, ids, text) => {
+  const at = (names: string[]) => names.map((id) => ({ id, url: `redis://${id}` }));
+  const [first] = stepsForFormerMembers(at(['r1', 'r2']), at(ids)).map((step) => stepLine(step).text);
+  expect(first).toEqual(text && expect.stringContaining(text));
 });

@@ -17,7 +17,12 @@ import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
-import { insteadOfRecovery, oneByOne, stepsToApply } from '../../core/change/recovery/next-steps.js';
+import {
+  insteadOfRecovery,
+  oneByOne,
+  stepsForFormerMembers,
+  stepsToApply,
+} from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
 export default class ClusterRecover extends ChangeCommand {
@@ -117,10 +122,11 @@ export default class ClusterRecover extends ChangeCommand {
     const { roster, readHere } = request;
     const idleHere = dryRun ? idleStoresHere(roster?.others ?? [], readHere!) : [];
     const asked = { command, acceptsLoss: acceptLoss, namesStores: stores.length > 0, idleHere, roster };
+    const former = home?.outcome === 'plan' ? stepsForFormerMembers(found.nodes, home.plan.nodes) : [];
     const next = dryRun
       ? [...first, ...stepsToApply(done, asked)]
       : done.recovers.length > 0
-        ? [restart, seq('status')]
+        ? [...former, restart, seq('status')]
         : [];
     if (flags.lanes === undefined) return recoveryResult(done, { dryRun, view, next });
     return everyLaneResult(done, {

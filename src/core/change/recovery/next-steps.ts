@@ -87,6 +87,18 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   ]);
 }
 
+/** After a recovery. Former members that came back from dumps keep their sequencers waiting, and refuse new ones. */
+export function stepsForFormerMembers(sought: readonly NodeAt[], members: readonly NodeAt[]): NextStep[] {
+  const former = sought.filter(({ id }) => !members.some((member) => member.id === id));
+  if (former.length === 0) return [];
+  const list = members.map(({ id, url }) => `${id}=${url}`).join(' ');
+  const ids = former.map(({ id }) => id).join(', ');
+  return [
+    advice(`the members are ${list}: take ${ids} out of the nodes that the context, --node or SEQ_NODE names`),
+    advice('stop the sequencers that still run with the former list'),
+  ];
+}
+
 function isStoreAway(roster: KnownRoster | undefined): boolean {
   return roster?.others?.some(({ isRunning, isReplaced }) => !isRunning && !isReplaced) ?? false;
 }

@@ -3,6 +3,7 @@ import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
+import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, type Seat } from '../../../protocol/roster.js';
 import type { Finding, SummarizeOptions } from '../cluster-view.js';
@@ -49,6 +50,15 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
     return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
+  const later = laterMembers(seen, facts);
+  if (later.length > 0) {
+    const where = list(later.map(({ id, url }) => `${id} (${url})`));
+    const reason = `${lost}, and do not know the members ${where}, which the recovery may wait for`;
+    return crit('NO_QUORUM', reason, finding.nodes, [
+      advice(`start ${where}; in place of a server that is gone for good, start an empty one at its address`),
+      seq('wait', { for: 'leader', timeout: '1m' }),
+    ]);
+  }
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
   // Posts that came back with a dump are young for a moment, although their sequencers may have ended.
   const doing = isToldLost ? 'are recovering them' : 'recover them if they run';
@@ -57,6 +67,12 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     seq('wait', { for: 'leader', timeout: '1m' }),
     ...(failure === undefined ? [] : [seq('doctor')]),
   ]);
+}
+
+/** Dumps may be older than a resize. The sequencers then go by the members that their stores have kept. */
+function laterMembers({ roster }: Posts, { nodes, lane }: Facts): readonly Member[] {
+  const kept = lane === DEFAULT_LANE ? parseConfiguration(roster.home.config) : null;
+  return kept?.members.filter(({ id }) => !nodes.some((node) => node.id === id)) ?? [];
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
