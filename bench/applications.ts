@@ -7,7 +7,7 @@ import { DATA, nextKey } from './client/product.js';
 import { interleave, timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { load } from './support/load.js';
-import { usage } from './support/process.js';
+import { exactCpuMs } from './support/process.js';
 
 const CALLERS = 64;
 
@@ -93,9 +93,9 @@ async function digests(on: Measuring, { leader }: Clients, leaderPid: number): P
   const side = (name: string, first: string) => {
     const data = first.padEnd(DATA.length, '.');
     const work = async (): Promise<number> => {
-      const before = usage(leaderPid).cpuMs;
+      const before = exactCpuMs(leaderPid);
       const ms = await timed(() => leader.submit({ key: nextKey(), data }));
-      cpuMs.set(name, (cpuMs.get(name) ?? 0) + usage(leaderPid).cpuMs - before);
+      cpuMs.set(name, (cpuMs.get(name) ?? 0) + exactCpuMs(leaderPid) - before);
       return ms;
     };
     return { name, work };

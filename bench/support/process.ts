@@ -1,5 +1,5 @@
 // Processor time and memory of any process, from /proc. Linux only; 0 elsewhere.
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 const MB = 1024 * 1024;
 
@@ -12,6 +12,17 @@ export function usage(pid: number): { cpuMs: number; rssMb: number } {
     return { cpuMs: (Number(fields[11]) + Number(fields[12])) * 10, rssMb: (Number(fields[21]) * 4096) / MB };
   } catch {
     return { cpuMs: 0, rssMb: 0 };
+  }
+}
+
+/** The processor time of all its threads. `usage` counts in steps of 10 ms, which is too coarse for a single call. */
+export function exactCpuMs(pid: number): number {
+  try {
+    const tasks = `/proc/${pid}/task`;
+    const times = readdirSync(tasks).map((task) => parseInt(readFileSync(`${tasks}/${task}/schedstat`, 'utf8')));
+    return times.reduce((sum, ns) => sum + ns, 0) / 1e6;
+  } catch {
+    return usage(pid).cpuMs;
   }
 }
 
