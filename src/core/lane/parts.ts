@@ -219,7 +219,8 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
         parts.membership.nodes.map(({ reading }) => reading),
         seen,
       ),
-    needsPeer: (seen) => void bringUp.from(seen),
+    // A poll later, the nodes may have trimmed the next blocks, too, and so for ever.
+    needsPeer: (seen) => void bringUp.from(seen).then((hasFilled) => hasFilled && parts.follower.probeNow()),
     stranded: () => bringUp.stranded,
     isBehind: () => parts.follower.probeAfter(TIMES.turnMs),
   });

@@ -56,10 +56,12 @@ export class BringUp {
     private readonly taker: Taker,
   ) {}
 
-  async from(seen: ProbeResult): Promise<void> {
+  /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
+  async from(seen: ProbeResult): Promise<boolean> {
     const { store, emit, producer, backup, peerToken, peerTls } = this.options;
     this.newest = seen;
-    if (this.catchingUp) return;
+    if (this.catchingUp) return false;
+    const { height } = store.head();
     this.catchingUp = true;
     try {
       const mayBeginAnew = this.mayBeginAnew();
@@ -67,7 +69,7 @@ export class BringUp {
       if (before && mayBeginAnew && producer.prepareStart) await producer.prepareStart(before.others, this.signal);
       // A snapshot takes its time to come. Meanwhile the peers may have trimmed the floor that the first probe showed.
       const sources = before && this.sourcesIn(this.newest);
-      if (!sources) return;
+      if (!sources) return false;
       const { target, others } = sources;
       const tls = peerTls?.();
       await (this.options.catchUp ?? catchUpFromPeers)({
@@ -93,13 +95,14 @@ export class BringUp {
       this.isNew = this.isOvertaken = false;
       this.lowestHeld = 0;
       this.stranded = '';
+      return store.head().height > height;
     } catch (error) {
       const couldBegin = this.mayBeginAnew();
       const trimmed = error instanceof SeqError && error.cause instanceof BlockTrimmed ? error.cause : undefined;
       this.isOvertaken = trimmed !== undefined;
       this.lowestHeld = trimmed?.firstHeight ?? this.lowestHeld;
       this.stranded = '';
-      if (!couldBegin && this.mayBeginAnew()) return; // The next attempt begins anew.
+      if (!couldBegin && this.mayBeginAnew()) return false; // The next attempt begins anew.
       if (trimmed) this.stranded = this.whyStranded(trimmed.firstHeight);
       const reason = error instanceof Error ? error.message : String(error);
       emit({
@@ -107,6 +110,7 @@ export class BringUp {
         code: error instanceof SeqError ? error.code : 'CATCH_UP_FAILED',
         reason: this.stranded === '' ? reason : `${reason}: ${this.stranded}`,
       });
+      return false;
     } finally {
       this.catchingUp = false;
     }
