@@ -124,18 +124,22 @@ test(
     const fleet = await run(nodes, ALL);
     const before = [await fleet.submit('a', 'k'), await fleet.submit('b', 'k')];
     const settings = await settingsOf(nodes, 'a');
+    const servers = Object.values(nodes).map(client);
     // The first time no process has held the default lane yet. The second time it has blocks.
     for (const round of [1, 2]) {
       await wipe(nodes, [fleet]);
       await until('the process to announce itself', async () => {
-        const counts = await Promise.all(Object.values(nodes).map((one) => client(one).exists('seq:a:sequencers')));
-        return counts.every(Boolean) || undefined;
+        const counts = await Promise.all(servers.map((one) => one.exists('seq:_fleet:sequencers', 'seq:a:sequencers')));
+        return counts.every((count) => count === 2) || undefined;
       });
-      expect((await seq(nodes, 'cluster', 'init')).error?.code).toBe('CHAIN_EXISTS');
+      const { error } = await seq(nodes, 'cluster', 'init');
+      expect(error?.code, error?.message).toBe('CHAIN_EXISTS');
       // The lane that was added after the first recovery has a cluster id of its own.
       const added = round === 2 && { 'new-1': 'changed' };
       expect(states(await recover(nodes))).toEqual({ a: 'changed', b: 'changed', ...added, '': 'changed' });
       expect([await fleet.submit('a', 'k'), await fleet.submit('b', 'k')]).toEqual(before);
+      // A lane of the old generation still answers for old keys. Only a new key shows that the lane runs again.
+      for (const lane of ['a', 'b']) await fleet.submit(lane, `after ${round}`);
       await done(nodes, 'lane', 'add', `new-${round}`);
       await fleet.submit(`new-${round}`, 'k');
       expect(await settingsOf(nodes, 'a')).toBe(settings);
