@@ -10,7 +10,7 @@ import { parseConfiguration, type Configuration } from '../../protocol/configura
 import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
 import { forgetUpTo, unseenNode, type FollowedNode } from './followed-node.js';
 import { Gathering } from './gathering.js';
-import { PayloadSource } from './payload-source.js';
+import { PayloadSource, type ProbedHead } from './payload-source.js';
 import { ProvenBlocks, type ProvenBlocksOptions } from './proven-blocks.js';
 
 export interface NodeTailsOptions extends ProvenBlocksOptions {
@@ -135,12 +135,13 @@ export class NodeTails {
   /** Far behind, the payloads come from one node: all of them over one link would take several times as long. */
   chooseSource(seen: ProbeResult): void {
     const mine = this.options.head().height;
-    const usable = this.views.map(({ admitted }, i) => {
+    const usable = this.views.map(({ admitted }, i): ProbedHead => {
       const reply = seen.replies[i];
+      if (admitted && !reply) return 'late';
       if (!admitted || reply?.outcome !== 'accepted' || reply.value.floor > mine) return null;
       return reply.value.head;
     });
-    if (this.source.choose(usable)) for (const view of this.views) view.changed();
+    if (this.source.choose(usable, seen.at)) for (const view of this.views) view.changed();
   }
 
   private noteAdmission(i: number, view: NodeView | null, generation: number, epoch: Epoch): void {

@@ -6,6 +6,14 @@ import type { Height } from '../../protocol/types.js';
 /** From this lag in blocks on, payloads are read from one node only, until the lag has fallen to NEAR. */
 const FAR = 4;
 const NEAR = 1;
+/**
+ * A probe ends soon after a quorum has answered, so a healthy source misses some. It may do so for this long, because
+ * another source would bring again all that is on its way.
+ */
+const MOST_LATE_MS = 2000;
+
+/** A node's head by a probe. `late`: it had not answered when the probe ended. Null: it cannot be read. */
+export type ProbedHead = Height | 'late' | null;
 
 export class PayloadSource {
   private source: number | null = null;
@@ -13,6 +21,8 @@ export class PayloadSource {
   private head: Height = 0;
   /** The last source that delivered nothing. It is chosen again only when there is no other. */
   private poor: number | null = null;
+  /** When the source last answered a probe. */
+  private heardAt = 0;
 
   constructor(private readonly mine: () => Height) {}
 
@@ -25,8 +35,12 @@ export class PayloadSource {
     return this.source === null || this.source === node;
   }
 
-  /** `heads`: of each node that can be read, by the newest probe. Null: this node cannot. True: others may read now. */
-  choose(heads: readonly (Height | null)[]): boolean {
+  /** Takes the newest probe, which ended at `at`. True: others may read now. */
+  choose(probed: readonly ProbedHead[], at: number): boolean {
+    const isLate = this.source !== null && probed[this.source] === 'late';
+    if (isLate && at - this.heardAt <= MOST_LATE_MS) return false;
+    this.heardAt = at;
+    const heads = probed.map((head) => (head === 'late' ? null : head));
     const known = heads.flatMap((head) => (head === null ? [] : [head]));
     if (known.length === 0) return this.leave();
     const highest = Math.max(...known);
