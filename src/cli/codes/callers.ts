@@ -143,7 +143,7 @@ export const CALLERS = {
   },
   OUTCOME_UNKNOWN: {
     meaning: 'The request was sent, and it is not known whether it took effect.',
-    causes: ['leadership was lost before the commit was established'],
+    causes: ['leadership was lost before the commit was established', 'no node confirmed or refused a change in time'],
     todo: [
       'send it again with the same key: it is sequenced once',
       'seq submit --resume',

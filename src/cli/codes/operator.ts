@@ -211,11 +211,6 @@ export const OPERATOR = {
     causes: ['nodes silent or not admitted', 'leadership moved during the change'],
     todo: ['seq status', 'run it again: it finishes what was begun'],
   },
-  OUTCOME_UNKNOWN: {
-    meaning: 'The change was sent, and no node confirmed or refused it.',
-    causes: ['silent nodes', 'a limit too short'],
-    todo: ['seq status', 'run it again with a longer --node-timeout'],
-  },
   CHANGE_REFUSED: {
     meaning: 'Every node refused the change before anything was written.',
     causes: ['nodes not admitted', 'nodes loading or read-only'],
