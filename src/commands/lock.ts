@@ -7,13 +7,13 @@ import { operatorOf } from '../cli/support/operator.js';
 import { lendStdout, writeErr } from '../cli/support/output.js';
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { printable } from '../core/base/printable.js';
-import { advice } from '../core/base/steps.js';
+import { advice, blank, seq } from '../core/base/steps.js';
 import { lockLost, requireLockName } from '../core/lock/errors.js';
 import { LONGEST_LOCK_MS } from '../core/protocol/lock.js';
 
 const DEFAULT_TTL_MS = 10_000;
 const SHORTEST_TTL_MS = 500;
-const FORM = advice('seq lock NAME -- COMMAND [ARGUMENT…]');
+const FORM = { ...seq('lock', blank('NAME')), child: [blank('COMMAND'), blank('[ARGUMENT…]')], lane: DEFAULT_LANE };
 
 export default class Lock extends SeqCommand {
   static override summary = 'Run a command while it holds a lock of the cluster, with a fencing token';

@@ -213,7 +213,10 @@ function execOf(producer: string, applies: boolean, child: string[] | null): Run
   if (!applies && producer !== 'exec') return null;
   const [command, ...args] = child ?? [];
   const flag = applies ? '--apply' : '--producer exec';
-  if (command === undefined) throw usageError(`${flag} needs a command after --`, [advice(`seq run ${flag} -- CMD …`)]);
+  if (command === undefined)
+    throw usageError(`${flag} needs a command after --`, [
+      { ...seq('run', applies ? { apply: true } : { producer }), child: [blank('CMD …')] },
+    ]);
   return { command, args, applies };
 }
 
@@ -232,7 +235,7 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
     ]);
   if (given.adoptNodes)
     throw usageError('--lanes and --adopt-nodes do not go together', [
-      advice('seq run --adopt-nodes, for one lane at a time'),
+      seq('run', { 'adopt-nodes': true, lane: blank('LANE') }),
     ]);
   return text;
 }

@@ -52,7 +52,8 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   if (input.resume && source.size === null && keyPrefix === undefined) {
     throw usageError('--resume needs a file or a --key-prefix', [
       seq('submit', blank('FILE'), { resume: true }),
-      advice('seq submit --resume --key-prefix NAME < INPUT (the same name as before)'),
+      seq('submit', { resume: true, 'key-prefix': blank('NAME') }),
+      advice('input from a pipe needs the same --key-prefix as before'),
     ]);
   }
   let state: Omit<ResumeState, keyof Checkpoint> | undefined;

@@ -1,6 +1,6 @@
 // `[ID=]URL` → one node's address. A password in a URL would show in every process list and shell history. So it is
 // refused, and the error says how to pass it.
-import { advice, type NextStep } from '../../core/base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 
 export interface NodeUrl {
@@ -65,7 +65,8 @@ export function checkUrl(text: string): NodeUrl {
   if (userinfo.includes(':') || /[?&](password|passwd|auth)=/i.test(text)) {
     throw badUrl(shown, 'a password must not be part of an address', [
       advice('SEQ_PASSWORD_FILE=/path/to/file seq … (or SEQ_PASSWORD, SEQ_PASSWORD_COMMAND)'),
-      advice('seq context set NAME --node … --password-file /path/to/file (or --password-command, --password-env)'),
+      seq('context set', blank('NAME'), { node: blank('URL'), 'password-file': blank('FILE') }),
+      advice('a context also takes --password-command or --password-env'),
     ]);
   }
   let username: string | undefined;

@@ -3,7 +3,7 @@
 // The last line counts the lines and carries their SHA-256. A bundle is untrusted input: every line is checked against
 // its form and these limits before it is used.
 import { z } from 'zod';
-import { advice, seq, type NextStep } from '../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bundledNode } from '../../format/old-names.js';
 import type { NodeCheckup, OrphansRead } from '../../base/ports.js';
@@ -337,8 +337,8 @@ const WHY: Record<BundleCode, [why: string, next: NextStep]> = {
     advice('copy it again, or make a new one: seq stream export'),
   ],
   BUNDLE_TOO_LARGE: [
-    'a file from elsewhere is read within fixed bounds',
-    advice('seq stream export --from HEIGHT --to HEIGHT, or --no-payloads'),
+    'a file from elsewhere is read within fixed bounds; fewer blocks or --no-payloads make a smaller one',
+    seq('stream export', { from: blank('HEIGHT'), to: blank('HEIGHT') }),
   ],
 };
 
