@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayLane, replayLanes, type ReplayRequest } from '../cli/compose/replay.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
@@ -66,7 +67,7 @@ export default class Replay extends SeqCommand {
     const request: ReplayRequest = {
       store,
       backup,
-      lane: lanes === undefined ? (await this.setting('lane', asLane, '')).value : '',
+      lane: lanes === undefined ? (await this.setting('lane', asLane, DEFAULT_LANE)).value : '',
       fromSnapshot,
       to,
       child: { command, args, log: (line) => this.note(`child: ${printable(line)}`) },

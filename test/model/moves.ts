@@ -228,7 +228,7 @@ export function resizing(t: TermState, node: number): TermEvent | null {
   const change: MembersChange = member
     ? { kind: 'remove', id, margin: 0 }
     : { kind: 'add', id, url: `redis://${id}`, margin: 0 };
-  if (t.change || whyNoChange(t, change) !== '') return null;
+  if (t.change || whyNoChange(t, change) !== undefined) return null;
   return { type: 'change', now: 0, change, node: member ? -1 : node };
 }
 

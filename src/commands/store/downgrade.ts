@@ -36,7 +36,7 @@ export default class StoreDowngrade extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(StoreDowngrade);
-    const lane = (await this.setting('lane', asLane, '')).value;
+    const lane = (await this.setting('lane', asLane, DEFAULT_LANE)).value;
     const progress = this.longReading('moved', 'blocks');
     const { outcome, height } = await downgradeStore(
       flags.store,

@@ -1,4 +1,5 @@
 // Turns automatic recovery on and off, and lets the stores of the roster (roster.ts) sync what an operator has changed.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { factOf } from '../format/presence.js';
 import { amended, EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
@@ -28,7 +29,7 @@ const POLL_MS = 200;
 /** The members of the default lane as they are now. Their connections end with the cluster's. */
 export async function rosterAt(cluster: OpenCluster): Promise<RosterAt & LaneAccess> {
   const access = await laneAccess(cluster);
-  const home = await findLane(access, '');
+  const home = await findLane(access, DEFAULT_LANE);
   return { ...access, cluster: cluster.identity.cluster, nodes: await openFound(access, home) };
 }
 
@@ -129,7 +130,7 @@ export function notJoined(running: readonly string[], joined: readonly (string |
 
 /** One id for each process. Processes of different lanes may have the same. */
 async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
-  const found = await inTurns(['', ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
+  const found = await inTurns([DEFAULT_LANE, ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
   const own = found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
   const records = own.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
   const running = records.filter(({ role }) => role !== 'stopping');

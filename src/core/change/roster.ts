@@ -1,5 +1,6 @@
 // What operators do to the roster of stores (docs/PROTOCOL.md section 8). A command posts its change on the nodes, like
 // a store does, and waits until every store that runs has synced it.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
 import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
@@ -95,13 +96,13 @@ export function holding(lanes: readonly string[], hold: { by: string; reason: st
  * so it is never recovered without a person. Throws as `requireQuorum` does: then not even the lanes are known.
  */
 export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roster['least']> {
-  const nodes = await openFound(access, await findLane(access, ''));
+  const nodes = await openFound(access, await findLane(access, DEFAULT_LANE));
   const registry = await surveyRegistry({ ...access, nodes }).finally(() =>
     Promise.all(nodes.map((one) => one.close())),
   );
   const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
   const newest = Math.max(0, ...(await readRoster(access)).posts.map(({ round }) => round));
-  const heads = await inTurns(['', ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
+  const heads = await inTurns([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
     const found = await findLane(access, lane);
     const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
     const generation = generationOf(found.cluster);
@@ -147,7 +148,7 @@ export async function forgetStores(
 ): Promise<Posts> {
   const change: Partial<Roster> = { gone: new Set(ids), least: await headsOnNodes(at) };
   if (members !== undefined) {
-    const { cluster, configuration } = await findLane(at, '');
+    const { cluster, configuration } = await findLane(at, DEFAULT_LANE);
     change.confirmed = { generation: generationOf(cluster), epoch: 0, turn: 0, ...configuration?.version, members };
   }
   return changeRoster(at, (roster) => merged(merged(roster, known), change), { founds: true });
@@ -198,7 +199,7 @@ export function rosterForRecovery(
  * loss of everything, the first store that starts forms a new roster.
  */
 export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
-  const home = await findLane(access, '');
+  const home = await findLane(access, DEFAULT_LANE);
   if (!home.configuration?.settings.autoRecover) return [];
   const { others = [], members = [], isEveryMemberAway: _ofPlan, ...roster } = known ?? { switched: 1 };
   const absent = others.filter(({ isRunning }) => !isRunning);

@@ -173,7 +173,7 @@ export class FleetLanes implements LaneSource {
 /** No registry lists the default lane: it runs whenever it is `wanted`. */
 export function wantListed(set: LaneSet<RunningLane>, listed: Lanes, wanted: (lane: string) => boolean): void {
   const open = [...listed.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
-  void set.want(['', ...open].filter(wanted), (lane) =>
+  void set.want([DEFAULT_LANE, ...open].filter(wanted), (lane) =>
     lane === DEFAULT_LANE ? 'another process runs it' : (listed.get(lane)?.state ?? 'not listed any more'),
   );
 }

@@ -244,7 +244,9 @@ export class Host {
       },
       get: (name) => this.lane(name),
       list: () =>
-        lanes.running().flatMap((one) => (one.name === '' ? [] : { name: one.name, api: one.lane.sequencer })),
+        lanes
+          .running()
+          .flatMap((one) => (one.name === DEFAULT_LANE ? [] : { name: one.name, api: one.lane.sequencer })),
       stored: () => idleHeads(this.ports.roster?.folder(), (name) => lanes.get(name) !== undefined),
       maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
       wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),

@@ -1,5 +1,6 @@
 // `seq run --keep`: trims the lanes of the host's store to its bound, and says why when it cannot (docs/DISK.md). Where
 // to cut is decided by keep-plan.ts, and what must stay by needed-blocks.ts.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
 import type { ChainStore, Clock } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
@@ -172,7 +173,7 @@ export class Keeper {
     const text = `more than --keep ${bound.text}: old blocks stay, because ${NEEDS[by]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
-    const where = over.name === '' ? '' : ` (most of all in lane ${over.name})`;
+    const where = over.name === DEFAULT_LANE ? '' : ` (most of all in lane ${over.name})`;
     const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
     log.line('warn', `the store holds ${text}${where}`, fields);
   }

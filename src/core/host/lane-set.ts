@@ -1,5 +1,6 @@
 // The lanes that one host runs: starts those that are wanted, and stops those that are not any more. A lane that fails
 // ends alone and is started again after a pause that grows, unless its error ends the host.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { backoffMs } from '../protocol/backoff.js';
 import type { SeqError } from '../base/errors.js';
 import type { StopCode } from '../base/events.js';
@@ -67,18 +68,18 @@ export class LaneSet<L extends RunningLane> {
 
   /** How many named lanes are wanted. */
   get size(): number {
-    return this.wanted.size - (this.wanted.has('') ? 1 : 0);
+    return this.wanted.size - (this.wanted.has(DEFAULT_LANE) ? 1 : 0);
   }
 
   /** How many of those fit. */
   count(fits: (lane: string) => boolean): number {
-    return [...this.wanted].filter((name) => name !== '' && fits(name)).length;
+    return [...this.wanted].filter((name) => name !== DEFAULT_LANE && fits(name)).length;
   }
 
   /** How many of those have failed, and wait for their next attempt. */
   get failed(): number {
     const waiting = [...this.slots].filter(([, { running, failures }]) => running === null && failures > 0);
-    return waiting.filter(([name]) => name !== '' && this.wanted.has(name)).length;
+    return waiting.filter(([name]) => name !== DEFAULT_LANE && this.wanted.has(name)).length;
   }
 
   /**

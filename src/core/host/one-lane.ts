@@ -1,5 +1,6 @@
 // The source of a host without --lanes: the one lane that its cluster was opened for. That lane has the host's address
 // and log to itself, and its failure ends the process.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
@@ -67,7 +68,7 @@ export class OneLane implements LaneSource {
 
   /** The registry lives in the data of the default lane, so that lane's leader keeps it. */
   async watch(over: AbortSignal): Promise<void> {
-    if (this.only !== '') return;
+    if (this.only !== DEFAULT_LANE) return;
     const { ports, turns } = this.host;
     let lane = this.now;
     let at = registryNodes(this.now, ports);

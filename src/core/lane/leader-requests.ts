@@ -37,8 +37,8 @@ const refused = (why: string): LeaderAnswer => ({ is: 'refused', why });
 
 export class LeaderRequests {
   private readonly handled: string[] = [];
-  /** Who asked for the repair that is under way. '' when no repair is under way. */
-  private repairing = '';
+  /** Who asked for the repair that is under way. Undefined when no repair is under way. */
+  private repairing: string | undefined;
   private reading = false;
   private readonly stopHints: (() => void)[] = [];
 
@@ -131,13 +131,13 @@ export class LeaderRequests {
 
   /** One repair at a time. A second operator is told that the first repair is under way. */
   private async repair(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
-    if (this.repairing !== '') return { is: 'busy', by: this.repairing };
+    if (this.repairing !== undefined) return { is: 'busy', by: this.repairing };
     this.repairing = request.by;
     try {
       const { nodes, store, clock } = this.options;
       return await carryOutOrder(request, { driver, nodes, store, clock });
     } finally {
-      this.repairing = '';
+      this.repairing = undefined;
     }
   }
 
@@ -148,12 +148,12 @@ export class LeaderRequests {
     if (change === null) return refused('the request does not say what is to change');
     const { configuration } = driver.state;
     if (configuration === null) return refused('no configuration is known');
-    const waits = isUnderWay(driver.state, change) ? whyNotNoted(driver.state) : '';
-    if (waits !== '') return { is: 'taken', waits };
+    const waits = isUnderWay(driver.state, change) ? whyNotNoted(driver.state) : undefined;
+    if (waits !== undefined) return { is: 'taken', waits };
     if (isDone(configuration, change) || isUnderWay(driver.state, change)) return TAKEN;
     if (change.kind === 'add' && !readmit) return refused('this leader was started with --no-readmit');
     const refusal = refusalOf(driver.state, change);
-    if (refusal !== '') return refused(refusal);
+    if (refusal !== undefined) return refused(refusal);
     const node = change.kind === 'add' ? await membership.indexOf(change.id, change.url) : -1;
     if (change.kind === 'add' && node < 0) return refused('this leader can open no more nodes');
     if (this.options.driver() !== driver || driver.state.phase !== 'leading') return refused('the term has ended');

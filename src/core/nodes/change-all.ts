@@ -66,13 +66,10 @@ export function requireExpectedOf(
   expect: { leader?: string; epoch?: number },
   next: readonly NextStep[],
 ): void {
-  const wrong =
-    expect.leader !== undefined && expect.leader !== is.leader
-      ? `${is.leader === '' ? 'nobody' : is.leader} leads, not ${expect.leader}`
-      : expect.epoch !== undefined && expect.epoch !== is.epoch
-        ? `the epoch is ${is.epoch ?? "nobody's"}, not ${expect.epoch}`
-        : '';
-  if (wrong !== '') throw unexpected(wrong, next);
+  if (expect.leader !== undefined && expect.leader !== is.leader)
+    throw unexpected(`${is.leader === '' ? 'nobody' : is.leader} leads, not ${expect.leader}`, next);
+  if (expect.epoch !== undefined && expect.epoch !== is.epoch)
+    throw unexpected(`the epoch is ${is.epoch ?? "nobody's"}, not ${expect.epoch}`, next);
 }
 
 export function unexpected(message: string, next: readonly NextStep[]): SeqError {

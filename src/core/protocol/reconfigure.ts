@@ -21,7 +21,7 @@ import type { Epoch } from './types.js';
 /** Begins a change, unless `whyNoChange` says why not. `node`: the index of the server that is added. */
 export function beginChange(context: StepContext, change: MembersChange, node: NodeIndex): void {
   const { state, now } = context;
-  if (whyNoChange(state, change) !== '' || (change.kind === 'add' && node > state.nodes.length)) return;
+  if (whyNoChange(state, change) !== undefined || (change.kind === 'add' && node > state.nodes.length)) return;
   const former = state.nodes[state.change?.candidate ?? -1];
   if (former) candidateDropped(former, now);
   state.change = { change, candidate: change.kind === 'add' ? node : -1, next: null, by: Infinity };
@@ -31,8 +31,8 @@ export function beginChange(context: StepContext, change: MembersChange, node: N
   setStanding(context, node, 'unclaimed', 'it is to become a member');
 }
 
-/** Why this term cannot begin a change now; '' when it can. */
-export function whyNoChange(state: TermState, change: MembersChange): string {
+/** Why this term cannot begin a change now; undefined when it can. */
+export function whyNoChange(state: TermState, change: MembersChange): string | undefined {
   const { configuration, phase, stopping, nodes, settings } = state;
   if (phase !== 'leading' || stopping) return 'this leader has not committed in its own term yet, or is stopping';
   if (configuration === null) return 'no configuration is known';
@@ -40,13 +40,13 @@ export function whyNoChange(state: TermState, change: MembersChange): string {
   const admitting = nodes.findIndex(({ admission }, node) => admission !== null && !isCandidate(state, node));
   if (admitting >= 0) return `${settings.ids![admitting]} is being admitted, and nodes are changed one at a time`;
   if (noted(state, configuration) < quorumFor(configuration)) return 'too few nodes have noted the last change';
-  if (change.kind !== 'remove') return '';
+  if (change.kind !== 'remove') return undefined;
   const rest = withoutMember(configuration, change.id, configuration.version);
   const left = answering(state, rest);
   if (rest.members.length === 0) return 'it is the last member';
   const needed = quorumFor(rest) + change.margin;
   const how = change.margin === 0 ? 'needed' : `needed, by the margin of ${change.margin} that was confirmed,`;
-  return left < needed ? `without ${change.id} only ${left} of the ${needed} nodes ${how} count` : '';
+  return left < needed ? `without ${change.id} only ${left} of the ${needed} nodes ${how} count` : undefined;
 }
 
 function marginOf(change: MembersChange): number {
@@ -85,18 +85,18 @@ export function noteChange(context: StepContext): boolean {
   return true;
 }
 
-/** What a change that is under way waits for, beside the filling of a new member. '' when nothing is known. */
-export function whyNotNoted(state: TermState): string {
+/** What a change that is under way waits for, beside the filling of a new member. Undefined when nothing is known. */
+export function whyNotNoted(state: TermState): string | undefined {
   const { change, configuration } = state;
   const candidate = state.nodes[change?.candidate ?? -1];
-  if (!change || change.next || configuration === null) return '';
-  if (change.change.kind === 'add' && candidate?.standing !== 'claimed') return '';
+  if (!change || change.next || configuration === null) return undefined;
+  if (change.change.kind === 'add' && candidate?.standing !== 'claimed') return undefined;
   const next = withChange(configuration, change.change, candidate?.incarnation ?? '', configuration.version);
   const left = answering(state, next);
   const needed = quorumFor(next) + marginOf(change.change);
   const margin =
     marginOf(change.change) === 0 ? '' : `, by the margin of ${marginOf(change.change)} that was confirmed,`;
-  return left < needed ? `${needed} nodes must count${margin} and ${left} do` : '';
+  return left < needed ? `${needed} nodes must count${margin} and ${left} do` : undefined;
 }
 
 /** Ends the term once the nodes have noted the change, or too late. The renewed term counts by what is found then. */

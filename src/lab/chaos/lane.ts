@@ -1,5 +1,6 @@
 // One chain of a chaos run: its addresses, its nodes and its history. A run has the default lane, or the lanes of a
 // fleet. Each lane is checked by itself, by the same checkers.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import { askStatus } from './readers.js';
@@ -17,7 +18,7 @@ export class Lane {
     readonly record: Recorder,
     cluster: PrivateCluster,
   ) {
-    const path = name === '' ? '' : `/lanes/${name}`;
+    const path = name === DEFAULT_LANE ? '' : `/lanes/${name}`;
     this.sequencers = cluster.sequencers.map((one) => ({ name: one.name, url: cluster.url(one.name) + path }));
   }
 

@@ -4,6 +4,7 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { NodePort } from '../../core/base/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
 import { JOURNAL, laneNames, pathsOf, sequencerNames, TALLY } from '../plan.js';
@@ -120,9 +121,14 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const { cluster: clusterName, ofLane } = opened;
     const named = options.autoRecover ? '' : clusterName;
     const nodes = options.autoRecover ? ofLane('', named) : opened.nodes;
-    const lanes = (options.lanes > 0 ? laneNames(options.lanes) : ['']).map(
+    const lanes = (options.lanes > 0 ? laneNames(options.lanes) : [DEFAULT_LANE]).map(
       (name, at) =>
-        new Lane(name, name === '' ? nodes : ofLane(name, named), at === 0 ? record : record.forLane(name), cluster),
+        new Lane(
+          name,
+          name === DEFAULT_LANE ? nodes : ofLane(name, named),
+          at === 0 ? record : record.forLane(name),
+          cluster,
+        ),
     );
     const tools = { disk, credentials, logPipes, power: new Power(cluster, lanes, options.openStore) };
     return await new Run({ options, cluster, nodes, ofLane, lanes, clusterName, record, ...tools }).all();
@@ -586,7 +592,9 @@ class Run {
       machine: { worstLateMs: Math.round(this.loopLag.worstMs), slowMs: Math.round(this.loopLag.slowMs) },
       alarms,
       anomalies: lanes.flatMap(({ name }, at) =>
-        checkHistory(histories[at]!).map((one) => (name === '' ? one : { ...one, what: `${name}: ${one.what}` })),
+        checkHistory(histories[at]!).map((one) =>
+          name === DEFAULT_LANE ? one : { ...one, what: `${name}: ${one.what}` },
+        ),
       ),
     };
   }

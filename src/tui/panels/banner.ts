@@ -1,5 +1,6 @@
 // The line that can be read from across the room: verdict, reason, and how many nodes may still be lost. Below it is
 // the line with the next command.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { age, clean, clockOf, cut, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { ends, line, type Span } from './box.js';
@@ -174,5 +175,5 @@ export function lastWords(state: WatchState, theme: Theme): string[] {
 }
 
 function laneText({ name, verdict }: Tab, shownAbove: boolean): string {
-  return `${name === '' ? '(default)' : clean(name)} ${verdict}${shownAbove ? ' (the one above)' : ''}`;
+  return `${name === DEFAULT_LANE ? '(default)' : clean(name)} ${verdict}${shownAbove ? ' (the one above)' : ''}`;
 }

@@ -1,5 +1,6 @@
 // The watched lanes, one tab each with its verdict. The lane on the screen is marked. Tabs that do not fit are counted,
 // and the worst of them is named.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { cut, widthOf } from '../text.js';
 import { glyphsOf, type Theme } from '../theme.js';
 import { badgeTone } from './banner.js';
@@ -9,7 +10,7 @@ import type { Tab, WatchState } from '../model-state.js';
 const KEYS = ' [ ] lane ';
 const SEVERITY = ['OK', '?', 'UNKNOWN', 'WARN', 'CRIT'];
 
-const nameOf = ({ name }: Tab): string => (name === '' ? '(default)' : name);
+const nameOf = ({ name }: Tab): string => (name === DEFAULT_LANE ? '(default)' : name);
 const widthOfTab = (tab: Tab): number => 2 + widthOf(nameOf(tab)) + 1 + tab.verdict.length + 2 + 1;
 
 function worst(tabs: readonly Tab[]): string {

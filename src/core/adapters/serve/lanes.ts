@@ -31,8 +31,8 @@ export function laneOf(directory: LaneDirectory) {
     const { lane } = request.params as { lane: string };
     const name = laneInPath(request)!;
     // A fleet only holds the default lane: it can be read, and takes no items.
-    const api = name === '' && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
-    if (api !== undefined && name !== '' && directory.draining?.aborted) refuseMoved(request, api);
+    const api = name === DEFAULT_LANE && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
+    if (api !== undefined && name !== DEFAULT_LANE && directory.draining?.aborted) refuseMoved(request, api);
     if (api !== undefined) return api;
     if (directory.isClosed(lane))
       throw new HttpError({

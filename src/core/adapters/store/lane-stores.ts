@@ -2,6 +2,7 @@
 // one turn of the event loop share a sync (commits.ts). The chains stay apart: each lane has its own head, its
 // own window of keys, and its own check when it is opened.
 import { existsSync } from 'node:fs';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
@@ -184,16 +185,19 @@ export class LaneStores {
   }
 
   readRoster(): ReturnType<typeof readRosterRecord> {
-    return readRosterRecord(laneFile(this.environment, ''));
+    return readRosterRecord(laneFile(this.environment, DEFAULT_LANE));
   }
 
   writeRoster(text: string): Promise<void> {
-    return writeRosterRecord(laneFile(this.environment, ''), this.dir, text);
+    return writeRosterRecord(laneFile(this.environment, DEFAULT_LANE), this.dir, text);
   }
 
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */
   keepRegistry(copy: RegistryCopy): Promise<void> {
-    return written(this.dir, laneFile(this.environment, '').meta.put(META.registry, Buffer.from(JSON.stringify(copy))));
+    return written(
+      this.dir,
+      laneFile(this.environment, DEFAULT_LANE).meta.put(META.registry, Buffer.from(JSON.stringify(copy))),
+    );
   }
 
   markFleet(isFleet: boolean): Promise<void> {
@@ -208,7 +212,10 @@ export class LaneStores {
   }
 
   noteRestored(atMs: number): Promise<void> {
-    return written(this.dir, laneFile(this.environment, '').meta.put(META.restored, Buffer.from(String(atMs))));
+    return written(
+      this.dir,
+      laneFile(this.environment, DEFAULT_LANE).meta.put(META.restored, Buffer.from(String(atMs))),
+    );
   }
 
   /** The bytes of the pages in use. The file is larger by the pages that wait to be used again. */

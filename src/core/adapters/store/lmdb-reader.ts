@@ -64,9 +64,9 @@ export function openStoreFolder(dir: string): StoreFolder {
       closers.push(() => environment.root.close());
       const journal = new JournalReader(environment, dir);
       closers.push(async () => journal.close());
-      registry = readRegistryCopy(laneFile(environment, ''));
-      roster = readRosterRecord(laneFile(environment, ''))?.text;
-      restoredAtMs = Number(laneFile(environment, '').meta.get(META.restored)?.toString()) || undefined;
+      registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
+      roster = readRosterRecord(laneFile(environment, DEFAULT_LANE))?.text;
+      restoredAtMs = Number(laneFile(environment, DEFAULT_LANE).meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
         const file = laneFile(environment, lane);
         const other = chains.get(lane);
@@ -98,7 +98,7 @@ export function folderIn(
     return about && reader({ file, about, environment, journal }, dir);
   };
   const lanes = lanesIn(environment).filter((lane) => readAbout(laneFile(environment, lane), dir));
-  return { lanes, registry: readRegistryCopy(laneFile(environment, '')), chainOf };
+  return { lanes, registry: readRegistryCopy(laneFile(environment, DEFAULT_LANE)), chainOf };
 }
 
 /** A damaged copy counts as none: the chains do not depend on it. */

@@ -94,7 +94,7 @@ function checkTrees(fd: number, dir: string, path: string, mostPages: number): v
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const newest = newestOf(readMetas(fd, dir, path));
     const wrong = damagedPage(fd, newest, mostPages);
-    if (wrong === '') return;
+    if (wrong === undefined) return;
     if (newestOf(readMetas(fd, dir, path)).txnid === newest.txnid)
       throw unreadable(dir, `${path} is damaged: ${wrong}`);
   }

@@ -27,28 +27,28 @@ export async function takeOverChain(store: ChainStore, options: TakeOverOptions)
   const { dir, lane, log } = options;
   if (!existsSync(dir)) return;
   let folder: StoreFolder | undefined;
-  let why: string;
+  let why: string | undefined;
   try {
     folder = openStoreFolder(dir);
     why = await copy(folder, store, options);
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
-    why = error.code === 'STORE_NOT_FOUND' ? '' : `${error.message} (${error.why})`;
+    why = error.code === 'STORE_NOT_FOUND' ? undefined : `${error.message} (${error.why})`;
   } finally {
     await folder?.close();
   }
-  if (why === '') return;
+  if (why === undefined) return;
   const text = `${lane || 'the default lane'}: blocks of the store ${dir} are not taken over: ${why}`;
   log.line('warn', `${text}; it goes on from height ${store.head().height}`, { event: 'store', lane, dir });
 }
 
-/** Returns why it copies nothing; '' when it has copied, or there is nothing to copy. */
-async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOptions): Promise<string> {
+/** Returns why it copies nothing; undefined when it has copied, or there is nothing to copy. */
+async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOptions): Promise<string | undefined> {
   const { cluster, generation, lane, dir, log, signal, progress } = options;
   const chain = folder.chainOf(lane);
   const from = store.head().height;
   const total = chain?.cluster === cluster ? chain.head().height : 0;
-  if (chain === undefined || total <= from) return '';
+  if (chain === undefined || total <= from) return undefined;
   // A recovery may have gone on below that store's head. The first release recorded no generation.
   if (Math.max(1, chain.generation) !== generation)
     return `its ${total} blocks are from before a recovery; to use them, name it with --store`;
@@ -75,5 +75,5 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   }
   const text = `took over blocks ${Math.max(from + 1, store.first())} to ${store.head().height} from the store ${dir}`;
   log.line('info', `${lane || 'the default lane'}: ${text}`, { event: 'store', lane, dir });
-  return '';
+  return undefined;
 }

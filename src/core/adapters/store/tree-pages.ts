@@ -41,20 +41,20 @@ interface Visit {
   levels: number;
 }
 
-/** '' when nothing is wrong with the pages that were looked at. Otherwise what is. */
-export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): string {
+/** Undefined when nothing is wrong with the pages that were looked at. Otherwise what is. */
+export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): string | undefined {
   const queue: Visit[] = [];
   const seen = new Set<bigint>();
-  const grown = ({ root, depth }: TreeHead): string => {
-    if (root === NO_ROOT) return '';
+  const grown = ({ root, depth }: TreeHead): string | undefined => {
+    if (root === NO_ROOT) return undefined;
     if (root < 2n || root > snapshot.lastPage) return `a tree begins at page ${root} of ${snapshot.lastPage}`;
     if (depth < 1 || depth > DEEPEST) return `a tree of ${depth} levels begins at page ${root}`;
     queue.push({ page: root, levels: depth });
-    return '';
+    return undefined;
   };
   for (const tree of snapshot.trees) {
     const wrong = grown(tree);
-    if (wrong !== '') return wrong;
+    if (wrong !== undefined) return wrong;
   }
   const bytes = Buffer.alloc(snapshot.pageSize);
   for (let at = 0; at < queue.length && at < mostPages; at++) {
@@ -62,13 +62,13 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
     if (seen.has(page)) return `page ${page} is in two places`;
     seen.add(page);
     const wrong =
-      pageIsWrong(fd, bytes, queue[at]!, snapshot) || nodesAreWrong(bytes, levels, { snapshot, queue, grown });
-    if (wrong !== '') return `page ${page}: ${wrong}`;
+      pageIsWrong(fd, bytes, queue[at]!, snapshot) ?? nodesAreWrong(bytes, levels, { snapshot, queue, grown });
+    if (wrong !== undefined) return `page ${page}: ${wrong}`;
   }
-  return '';
+  return undefined;
 }
 
-function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid }: Snapshot): string {
+function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid }: Snapshot): string | undefined {
   if (readSync(fd, bytes, 0, bytes.length, Number(page) * bytes.length) < bytes.length) return 'it is cut off';
   if (bytes.readBigUInt64LE(0) !== page) return `it says that it is page ${bytes.readBigUInt64LE(0)}`;
   if (bytes.readBigUInt64LE(AT.txnid) > txnid) return 'a later transaction wrote it';
@@ -78,16 +78,16 @@ function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid
   const upper = bytes.readUInt16LE(AT.upper);
   if (lower % 2 !== 0 || lower === 0 || lower > upper || PAGE_HEADER + upper > bytes.length)
     return `its free space is from ${lower} to ${upper}`;
-  return '';
+  return undefined;
 }
 
 interface Walk {
   snapshot: Snapshot;
   queue: Visit[];
-  grown(tree: TreeHead): string;
+  grown(tree: TreeHead): string | undefined;
 }
 
-function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string {
+function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string | undefined {
   const count = bytes.readUInt16LE(AT.lower) / 2;
   const spans: { start: number; end: number }[] = [];
   for (let at = 0; at < count; at++) {
@@ -96,7 +96,7 @@ function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string {
     const data = start + NODE_HEADER + bytes.readUInt16LE(start + 6);
     if (data > bytes.length) return `the key of node ${at} is outside of it`;
     const wrong = levels > 1 ? branchIsWrong(bytes, start, levels, walk) : leafIsWrong(bytes, start, data, walk);
-    if (wrong !== '') return `node ${at}: ${wrong}`;
+    if (wrong !== undefined) return `node ${at}: ${wrong}`;
     const end = levels > 1 ? data : data + dataInPage(bytes, start);
     spans.push({ start, end: end + (end % 2) });
   }
@@ -104,31 +104,31 @@ function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string {
 }
 
 /** LMDB leaves no gap between the nodes of a page, from the free space to its end. */
-function gapBetween(spans: { start: number; end: number }[], from: number, to: number): string {
+function gapBetween(spans: { start: number; end: number }[], from: number, to: number): string | undefined {
   let at = from;
   for (const { start, end } of spans.sort((a, b) => a.start - b.start)) {
     if (start !== at) return `its nodes do not fill it: one begins at ${start}, and the last one ended at ${at}`;
     at = end;
   }
-  return at === to ? '' : `its nodes end at ${at} of ${to}`;
+  return at === to ? undefined : `its nodes end at ${at} of ${to}`;
 }
 
 function dataInPage(bytes: Buffer, start: number): number {
   return bytes.readUInt16LE(start + 4) === BIG_DATA ? BIG_BYTES : bytes.readUInt32LE(start);
 }
 
-function branchIsWrong(bytes: Buffer, start: number, levels: number, { snapshot, queue }: Walk): string {
+function branchIsWrong(bytes: Buffer, start: number, levels: number, { snapshot, queue }: Walk): string | undefined {
   const child = BigInt(bytes.readUInt32LE(start)) + (BigInt(bytes.readUInt16LE(start + 4)) << 32n);
   if (child < 2n || child > snapshot.lastPage) return `it leads to page ${child} of ${snapshot.lastPage}`;
   queue.push({ page: child, levels: levels - 1 });
-  return '';
+  return undefined;
 }
 
-function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, grown }: Walk): string {
+function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, grown }: Walk): string | undefined {
   const size = bytes.readUInt32LE(start);
   const flags = bytes.readUInt16LE(start + 4);
   const room = bytes.length - data;
-  if (flags === 0) return size > room ? `its ${size} bytes are outside of the page` : '';
+  if (flags === 0) return size > room ? `its ${size} bytes are outside of the page` : undefined;
   if (flags === SUB_TREE) {
     if (size !== TREE_BYTES || size > room) return 'it is no head of a tree';
     return grown({ root: bytes.readBigUInt64LE(data + 40), depth: bytes.readUInt16LE(data + 6) });
@@ -139,5 +139,5 @@ function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, gro
   const pages = bytes.readBigUInt64LE(data + 16);
   if (first < 2n || pages < 1n || first + pages - 1n > snapshot.lastPage) return `its data is at page ${first}`;
   const needed = BigInt(Math.ceil((PAGE_HEADER + size) / bytes.length));
-  return needed > pages ? `its ${size} bytes are in ${pages} pages` : '';
+  return needed > pages ? `its ${size} bytes are in ${pages} pages` : undefined;
 }

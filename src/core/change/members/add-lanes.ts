@@ -1,6 +1,7 @@
 // Adds lanes to a cluster (`seq lane add`): makes each one on the nodes, then lists them in the registry
 // (docs/decisions/0015). So an open entry names a lane that exists. Many lanes are added in batches. After an
 // interruption the same command continues: it finds the lanes that were made, and skips those that are listed.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap-refusals.js';
 import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
@@ -106,7 +107,7 @@ async function forgetPredecessors(names: readonly string[], options: AddLanesOpt
 
 /** A resize may have ended after this command read the default lane. Returns warnings. */
 async function missedChange(lane: string, options: AddLanesOptions): Promise<string[]> {
-  const [home, own] = await Promise.all([findLane(options, ''), findLane(options, lane)]);
+  const [home, own] = await Promise.all([findLane(options, DEFAULT_LANE), findLane(options, lane)]);
   const ids = ({ members }: FoundLane): string =>
     members
       .map(({ id }) => id)

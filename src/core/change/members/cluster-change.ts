@@ -129,7 +129,7 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   const relist = async (): Promise<readonly string[]> => {
     if (scope.home !== DEFAULT_LANE || scope.warnings.length > 0 || (pattern === undefined && scope.leavesLanes))
       return [];
-    const now = await findLane(node === undefined ? access : await seekingAlso(cluster, node), '');
+    const now = await findLane(node === undefined ? access : await seekingAlso(cluster, node), DEFAULT_LANE);
     return lanesHeld({ ...access, nodes: await openFound(access, now) });
   };
   const done = await changeEveryLane<Done>({
@@ -176,7 +176,7 @@ async function keepingLanesInReach<Done>(
     plan: async (found, before) => {
       const plan = await change.plan(found, before);
       if (plan !== null && found.lane !== DEFAULT_LANE)
-        requireWithinReach(found, await (defaultLane ??= findLane(access, '')), node);
+        requireWithinReach(found, await (defaultLane ??= findLane(access, DEFAULT_LANE)), node);
       if (isAlone) await requireLast(found.lane);
       return plan;
     },

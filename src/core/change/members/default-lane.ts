@@ -1,5 +1,6 @@
 // Tracks the current nodes of the default lane. A process that runs for months outlives the addresses that it was
 // started with, and the generation. It finds its lanes and reads their list through these nodes.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { familyOf } from '../../format/generation.js';
 import type { NodePort } from '../../base/ports.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
@@ -20,7 +21,7 @@ export class DefaultLaneNodes {
 
   /** Asks the nodes, and follows what they have agreed. Nodes that cannot be opened are tried at the next call. */
   async follow(): Promise<FoundLane> {
-    const found = await findLane(this.at, '');
+    const found = await findLane(this.at, DEFAULT_LANE);
     const isOurs = found.configuration !== null && familyOf(found.cluster) === familyOf(this.cluster);
     if (!isOurs || (found.cluster === this.cluster && textOf(found.members) === textOf(this.at.nodes))) return found;
     const nodes = await openFound(this.at, found).catch(() => null);

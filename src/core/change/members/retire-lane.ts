@@ -17,9 +17,9 @@ export async function retireLane(options: Options, lane: string): Promise<string
   const found = await findLane(options, lane);
   const { members } = found;
   const whyNot = await Promise.all(members.map((member) => retire(options, found, member)));
-  const retired = members.filter((_, at) => whyNot[at] === '').map(({ id }) => id);
+  const retired = members.filter((_, at) => whyNot[at] === undefined).map(({ id }) => id);
   if (retired.length < quorumOf(members.length)) {
-    const failed = members.flatMap(({ id }, at) => (whyNot[at] === '' ? [] : [`${id}: ${whyNot[at]}`]));
+    const failed = members.flatMap(({ id }, at) => (whyNot[at] === undefined ? [] : [`${id}: ${whyNot[at]}`]));
     throw new SeqError({
       code: 'PARTIAL',
       message: `lane ${lane} is gone from ${retired.length} of ${members.length} nodes: ${failed.join('; ')}`,
@@ -32,34 +32,38 @@ export async function retireLane(options: Options, lane: string): Promise<string
   }
   const left = await Promise.all(
     members.map(async (member, at) => {
-      const why = whyNot[at] || (await callOn(options, lane, member, { script: 'forget_lane' }));
-      return why === '' ? [] : [`${member.id} still holds what it has of these lanes: ${why}`];
+      const why = whyNot[at] ?? (await callOn(options, lane, member, { script: 'forget_lane' }));
+      return why === undefined ? [] : [`${member.id} still holds what it has of these lanes: ${why}`];
     }),
   );
   const unseen = `no node held anything of lane ${lane}: if it was left on other servers, it goes on there`;
   return [...left.flat(), ...(found.cluster === '' ? [unseen] : [])];
 }
 
-/** Why this member may still vote in the lane. '' when it cannot. */
-async function retire(options: Options, { lane, configuration }: FoundLane, member: AskedNode): Promise<string> {
+/** Why this member may still vote in the lane. Undefined when it cannot. */
+async function retire(
+  options: Options,
+  { lane, configuration }: FoundLane,
+  member: AskedNode,
+): Promise<string | undefined> {
   const { id, url, reply } = member;
   if (reply.outcome !== 'accepted') return describeReply(reply);
   const view = reply.value;
   const agreed = memberOf(configuration, id)?.url ?? url;
   // An empty server at another address is not the one that has the vote.
-  if (view.cluster === '') return agreed === url ? '' : `${url} is empty, and the lane has ${id} at ${agreed}`;
+  if (view.cluster === '') return agreed === url ? undefined : `${url} is empty, and the lane has ${id} at ${agreed}`;
   const own = clusterNamed(view.cluster);
   if (clusterIdOf(own) !== clusterIdOf(options.cluster)) return `it belongs to cluster ${own}`;
-  if (isRetired(view)) return '';
+  if (isRetired(view)) return undefined;
   const expect = view.pending || view.incarnation;
   return callOn(options, lane, member, { script: 'retire_node', expect, movedTo: REMOVED });
 }
 
-/** A script takes calls of the generation that the record names. Returns why the call was not accepted, or ''. */
-async function callOn(options: Options, lane: string, member: AskedNode, call: NodeCall): Promise<string> {
+/** A script takes calls of the generation that the record names. Returns why the call was not accepted, if so. */
+async function callOn(options: Options, lane: string, member: AskedNode, call: NodeCall): Promise<string | undefined> {
   const named = member.reply.outcome === 'accepted' ? clusterNamed(member.reply.value.cluster) : '';
   const port = await options.openLaneNode({ cluster: named || options.cluster, lane }, member);
   const reply = await port.call(call, options.limitMs);
   await port.close();
-  return reply.outcome === 'accepted' ? '' : describeReply(reply);
+  return reply.outcome === 'accepted' ? undefined : describeReply(reply);
 }

@@ -47,7 +47,7 @@ export function requireWithinReach(
 
 /** Throws LANES_LEFT, with `next`, while a lane counts the server that the default lane has for node `id`. */
 export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string, next: NextStep[]): Promise<void> {
-  const server = (await findLane(at, '')).members.find((member) => member.id === id);
+  const server = (await findLane(at, DEFAULT_LANE)).members.find((member) => member.id === id);
   if (server === undefined) return;
   const counting = await inTurns(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
     const found = await findLane(at, lane);

@@ -184,7 +184,7 @@ async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
 
 /** A further lane may take the name of a cluster whose default lane stands on these nodes. */
 async function isLaneOfLivingCluster({ nodes, lane, cluster, limitMs, clock }: NewChain): Promise<boolean> {
-  const ports = lane ? nodes.flatMap((node) => node.inLane?.('') ?? []) : [];
+  const ports = lane ? nodes.flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []) : [];
   const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
     limitMs,
     clock,
@@ -199,7 +199,7 @@ async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: NewCh
     const scanned = await node.scanLanes?.(limitMs);
     const listed = scanned?.outcome === 'accepted' ? scanned.value.listed.map(({ name }) => name) : [];
     if (listed.includes(lane)) throw laneLost(lane);
-    const home = listed.includes(LIST_WAS_LOST) ? node.inLane?.('') : undefined;
+    const home = listed.includes(LIST_WAS_LOST) ? node.inLane?.(DEFAULT_LANE) : undefined;
     const reply = await home?.call({ script: 'inspect', brief: true }, limitMs);
     await home?.close();
     if (reply?.outcome === 'accepted' && familyOf(reply.value.cluster) === familyOf(cluster)) throw laneLost(lane);

@@ -145,13 +145,10 @@ function refuseUnexpected(options: FreeLocksOptions, plan: FreeLocksPlan, first:
       `${holdersOf(first).join(', ')} is alive: its lock was renewed, or its node was written to`,
       '--revoke frees the locks of holders that do not write',
     );
-  const wrong =
-    expectLeader !== undefined && !holders.every((one) => one === expectLeader)
-      ? `${holders.join(', ')} hold the locks, not ${expectLeader} alone`
-      : expectEpoch !== undefined && expectEpoch !== plan.epoch
-        ? `the epoch is ${plan.epoch}, not ${expectEpoch}`
-        : '';
-  if (wrong !== '') throw unexpected(wrong, [seq('status')]);
+  if (expectLeader !== undefined && !holders.every((one) => one === expectLeader))
+    throw unexpected(`${holders.join(', ')} hold the locks, not ${expectLeader} alone`, [seq('status')]);
+  if (expectEpoch !== undefined && expectEpoch !== plan.epoch)
+    throw unexpected(`the epoch is ${plan.epoch}, not ${expectEpoch}`, [seq('status')]);
 }
 
 function landed(changes: readonly NodeChange[]): string[] {

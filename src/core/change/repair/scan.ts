@@ -140,20 +140,20 @@ export class RepairScan {
   private checked(ledger: NodeLedger): NodeLedger {
     const view = this.views.get(ledger.id);
     if (!ledger.answered || view === undefined || view.admission !== 'admitted') return ledger;
-    const wrong = (entry: Pick<Entry, 'height' | 'epoch' | 'hash'>): string =>
+    const wrong = (entry: Pick<Entry, 'height' | 'epoch' | 'hash'>): string | undefined =>
       entry.height === view.head && entry.epoch === view.headEpoch && entry.hash !== view.headHash
         ? `it is ${entry.hash.slice(0, 8)}, the node's record names ${view.headHash.slice(0, 8)}`
         : entry.height < view.head && entry.epoch > view.epoch
           ? `its epoch ${entry.epoch} is above the node's ${view.epoch}`
-          : '';
-    const bad = ledger.entries.filter((entry) => wrong(entry) !== '');
+          : undefined;
+    const bad = ledger.entries.filter((entry) => wrong(entry) !== undefined);
     if (bad.length === 0) return ledger;
     return {
       ...ledger,
-      entries: ledger.entries.filter((entry) => wrong(entry) === ''),
+      entries: ledger.entries.filter((entry) => wrong(entry) === undefined),
       damaged: [
         ...ledger.damaged,
-        ...bad.map((entry) => ({ id: `${entry.height}-${entry.epoch}`, height: entry.height, why: wrong(entry) })),
+        ...bad.map((entry) => ({ id: `${entry.height}-${entry.epoch}`, height: entry.height, why: wrong(entry)! })),
       ],
     };
   }

@@ -211,8 +211,8 @@ function refuseBuiltUpon(last: LastRepair, other: Block, evidence: RepairEvidenc
         : elsewhere.length > 0
           ? `${elsewhere.join(', ')} ended elsewhere than at height ${last.height} ${last.hash.slice(0, 8)}; ` +
             `the head is height ${top.height} ${top.hash.slice(0, 8)} now`
-          : '';
-  if (why !== '') throw refused(why);
+          : undefined;
+  if (why !== undefined) throw refused(why);
 }
 
 /**

@@ -1,5 +1,6 @@
 // Hands lanes of this process to others: those that placement wants elsewhere, or all of them in a drain. Only a lane's
 // leader moves it. A few go at a time, and the next one goes when the successor of one has committed.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { HandOver } from '../../base/schedule.js';
 import { pause } from '../../nodes/pause.js';
 import type { Clock } from '../../base/ports.js';
@@ -58,13 +59,13 @@ export class Mover {
 
   /** The default lane is held, not served. It is neither counted nor moved. */
   held(): { name: string; sequencer: MovableLane }[] {
-    return [...this.options.lanes()].filter(({ name, sequencer }) => name !== '' && sequencer.holds);
+    return [...this.options.lanes()].filter(({ name, sequencer }) => name !== DEFAULT_LANE && sequencer.holds);
   }
 
   /** The lanes that have no other leader. A lane that this process has lost is not handed over yet. */
   unplaced(): string[] {
     return [...this.options.lanes()].flatMap(({ name, sequencer }) =>
-      name === '' || sequencer.ledElsewhere ? [] : name,
+      name === DEFAULT_LANE || sequencer.ledElsewhere ? [] : name,
     );
   }
 
@@ -131,7 +132,7 @@ export class Mover {
     const { known } = this;
     const seat = this.seatOf(name, sequencer);
     const now = clock.now();
-    const holds = name !== '' && sequencer.holds;
+    const holds = name !== DEFAULT_LANE && sequencer.holds;
     if (!holds && seat.last && now - seat.last.at > STAYED_LEASES * timing.ttlMs) seat.last = null;
     const first = holds ? known.member(known.order(name)[0] ?? id) : undefined;
     if (first === undefined || first.id === id) {

@@ -87,7 +87,7 @@ export class LaneReader {
   async list(): Promise<LaneList> {
     const list = await this.readList();
     if (list.doubt === null) return list;
-    const { cluster } = await findLane(this.access, '');
+    const { cluster } = await findLane(this.access, DEFAULT_LANE);
     if (cluster === this.cluster || (this.cluster !== '' && familyOf(cluster) !== familyOf(this.cluster))) return list;
     this.cluster = cluster;
     return this.readList();
@@ -125,7 +125,7 @@ export class LaneReader {
   private async readUnlisted(isListed: (lane: string) => boolean): Promise<LaneEntry[]> {
     const { withUnlisted, openLane, clock } = this.options;
     if (withUnlisted && clock.now() >= this.unlisted.nextAt) {
-      const nodes = openLane('', '').filter(({ url }) => !this.hanging.hangs(url));
+      const nodes = openLane(DEFAULT_LANE, '').filter(({ url }) => !this.hanging.hangs(url));
       const names = await unlistedLanes({ ...this.access, nodes }, isListed, (found) =>
         isHalfAdded(found, this.cluster),
       );
@@ -136,7 +136,7 @@ export class LaneReader {
   }
 
   private async hasNoDefaultLane(): Promise<boolean> {
-    return hasNoMembers(await findLane(this.access, '')) && (await this.processes()).length === 0;
+    return hasNoMembers(await findLane(this.access, DEFAULT_LANE)) && (await this.processes()).length === 0;
   }
 
   /** The processes of the fleet, as far as the nodes that answer show them. */

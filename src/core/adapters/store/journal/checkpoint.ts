@@ -3,6 +3,7 @@
 // have blocks in the journal has a format that earlier releases refuse.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { SeqError } from '../../../base/errors.js';
 import { parseObject } from '../../../base/http-answer.js';
 import { itemDigest } from '../../../format/items.js';
@@ -33,7 +34,7 @@ function recordOf({ id, frame }: Checkpoint): Buffer {
 
 /** undefined: the store has no journal. */
 export function readCheckpoint(environment: Environment): Checkpoint | 'damaged' | undefined {
-  const record = laneFile(environment, '').meta.get(META.journal);
+  const record = laneFile(environment, DEFAULT_LANE).meta.get(META.journal);
   if (record === undefined) return undefined;
   const [, id, frame] = RECORD.exec(record.toString()) ?? [];
   const checkpoint = id === undefined ? undefined : { id, frame: Number(frame) };
@@ -41,7 +42,7 @@ export function readCheckpoint(environment: Environment): Checkpoint | 'damaged'
 }
 
 export function putCheckpoint(environment: Environment, checkpoint: Checkpoint): Promise<unknown> {
-  return laneFile(environment, '').meta.put(META.journal, recordOf(checkpoint));
+  return laneFile(environment, DEFAULT_LANE).meta.put(META.journal, recordOf(checkpoint));
 }
 
 /** The chains that say that the store has a journal. */
@@ -58,7 +59,7 @@ export function removeCheckpoint(environment: Environment, dir: string): Promise
   });
   const transaction = environment.root.batch(() => {
     for (const { file, about } of abouts) void file.meta.put(META.about, about);
-    void laneFile(environment, '').meta.remove(META.journal);
+    void laneFile(environment, DEFAULT_LANE).meta.remove(META.journal);
   });
   return written(dir, transaction);
 }

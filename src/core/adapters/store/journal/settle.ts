@@ -1,6 +1,7 @@
 // Moves the blocks of a journal that a writer has left behind into LMDB, and removes the journal. The checkpoint stays
 // until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
 import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { lastHeight, readAbout, readHeader, syncDirectory } from '../chain-file.js';
 import { Commits } from '../commits.js';
 import { laneFile, type Environment } from '../environment.js';
@@ -49,7 +50,7 @@ export async function settleJournal(environment: Environment, dir: string, watch
   if (hasJournal) {
     const chains = readChains(environment, dir);
     // The other stores must not count on this one for what it has acknowledged.
-    if (isAccepted) await markAsCopy(laneFile(environment, ''), dir);
+    if (isAccepted) await markAsCopy(laneFile(environment, DEFAULT_LANE), dir);
     const commits = new Commits(environment, dir);
     const replays = chains.map((entries) => replay({ environment, dir, commits }, entries));
     // No write may be under way when the caller closes the file.
