@@ -141,6 +141,14 @@ test.each(CALLS)('%s of a removed lane → LANE_REMOVED', async (_, call) => {
   await expect(call(client)).rejects.toMatchObject({ code: 'LANE_REMOVED', exit: 76 });
 });
 
+test('a closed lane whose sequencer has not finished stopping → LANE_REMOVED, which is not retryable', async () => {
+  const { url, lanes, api } = await start('a');
+  api.become({ lane: 'x', role: 'stopping', leader: null, ready: false });
+  lanes.isClosed = () => true;
+  const answer = await fetch(`${url}/v1/submit`, { method: 'POST', body: 'late' });
+  expect(await answer.json()).toMatchObject({ error: { code: 'LANE_REMOVED', retryable: false } });
+});
+
 test.each([{}, { lane: 'typo', giveUpMs: 0 }])('submit to a fleet with %o → LANE_NOT_FOUND', async (options) => {
   const { server, lanes } = await start('a');
   lanes.get = () => undefined;

@@ -5,6 +5,8 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { LaneDirectory } from '../../host/directory.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SequencerApi } from '../../base/ports.js';
+import { stepLine } from '../../base/step-lines.js';
+import { seq } from '../../base/steps.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { HttpError } from './envelope.js';
 import { refuseMoved } from './moved.js';
@@ -30,25 +32,26 @@ export function laneOf(directory: LaneDirectory) {
   return (request: FastifyRequest): SequencerApi => {
     const { lane } = request.params as { lane: string };
     const name = laneInPath(request)!;
-    // A fleet only holds the default lane: it can be read, and takes no items.
-    const api = name === DEFAULT_LANE && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
-    if (api !== undefined && name !== DEFAULT_LANE && directory.draining?.aborted) refuseMoved(request, api);
-    if (api !== undefined) return api;
+    // First, because `seq lane rm` does not wait for a sequencer that is stopping, and its STOPPING invites a retry.
     if (directory.isClosed(lane))
       throw new HttpError({
         status: 404,
         code: 'LANE_REMOVED',
         message: `lane ${lane} is closed or removed`,
         why: 'seq lane rm has closed it, so no process runs it',
-        next: ['seq lane ls'],
+        next: [stepLine(seq('lane ls')).text],
         retryable: false,
       });
+    // A fleet only holds the default lane: it can be read, and takes no items.
+    const api = name === DEFAULT_LANE && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
+    if (api !== undefined && name !== DEFAULT_LANE && directory.draining?.aborted) refuseMoved(request, api);
+    if (api !== undefined) return api;
     throw new HttpError({
       status: 404,
       code: 'LANE_NOT_FOUND',
       message: `lane ${lane} does not run here`,
       why: 'it is not one of the lanes of this process, or it has not been started yet',
-      next: ['GET /v1/lanes names those that run', `seq status --lane ${lane}`],
+      next: ['GET /v1/lanes names those that run', stepLine(seq('status', { lane })).text],
       retryable: true,
     });
   };
