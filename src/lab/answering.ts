@@ -2,6 +2,7 @@
 // picked before it is bound, so another lab's server may answer there. The server that answers states its pid, and only
 // the pid of our process counts.
 import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
+import type { ErrorCode } from '../core/base/error-codes.js';
 import { SeqError } from '../core/base/errors.js';
 import { getJson } from './http-get.js';
 import { pathsOf, type Place } from './plan.js';
@@ -11,6 +12,9 @@ import { redisAnswer } from './redis-server.js';
 
 export const START_LIMIT_MS = 60_000;
 const ASK_LIMIT_MS = 500;
+
+/** PROCESS_ENDED, because another process has its port. */
+class PortTaken extends SeqError {}
 
 /**
  * Waits until it answers. Throws SeqError 69: PROCESS_ENDED when the process ended instead, WAIT_TIMED_OUT at the
@@ -26,8 +30,9 @@ export async function waitUntilAnswering(
   await waitUntil({ what, timeoutMs: START_LIMIT_MS, everyMs: 20, signal }, async () => {
     if (await answersAs(place, identity.pid)) return true;
     if (stateOf(identity) !== 'dead') return undefined;
-    const { why, steps } = endOfLog(lastLines(pathsOf(directory, place.name).log, 10));
-    throw new SeqError({
+    const lines = lastLines(pathsOf(directory, place.name).log, 10);
+    const { why, steps } = endOfLog(lines);
+    throw new (showsPortTaken(place.kind, lines) ? PortTaken : SeqError)({
       code: 'PROCESS_ENDED',
       message: `${place.name} ended while it was starting`,
       why,
@@ -55,7 +60,17 @@ export function endOfLog(lines: readonly string[]): { why: string; steps: NextSt
 
 /** True when the process ended because another process has its port. */
 export function isPortTaken(error: unknown): error is SeqError {
-  return error instanceof SeqError && error.code === 'PROCESS_ENDED' && /in use|EADDRINUSE|IN_USE/i.test(error.why);
+  return error instanceof PortTaken;
+}
+
+/**
+ * A sequencer ends with the code of its error. Redis gives no code, and exits with 1 for every cause, so its text is
+ * read, here and nowhere else.
+ */
+export function showsPortTaken(kind: Place['kind'], lines: readonly string[]): boolean {
+  if (kind === 'redis') return lines.some((line) => /Address (already )?in use/i.test(line));
+  const codes = lines.flatMap((line) => /^([A-Z_]+): /.exec(line)?.[1] ?? []);
+  return codes.at(-1) === ('PORT_IN_USE' satisfies ErrorCode);
 }
 
 async function answersAs(place: Place, pid: number): Promise<boolean> {

@@ -17,6 +17,8 @@ export interface WatchEvent {
   kind: EventKind;
   /** The node, sequencer or height of the event; '' for the cluster. */
   subject: string;
+  /** Another sequencer that it concerns: the former leader, or the one that is fenced. */
+  also?: string | undefined;
   text: string;
   /** How often in a row. */
   count: number;
@@ -24,7 +26,7 @@ export interface WatchEvent {
   facts: string[];
 }
 
-export type Change = Pick<WatchEvent, 'level' | 'kind' | 'subject' | 'text'>;
+export type Change = Pick<WatchEvent, 'level' | 'kind' | 'subject' | 'also' | 'text'>;
 export const EVENT_LIMIT = 1000;
 const MERGE_MS = 60_000;
 
@@ -94,6 +96,7 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
       level: 'ok',
       kind: 'leader',
       subject: is.id,
+      also: was?.id,
       text: `${is.id} leads under epoch ${is.epoch}${was === null ? '' : ` (${was.id} did, under ${was.epoch})`}`,
     },
   ];
@@ -139,6 +142,7 @@ function fencing(before: ClusterView, after: ClusterView): Change[] {
         level: 'warn',
         kind: 'fence',
         subject: node.id,
+        also: after.leader?.id,
         text: `${node.id} fences ${after.leader?.id}: its epoch ${node.epoch} is above ${after.leader?.epoch}`,
       },
     ];

@@ -12,7 +12,7 @@ import { startTokenOf, stateOf } from '../../src/lab/process-identity.js';
 import type { ClusterSettings } from '../../src/cli/cluster/settings.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import { usageError } from '../../src/cli/support/failure.js';
-import { endOfLog } from '../../src/lab/answering.js';
+import { endOfLog, showsPortTaken } from '../../src/lab/answering.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-lab-next-'));
 const before = process.env['XDG_STATE_HOME'];
@@ -85,4 +85,17 @@ test('next: a sequencer of the lab ends while it starts → its own error and st
     steps: [advice('move it aside'), shellLine('seq explain USAGE')],
   });
   expect(endOfLog([...lines('old'), 'Segmentation fault']).steps).toEqual([]);
+});
+
+test.each([
+  ['sequencer', ['PORT_IN_USE: in any words'], true],
+  ['sequencer', ['PORT_IN_USE: of an earlier process', 'STORE_LOCKED: the store is in use'], false],
+  [
+    'redis',
+    ['# Warning: Could not create server TCP listening socket 127.0.0.1:1: bind: Address already in use'],
+    true,
+  ],
+  ['redis', ['# Fatal error, can not open config file'], false],
+] as const)('lab: the log of a %s ends with %j → its port is taken: %s', (kind, lines, isTaken) => {
+  expect(showsPortTaken(kind, lines)).toBe(isTaken);
 });

@@ -6,6 +6,10 @@ const CLIENT =
   'it asks for a client certificate, or refuses this one: set tls.cert and tls.key (SEQ_TLS_CERT, SEQ_TLS_KEY)';
 const PLAIN = 'it does not speak TLS at this port: name it with redis://, or name its TLS port';
 
+/** In the codes and messages of OpenSSL and Node. */
+const CERTIFICATE =
+  /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|HANDSHAKE_FAILURE/i;
+
 export const TLS_CAUSES: Readonly<Record<string, string>> = {
   SELF_SIGNED_CERT_IN_CHAIN: AUTHORITY,
   DEPTH_ZERO_SELF_SIGNED_CERT: AUTHORITY,
@@ -32,7 +36,17 @@ export function tlsCause(code: string): string | null {
   return cause === undefined ? null : `${cause} (${code})`;
 }
 
-/** True for a text that holds such a sentence: the server is there, and the handshake with it failed. */
+/**
+ * True for the cause of a failed connection when the server is there, and the handshake with it failed. Presence
+ * records and bundles of releases have a cause only as text. So this file reads it, for the code that `tlsCause` has
+ * put there and never for the sentence.
+ */
 export function isTlsFailure(text: string): boolean {
   return Object.keys(TLS_CAUSES).some((code) => text.includes(`(${code})`));
+}
+
+/** A message of OpenSSL or Node that came without a code is read as well. */
+export function isAboutCertificate(text: string): boolean {
+  const code = Object.keys(TLS_CAUSES).find((one) => text.includes(`(${one})`));
+  return CERTIFICATE.test(code ?? text);
 }

@@ -287,7 +287,7 @@ function sequencerLines(data: Data, id: string, width: number): Line[] {
 
 function own(data: Data, id: string): Line[] {
   return data.events
-    .filter((one) => one.subject === id || one.text.includes(id))
+    .filter((one) => one.subject === id || one.also === id)
     .slice(0, 12)
     .map((one) => fact(clockOf(one.wall), one.text));
 }

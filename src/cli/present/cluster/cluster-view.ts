@@ -66,15 +66,14 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     ],
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
-    warnings: [...view.findings.slice(1).map((f) => f.reason), ...untoldFailures(view), ...aboutChildren(view)],
+    warnings: [
+      ...view.findings.slice(1).map((f) => f.reason),
+      // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
+      ...view.untoldFailures.map(lastSeen),
+      ...aboutChildren(view),
+    ],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
-}
-
-/** While another sequencer stands by, one that failed is no finding. Somebody should still hear of it. */
-function untoldFailures({ absent, findings }: ClusterView): string[] {
-  const failures = absent.filter(({ lastWord }) => lastWord !== undefined).map(lastSeen);
-  return failures.filter((text) => !findings.some(({ reason }) => reason.includes(text)));
 }
 
 function aboutChildren({ sequencers }: ClusterView): string[] {

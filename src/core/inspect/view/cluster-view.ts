@@ -58,7 +58,10 @@ export type ReasonCode =
   | 'STORE_ABSENT'
   | 'STORE_DAMAGED';
 
-export type Finding = AnyFinding<ReasonCode>;
+export interface Finding extends AnyFinding<ReasonCode> {
+  /** The absent sequencers of which its reason tells. Only `judge` reads it: the findings of a view do not have it. */
+  toldAbsent?: readonly AbsentSequencer[];
+}
 
 export type NodeState =
   /** Admitted, at the committed head, and with the leader's lock when there is a leader. */
@@ -141,6 +144,8 @@ export interface LeaderRow {
 export interface ClusterView extends Judgement<ReasonCode> {
   /** All findings, worst first. The first one is the verdict's. Empty when the verdict is OK. */
   findings: Finding[];
+  /** The absent sequencers that have failed, and of which no finding tells. */
+  untoldFailures: AbsentSequencer[];
   /** The `<id>.<generation>` that most answers name. '' when no answer names one. */
   cluster: string;
   /** The number of nodes in the cluster: those of its configuration. Without a configuration: those that were named. */

@@ -2,10 +2,7 @@
 // certificate authority that seq was given, so it fails on a TLS node whatever is wrong.
 import { redis, shellLine, type NextStep } from '../../base/steps.js';
 import { shellWord } from '../../base/step-lines.js';
-
-/** In the codes and messages of OpenSSL and Node. */
-const CERTIFICATE =
-  /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|HANDSHAKE_FAILURE/i;
+import { isAboutCertificate } from '../../base/tls-causes.js';
 
 /** `note`: the error from the node, or from its connection. */
 export function reachCommand(url: string, note: string): NextStep {
@@ -13,6 +10,6 @@ export function reachCommand(url: string, note: string): NextStep {
   if (tls === null) return redis(url, 'ping');
   // Shows the chain of the server, and whether it answers at all. With a wrong authority the chain says which is right.
   return shellLine(
-    `openssl s_client -connect ${shellWord(tls[1]!)}${CERTIFICATE.test(note) ? ' -showcerts' : ''} </dev/null`,
+    `openssl s_client -connect ${shellWord(tls[1]!)}${isAboutCertificate(note) ? ' -showcerts' : ''} </dev/null`,
   );
 }

@@ -13,7 +13,7 @@ import { softFindings } from './findings/warnings.js';
 export function judge(
   facts: Facts,
   options: SummarizeOptions,
-): Pick<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> {
+): Pick<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings' | 'untoldFailures'> {
   const whole = clusterFindings(facts, options).map((finding) => withRecovery(finding, facts, options));
   // When the cluster itself is missing, a line for each node would only repeat that.
   const explained = whole.some(
@@ -24,7 +24,7 @@ export function judge(
       code === 'CLUSTER_MIXED' ||
       code === 'LANE_REMOVED',
   );
-  const findings = explained
+  const found = explained
     ? whole
     : [
         ...whole,
@@ -32,7 +32,12 @@ export function judge(
         ...softFindings(facts, options),
         ...rosterFindings(facts, options),
       ];
-  for (const finding of findings) finding.next = orExplain(finding.code, distinct(finding.next));
+  const told = new Set(found.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
+  const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
+  const findings = found.map(({ toldAbsent: _told, ...one }) => ({
+    ...one,
+    next: orExplain(one.code, distinct(one.next)),
+  }));
   const { leader, committed, margin } = facts;
   const leads =
     `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, ` +
@@ -42,7 +47,7 @@ export function judge(
     ...(margin < 1 ? ['no node may be lost'] : []),
     ...(facts.sequencers.length === 1 ? ['no other sequencer is known'] : []),
   ];
-  return judgeFindings(findings, reason.join('; '));
+  return { ...judgeFindings(findings, reason.join('; ')), untoldFailures };
 }
 
 /** Only a leader admits. While nobody leads, what stands in the way of a leader comes first. */

@@ -8,7 +8,7 @@ import type { OffClock } from '../off-clocks.js';
 import type { OtherLeader } from '../other-leader.js';
 import type { ClusterView, Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
 
-export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings'> & {
+export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings' | 'untoldFailures'> & {
   /** '' is the default lane. */
   lane: string;
   /** What the lane has agreed on (protocol/producers.ts). '' when nobody has said yet. */

@@ -76,14 +76,18 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     );
   const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
   const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
+  const withAbsent = (why: string, next: readonly NextStep[]): Finding => ({
+    ...noLeader(why, next),
+    toldAbsent: facts.absent,
+  });
   const able = sequencers.filter(canLead).map(({ id }) => id);
   if (able.length > 0)
-    return noLeader(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
+    return withAbsent(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
       seq('status', { watch: true }),
     ]);
   const steps = makeAble(facts, '', options);
   if (othersAlive(facts, ''))
-    return noLeader(`no sequencer can: ${unable.join('; ')}`, [
+    return withAbsent(`no sequencer can: ${unable.join('; ')}`, [
       ...fetchTrimmed(facts),
       ...steps,
       seq('wait', { for: 'leader', timeout: '1m' }),
@@ -91,9 +95,9 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
-  if (opening.length === 0) return noLeader(`no sequencer announces itself${told}`, start);
+  if (opening.length === 0) return withAbsent(`no sequencer announces itself${told}`, start);
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
-  return noLeader(`${list(opening)} ${have} not opened this lane${told}`, [
+  return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
     advice(`if nobody leads then, the log of ${opening[0]} says why`),
     ...start,
@@ -212,6 +216,7 @@ export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[
       reason: `nobody would take over if ${leader.id} fails: ${reasons.join('; ')}`,
       nodes: [],
       next: makeAble(facts, leader.id, options),
+      toldAbsent: gone,
     },
   ];
 }
@@ -224,7 +229,8 @@ function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefine
   const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
   const reason = `the default lane takes no items, because only the fleet holds it: ${reasons.join('; ')}`;
-  return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next: makeAble(facts, '', options) };
+  const next = makeAble(facts, '', options);
+  return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
 }
 
 /** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */
