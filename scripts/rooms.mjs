@@ -109,13 +109,13 @@ export const DOORS = {
     older-blocks options own-presence require-on-chain sequencer`,
   'core/host': 'directory host ports start/agreed-settings start/ports start/preflight',
   'core/change': `
-    auto-recover members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
+    auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
     operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged
     operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
     recovery/known-stores recovery/next-steps
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
-    repair/repair repair/undo roster steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
+    repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
   'core/lock': 'errors lease lock-nodes readmit',
   'core/submit': `

@@ -1,6 +1,6 @@
 // What a store posts and allows while it cannot read the default lane. The test plays that lane and the other posts.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { postText } from '../../src/core/format/roster.js';
+import { postText } from '../../src/core/format/roster-text.js';
 import { RosterKeeper } from '../../src/core/host/recovery/roster-keeper.js';
 import { LIVE_MS } from '../../src/core/nodes/roster-posts.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';

@@ -7,7 +7,7 @@ import { SeqError } from '../../core/base/errors.js';
 import { laneNamesText } from '../../core/change/members/every-lane.js';
 import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 import { knownStores, type ReadHere } from '../../core/change/recovery/known-stores.js';
-import { postsForRecovery, rosterForRecovery } from '../../core/change/roster.js';
+import { postsForRecovery, rosterForRecovery } from '../../core/change/edit-roster.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';

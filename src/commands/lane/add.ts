@@ -7,7 +7,7 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
 import { addLanes } from '../../core/change/members/add-lanes.js';
-import { readRoster } from '../../core/change/roster.js';
+import { readRoster } from '../../core/change/edit-roster.js';
 import { levelOf } from '../../core/format/level.js';
 import { withSettings } from '../../core/protocol/configuration.js';
 import { settingsFrom } from '../../core/protocol/open-settings.js';

@@ -6,7 +6,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { seq } from '../../core/base/steps.js';
-import { forgetStores, readRoster, requireAbsent } from '../../core/change/roster.js';
+import { forgetStores, readRoster, requireAbsent } from '../../core/change/edit-roster.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
 import { seatText } from '../../core/nodes/roster-posts.js';
 

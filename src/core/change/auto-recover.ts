@@ -1,4 +1,4 @@
-// Turns automatic recovery on and off, and lets the stores of the roster (roster.ts) sync what an operator has changed.
+// Turns automatic recovery on and off, and lets the stores of the roster (edit-roster.ts) sync what an operator has changed.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { factOf } from '../format/presence.js';
 import { amended, EXIT, SeqError } from '../base/errors.js';
@@ -15,7 +15,7 @@ import {
   readRoster,
   switching,
   type RosterAt,
-} from './roster.js';
+} from './edit-roster.js';
 import { levelOf, requireLevel } from '../format/level.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, seatText, type Posts } from '../nodes/roster-posts.js';

@@ -3,7 +3,7 @@
 // it has changed.
 import { createHash } from 'node:crypto';
 import type { Clock, NodePort } from '../base/ports.js';
-import { OPERATOR, parsePost, postText } from '../format/roster.js';
+import { OPERATOR, parsePost, postText } from '../format/roster-text.js';
 import { describeReply } from '../protocol/describe.js';
 import { quorumOf } from '../protocol/quorum.js';
 import { EMPTY_ROSTER, merged, type Membership, type Post, type Roster, type Seat } from '../protocol/roster.js';

@@ -2,7 +2,7 @@
 // checkers it is a cluster of its own. A fault of a server or of a connection strikes these parts of all lanes at once.
 import { genesisHash } from '../../../src/core/format/block.js';
 import { quorumOf } from '../../../src/core/base/config.js';
-import { OPERATOR, operatorPost, postText } from '../../../src/core/format/roster.js';
+import { OPERATOR, operatorPost, postText } from '../../../src/core/format/roster-text.js';
 import { EMPTY_ROSTER } from '../../../src/core/protocol/roster.js';
 import { firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../../support/memory-node.js';
 import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';

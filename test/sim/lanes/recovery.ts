@@ -7,7 +7,7 @@ import { pause } from '../../../src/core/nodes/pause.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
-import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/roster.js';
+import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/edit-roster.js';
 import type { FolderAtHand } from '../../../src/core/change/recovery/read-store.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { OneLife } from '../process.js';

@@ -1,7 +1,7 @@
 // A chain's proof of its generation (protocol/provenance.ts). Older releases do not read this record. When one of them
 // raises the chain's generation, the record no longer fits it and proves nothing.
 import { parseObject } from '../../base/http-answer.js';
-import { parseProof } from '../../format/roster.js';
+import { parseProof } from '../../format/roster-text.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
 import { META, written, type ChainFile } from './chain-file.js';
 

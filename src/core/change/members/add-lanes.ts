@@ -8,7 +8,7 @@ import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
-import { changeRoster } from '../roster.js';
+import { changeRoster } from '../edit-roster.js';
 import { findLane, type FoundLane } from '../../nodes/find-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { inTurns } from '../../nodes/in-turns.js';

@@ -9,7 +9,7 @@ import { lanesHeld } from '../../fleet/lanes-held.js';
 import { lanePattern, requireFit } from '../../fleet/pattern.js';
 import { findLane, openFound, type NodeAt } from '../../nodes/find-lane.js';
 import type { OpenCluster } from '../../nodes/found-cluster.js';
-import { isOfOtherCluster } from '../roster.js';
+import { isOfOtherCluster } from '../edit-roster.js';
 import {
   changeEveryLane,
   laneNamesText,

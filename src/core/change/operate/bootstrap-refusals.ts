@@ -9,7 +9,7 @@ import { EXIT, SeqError } from '../../base/errors.js';
 import { familyOf } from '../../format/generation.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeView } from '../../protocol/types.js';
-import { runningStores } from '../roster.js';
+import { runningStores } from '../edit-roster.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseUnfit } from './unfit-nodes.js';
 

@@ -21,7 +21,7 @@ import {
 } from '../../protocol/configuration.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
 import { margin, quorumOf } from '../../protocol/quorum.js';
-import { beginRoster } from '../roster.js';
+import { beginRoster } from '../edit-roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
 import { markOf, nonceOf, nonceToFinish, requireNewName, type NewChain, type Seen } from './bootstrap-refusals.js';
 import { versionOf } from './unfit-nodes.js';

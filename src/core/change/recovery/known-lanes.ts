@@ -10,7 +10,7 @@ import { scanNodes } from '../../fleet/lanes-held.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
-import { parseStoredHeads } from '../../format/roster.js';
+import { parseStoredHeads } from '../../format/roster-text.js';
 import type { Head } from '../../protocol/roster.js';
 import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';

@@ -4,7 +4,7 @@
 import { liveProcesses } from '../../fleet/processes.js';
 import { factOf } from '../../format/presence.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
-import { parsePost } from '../../format/roster.js';
+import { parsePost } from '../../format/roster-text.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';

@@ -5,7 +5,7 @@ import { describeForeignAnswer, parseObject, sequencerErrorOf } from '../../base
 import { httpCall } from '../../base/http-call.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import { blockHash } from '../../format/block.js';
-import { parseProvenance } from '../../format/roster.js';
+import { parseProvenance } from '../../format/roster-text.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Provenance } from '../../protocol/provenance.js';
@@ -58,7 +58,7 @@ export interface FolderAtHand {
   lanes: readonly string[];
   chainOf(lane: string): StoreAtHand | undefined;
   registry: RegistryCopy | undefined;
-  /** Its record of the roster (format/roster.ts). */
+  /** Its record of the roster (format/roster-text.ts). */
   roster?: string | undefined;
   restoredAtMs?: number | undefined;
 }

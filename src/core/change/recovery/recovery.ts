@@ -30,7 +30,7 @@ import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/gene
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
-import { rosterAfterRecovery } from '../roster.js';
+import { rosterAfterRecovery } from '../edit-roster.js';
 import type { Evidence } from './evidence.js';
 import { lostTogether, oneByOne } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';

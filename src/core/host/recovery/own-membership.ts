@@ -1,7 +1,7 @@
 // This store's place on the roster (docs/PROTOCOL.md section 8): its identity, and what it has synced of the others.
 // Invariant: `now` changes only after the store has synced it, so that no post says more than survives a power cut.
 import { formatNewer } from '../../format/newer.js';
-import { parsePost, postText } from '../../format/roster.js';
+import { parsePost, postText } from '../../format/roster-text.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { Random } from '../../base/ports.js';
 import { EMPTY_ROSTER, hasJoined, isMember, merged, type Membership, type Roster } from '../../protocol/roster.js';

@@ -7,7 +7,7 @@ import { SeqError } from '../../base/errors.js';
 import { familyOf, isRetired } from '../../format/generation.js';
 import { pause } from '../../nodes/pause.js';
 import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
-import { runningStores } from '../../change/roster.js';
+import { runningStores } from '../../change/edit-roster.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import { nodeListDigest } from '../../lane/own-presence.js';

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import type { StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
-import { parsePost } from '../../format/roster.js';
+import { parsePost } from '../../format/roster-text.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { isOn } from '../../protocol/roster.js';
 import { FLEET_STORE, type Remembered, type StartPorts, type StartSettings } from './ports.js';

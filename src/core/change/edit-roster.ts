@@ -5,7 +5,7 @@ import { EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
 import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../format/generation.js';
-import { operatorPost, parsePost } from '../format/roster.js';
+import { operatorPost, parsePost } from '../format/roster-text.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
