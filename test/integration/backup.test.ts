@@ -18,7 +18,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { storeSource } from '../../src/cli/compose/backups.js';
-import { RunningBackup } from '../../src/cli/compose/run-backup.js';
+import { RunningBackup } from '../../src/cli/run/running-backup.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';

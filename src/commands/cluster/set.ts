@@ -3,7 +3,7 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/run/agreed-given.js';
-import { changeInLanes } from '../../cli/compose/change-lanes.js';
+import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/auto-recover.js';
 import { setting } from '../../cli/config/settings.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';

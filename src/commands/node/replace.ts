@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { changeInLanes } from '../../cli/compose/change-lanes.js';
+import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { replaceChange } from '../../cli/present/cluster/replace.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';

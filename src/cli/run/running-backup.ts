@@ -12,9 +12,9 @@ import { BackupReader } from '../../core/adapters/backup/backed-blocks.js';
 import { laneName } from '../../core/adapters/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
-import { openTarget } from './backups.js';
+import { openTarget } from '../compose/backups.js';
 import { PruneSchedule } from '../../core/adapters/backup/prune-schedule.js';
-import type { BackupSettings } from '../run/settings.js';
+import type { BackupSettings } from './settings.js';
 
 const NICENESS = 10;
 /** A backup is behind after this many rounds without a success, and never before this time. */

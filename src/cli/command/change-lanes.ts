@@ -14,7 +14,7 @@ import type { NodeAt } from '../../core/nodes/find-lane.js';
 import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';
 import type { Result } from '../present/result.js';
 import type { Change } from '../support/confirm.js';
-import type { Cluster } from './open-cluster.js';
+import type { Cluster } from '../compose/open-cluster.js';
 
 export interface LanesRequest extends LaneFlags, Omit<SharedOptions, 'openLaneNode'> {
   command: GivenStep;
