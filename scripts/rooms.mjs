@@ -38,7 +38,7 @@ export const ARROWS = {
   // The outside: each of these knows one package or one format (see PACKAGES).
   'core/adapters/redis': 'core/fuel',
   'core/adapters/store': '',
-  'core/adapters/produce': '',
+  'core/adapters/produce': 'core/adapters/snapshot core/fleet',
   'core/adapters/snapshot': '',
   'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes',
   'core/adapters/service': '',
@@ -58,7 +58,9 @@ export const ARROWS = {
   'cli/stream': 'cli/present cli/support',
   'cli/submit': 'cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support',
-  'cli/run': 'cli/cluster cli/config cli/support core/adapters/log core/adapters/serve core/fleet core/host',
+  'cli/run': `
+    cli/cluster cli/config cli/support core/adapters/backup core/adapters/log core/adapters/serve core/fleet core/host
+    core/nodes lab`,
   'cli/compose': `
     cli/cluster cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/run cli/support
     core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
@@ -79,8 +81,8 @@ export const ARROWS = {
   commands: `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
     cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
-    core/adapters/serve core/bench core/change core/fleet core/fuel core/inspect core/inspect/view core/lock
-    core/nodes core/read core/submit lab tui`,
+    core/adapters/produce core/adapters/serve core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/view core/lock core/nodes core/read core/submit lab tui`,
   client: 'core/nodes core/submit',
   'index.ts': 'client',
   app: '',
@@ -117,19 +119,20 @@ export const DOORS = {
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
-  'core/lock': 'errors lease lock-nodes readmit',
+  'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `
     batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
     turns`,
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items types',
   lab: `
-    act chaos/faults/index chaos/report chaos/run demo demo-file down fleet/demo plan processes self state status up`,
+    act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes self state
+    status up`,
   tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
   'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
-  'core/adapters/produce': 'apply batch child-host exec read-ahead replay shown-command',
+  'core/adapters/produce': 'apply batch child-host exec replay-lanes shown-command',
   'core/adapters/snapshot': 'folder peer',
   'core/adapters/serve': `
     advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,

@@ -1,6 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { runLocked, waitForLock, type LockRequest } from '../cli/compose/lock.js';
+import { runLocked, waitForLock } from '../cli/compose/lock.js';
+import type { LockRequest } from '../core/lock/await-lease.js';
 import { usageError } from '../cli/support/failure.js';
 import { durationFlag } from '../cli/support/flags.js';
 import { operatorOf } from '../cli/support/operator.js';

@@ -1,7 +1,8 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { replayLane, replayLanes, type ReplayRequest } from '../cli/compose/replay.js';
+import { replayPorts } from '../cli/compose/replay.js';
+import { replayLane, replayLanes, type ReplayRequest } from '../core/adapters/produce/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { asLane } from '../cli/config/settings.js';
 import { presentReplay } from '../cli/present/replay.js';
@@ -74,7 +75,7 @@ export default class Replay extends SeqCommand {
       signal: this.signal,
       progress: progress.at,
       warn: (text) => this.warning(text),
-      onClose: (close) => this.onClose(close),
+      ...replayPorts({ store, backup, signal: this.signal, onClose: (close) => this.onClose(close) }),
     };
     const replaying = lanes === undefined ? replayLane(request) : replayLanes(request, lanes);
     return presentReplay(await replaying.finally(() => progress.end()), fromSnapshot);

@@ -3,7 +3,8 @@
 // error 76, because it did not have the intended effect.
 import { rmSync } from 'node:fs';
 import { seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
+import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';
@@ -104,6 +105,22 @@ export function find(state: LabState, name: string): ProcessRecord {
     `there is no ${name} in this lab`,
     state.processes.map((other) => other.name),
   );
+}
+
+/** Throws SeqError 75 when nobody leads, 69 when that cannot be determined. */
+export function leaderOf(state: LabState, view: ClusterView): string {
+  if (view.leader !== null) return find(state, view.leader.id).name;
+  throw new SeqError({
+    code: view.leaderKnown ? 'NO_LEADER' : 'LEADER_UNKNOWN',
+    exit: view.leaderKnown ? EXIT.tryAgain : EXIT.noQuorum,
+    message: view.leaderKnown
+      ? 'nobody leads at the moment'
+      : `who leads is unknown: ${view.answered} of ${view.configured} nodes answered`,
+    why: view.reason,
+    changed: 'nothing',
+    next: [seq('status', { c: 'lab' }), seq('lab status')],
+    retryable: view.leaderKnown,
+  });
 }
 
 async function reach(

@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
-import { storeSource } from '../../src/cli/compose/backups.js';
+import { openTarget, storeSource } from '../../src/cli/compose/backups.js';
 import { RunningBackup } from '../../src/cli/run/running-backup.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
@@ -344,7 +344,10 @@ test('run --backup: one lane is damaged → only the others may be trimmed, and 
   const facts = {} as HostFacts;
   const { backup } = await new Promise<{ backup: RunningBackup }>((logged) => {
     const log = { line: () => logged({ backup: running }) };
-    const running = new RunningBackup({ target: at('backup'), everyMs: 60_000 }, { dir: at('a'), facts, log });
+    const running = new RunningBackup(
+      { target: at('backup'), everyMs: 60_000 },
+      { dir: at('a'), facts, log, openTarget },
+    );
     onTestFinished(() => running.stop());
     vi.advanceTimersByTime(2000);
   });

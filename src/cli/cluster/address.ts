@@ -152,3 +152,16 @@ export async function addressOf(node: NodeSettings, id: string, env: NodeJS.Proc
   }
   return address;
 }
+
+/** Another server, with the same credentials. Only a `sentinel://` address is resolved through sentinels. */
+export function atAddress({ sentinel, ...address }: NodeAddress, url: string): NodeAddress {
+  return { ...address, url, ...(sentinel && url.startsWith('sentinel:') ? { sentinel } : {}) };
+}
+
+/** The address that the configuration of the cluster names. */
+export function knownUrl({ url, sentinel }: NodeAddress): string {
+  const db = /^redis:\/\/[^/]+(\/\d+)?$/.exec(url)?.[1] ?? '';
+  return sentinel === undefined || !url.startsWith('redis:')
+    ? url
+    : `sentinel://${sentinel.nodes.join(',')}/${sentinel.name}${db}`;
+}

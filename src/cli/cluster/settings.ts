@@ -4,13 +4,14 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
 import { DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
+import type { Member } from '../../core/protocol/configuration.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';
 import { asDuration, asLane, asList, setting, type Sources } from '../config/settings.js';
 import { NODE_VARIABLES } from '../config/variables.js';
 import { checkUrl, parseNodeFlag } from '../support/node-url.js';
-import { noCluster, refuseDuplicates } from './errors.js';
+import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
 
 /** One node as configured; secrets are still references. */
 export interface NodeSettings extends SecretRefs {
@@ -242,4 +243,27 @@ function nodeTimeout(sources: Sources): number {
     changed: 'nothing',
     next: [advice('give it at least 1ms (100ms is the default)')],
   });
+}
+
+/** The remembered members, with the credentials of the listed nodes. */
+export function asRemembered(
+  listed: ClusterSettings,
+  { cluster, members }: { cluster: string; members: readonly Member[] },
+): ClusterSettings {
+  const nodes = members.map(({ id, url, since }) => {
+    const known = listed.nodes.find((node) => node.url === url) ?? listed.nodes.find((node) => node.id === id);
+    return known ? { ...known, id, url: since === undefined ? known.url : url } : { id, url, ...listed.unlisted };
+  });
+  return { ...listed, nodes, cluster };
+}
+
+/** The nodes that --on names; all when it is absent. */
+export function chosen<Node extends { id: string }>(nodes: Node[], on: string[] | null): Node[] {
+  if (on === null) return nodes;
+  const unknown = on.filter((id) => !nodes.some((node) => node.id === id));
+  if (unknown.length === 0) return nodes.filter((node) => on.includes(node.id));
+  throw nodeNotFound(
+    unknown,
+    nodes.map((node) => node.id),
+  );
 }

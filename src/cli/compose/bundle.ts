@@ -4,7 +4,9 @@ import { quorumOf } from '../../core/base/config.js';
 import { BundleFile } from '../../core/adapters/bundle/file.js';
 import { BundleNode } from '../../core/adapters/bundle/node.js';
 import type { Clock } from '../../core/base/ports.js';
-import { chosen, type Cluster } from './open-cluster.js';
+import { chosen } from '../cluster/settings.js';
+import { bundleNote } from '../present/bundle.js';
+import type { Cluster } from './open-cluster.js';
 import { noteAnswers } from '../../core/nodes/discovery.js';
 import { asLane } from '../config/settings.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -28,7 +30,7 @@ export async function openBundle(
 ): Promise<OpenBundle> {
   const file = await BundleFile.open(path, options.signal);
   try {
-    const { head, facts } = file;
+    const { head } = file;
     const answered = new Set<number>();
     const nodes = head.nodes.map((_, at) => noteAnswers(new BundleNode(file, at), () => answered.add(at)));
     const asked = chosen(nodes, options.on);
@@ -43,10 +45,6 @@ export async function openBundle(
       nodeTimeoutMs: head.nodeTimeoutMs,
       sequencers: [],
     };
-    const whole = facts.ranges.some(({ from, to }) => from === 0 && to === Number.MAX_SAFE_INTEGER);
-    const holds = facts.ranges
-      .map(({ from, to }) => (to === Number.MAX_SAFE_INTEGER ? `${from} and above` : `${from} to ${to}`))
-      .join(', ');
     return {
       cluster: {
         settings,
@@ -71,10 +69,7 @@ export async function openBundle(
         close: () => file.close(),
       },
       context: head.context,
-      note:
-        `this is how it was at ${new Date(head.madeAtMs).toISOString()} (${path})` +
-        (whole ? '' : `; of the streams it holds heights ${holds}`) +
-        (head.payloads ? '' : '; it holds no payloads'),
+      note: bundleNote(path, file),
     };
   } catch (error) {
     await file.close();

@@ -3,7 +3,7 @@
 import { openStoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 import type { ChaosOptions } from '../../lab/chaos/run.js';
 import { openCluster } from './open-cluster.js';
-import { plainEnvironment } from './lab.js';
+import { plainEnvironment } from '../../lab/environment.js';
 import { surroundings } from '../cluster/settings.js';
 
 export function chaosOutside(): Pick<ChaosOptions, 'openNodes' | 'openStore'> {

@@ -12,12 +12,12 @@ import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { unconfirmed } from '../../core/base/given-step.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import { find } from '../../lab/act.js';
+import { leaderOf } from '../../lab/act.js';
+import { plainEnvironment } from '../../lab/environment.js';
 import { urlOf } from '../../lab/plan.js';
 import { openState, type LabState } from '../../lab/state.js';
 import type { LabOutside, Recovered } from '../../lab/up.js';
-import { configPath, readConfig, updateConfig } from '../config/file.js';
+import { LAB_CONTEXT, writeLabContext } from '../config/lab-context.js';
 import type { Asking } from '../support/confirm.js';
 import { seq } from '../../core/base/steps.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
@@ -26,17 +26,15 @@ import { openCluster, openNode, type Cluster } from './open-cluster.js';
 import { confirmRecovery, recoveryOf } from './recovery.js';
 import { surroundings } from '../cluster/settings.js';
 
-export const LAB_CONTEXT = 'lab';
-
 /**
  * The servers started a moment ago and the machine may be busy. No leader waits for them yet, so a long limit does no
  * harm.
  */
 const BEGIN_LIMIT_MS = 2000;
 
-/** How the recovery of a kept lab is confirmed. */
 const LAB_AGREED = { ...DEFAULT_AGREED, level: FORMAT_LEVEL, autoRecover: true };
 
+/** How the recovery of a kept lab is confirmed. */
 export type LabConfirming = Omit<Asking, 'signal'> &
   Pick<RecoveryRequest, 'operator' | 'reason' | 'step' | 'changing'> & { acceptLoss: boolean };
 
@@ -74,15 +72,7 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
     },
     addLanes: (state, names) => withLab(directory, state, (cluster) => addLabLanes(cluster, names, confirming)),
     isLed: (state) => withLab(directory, state, async (cluster) => (await inspectLab(cluster)).leader !== null),
-    writeContext: async (nodes, sequencers) => {
-      await updateConfig(configPath(), (config) => ({
-        ...config,
-        contexts: {
-          ...config.contexts,
-          [LAB_CONTEXT]: { nodes: nodes.map(({ id, url }) => ({ id, url })), sequencers },
-        },
-      }));
-    },
+    writeContext: writeLabContext,
   };
 }
 
@@ -157,21 +147,6 @@ async function recoverLab(
   }
 }
 
-/** Removes the context if it is still this lab's. Another lab may have written it since. */
-export async function removeLabContext(nodes: { url: string }[]): Promise<boolean> {
-  const path = configPath();
-  const ours = (urls: { url: string }[] | undefined): boolean =>
-    urls !== undefined && urls.map(({ url }) => url).join() === nodes.map(({ url }) => url).join();
-  if (!ours((await readConfig(path))?.contexts[LAB_CONTEXT]?.nodes)) return false;
-  await updateConfig(path, (config) => {
-    if (!ours(config.contexts[LAB_CONTEXT]?.nodes)) return config;
-    const { [LAB_CONTEXT]: _gone, ...contexts } = config.contexts;
-    const { current, ...rest } = config;
-    return current === undefined || current === LAB_CONTEXT ? { ...rest, contexts } : { ...rest, current, contexts };
-  });
-  return true;
-}
-
 /** The lab's nodes, open; the caller closes them. */
 export async function openLabCluster(
   directory: string,
@@ -196,7 +171,7 @@ export async function inspectLab(cluster: Pick<Cluster, 'nodes' | 'nodeTimeoutMs
 
 /**
  * `leader` → the sequencer that leads the lane now according to the nodes. Any other name is returned unchanged. Throws
- * SeqError 75 when nobody leads, 69 when that cannot be determined.
+ * what `leaderOf` throws.
  */
 export async function resolveName(
   directory: string,
@@ -208,31 +183,8 @@ export async function resolveName(
   const state = openState(directory);
   const cluster = await openLabCluster(directory, state, signal, lane);
   try {
-    const view = await inspectLab(cluster);
-    if (view.leader !== null) return find(state, view.leader.id).name;
-    throw new SeqError({
-      code: view.leaderKnown ? 'NO_LEADER' : 'LEADER_UNKNOWN',
-      exit: view.leaderKnown ? EXIT.tryAgain : EXIT.noQuorum,
-      message: view.leaderKnown
-        ? 'nobody leads at the moment'
-        : `who leads is unknown: ${view.answered} of ${view.configured} nodes answered`,
-      why: view.reason,
-      changed: 'nothing',
-      next: [seq('status', { c: 'lab' }), seq('lab status')],
-      retryable: view.leaderKnown,
-    });
+    return leaderOf(state, await inspectLab(cluster));
   } finally {
     await cluster.close();
   }
-}
-
-/** No SEQ_* of the user but the place of the configuration, in which the lab's context stands. */
-export function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('SEQ_') || name === 'SEQ_CONFIG'));
-}
-
-/** The environment of commands that the lab runs itself. It has none of the user's own SEQ_* and configuration. */
-export function plainEnvironment(directory: string): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('SEQ_'));
-  return { ...Object.fromEntries(kept), XDG_CONFIG_HOME: join(directory, 'no-config') };
 }

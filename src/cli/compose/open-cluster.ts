@@ -9,9 +9,9 @@ import { Discovery, type DiscoveryPorts, type Entry } from '../../core/nodes/dis
 import { acceptedViews, type LaneOpener, type OpenCluster } from '../../core/nodes/found-cluster.js';
 import { nameNodes, type Purpose } from '../../core/nodes/identity.js';
 import type { NodeReply } from '../../core/protocol/types.js';
-import { addressOf, type NodeAddress } from '../cluster/address.js';
-import { nodeNotFound, readOnlyDialect } from '../cluster/errors.js';
-import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
+import { addressOf, atAddress, knownUrl, type NodeAddress } from '../cluster/address.js';
+import { readOnlyDialect } from '../cluster/errors.js';
+import { chosen, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import { asDialect, setting } from '../config/settings.js';
 import { thisMachine, type Machine } from './machine.js';
 
@@ -38,18 +38,6 @@ export async function openNode(
 ): Promise<NodePort> {
   const open = await machine.nodeOpener();
   return open({ ...address, url: knownUrl(address), identity, guessed });
-}
-
-/** Another server, with the same credentials. Only a `sentinel://` address is resolved through sentinels. */
-function atAddress({ sentinel, ...address }: NodeAddress, url: string): NodeAddress {
-  return { ...address, url, ...(sentinel && url.startsWith('sentinel:') ? { sentinel } : {}) };
-}
-
-function knownUrl({ url, sentinel }: NodeAddress): string {
-  const db = /^redis:\/\/[^/]+(\/\d+)?$/.exec(url)?.[1] ?? '';
-  return sentinel === undefined || !url.startsWith('redis:')
-    ? url
-    : `sentinel://${sentinel.nodes.join(',')}/${sentinel.name}${db}`;
 }
 
 export interface OpenOptions {
@@ -177,17 +165,6 @@ export async function openFuelNodes(
   const nodes = addresses.map((address) => new FuelNode({ ...address, leaseKey }));
   chosen(nodes, settings.on);
   return { settings, nodes };
-}
-
-/** The nodes that --on names; all when it is absent. */
-export function chosen<Node extends { id: string }>(nodes: Node[], on: string[] | null): Node[] {
-  if (on === null) return nodes;
-  const unknown = on.filter((id) => !nodes.some((node) => node.id === id));
-  if (unknown.length === 0) return nodes.filter((node) => on.includes(node.id));
-  throw nodeNotFound(
-    unknown,
-    nodes.map((node) => node.id),
-  );
 }
 
 /** What `seq doctor` reads of a node. */

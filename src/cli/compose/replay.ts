@@ -1,73 +1,23 @@
-// Joins a store or a backup with a child, for `seq replay`. The child gets a copy of a snapshot: it may write into the
-// folder, and a running sequencer may remove the original.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import type { RecordedBlock } from '../../core/adapters/produce/read-ahead.js';
-import { replay, type ReplayOptions } from '../../core/adapters/produce/replay.js';
+// Opens a store or a backup for `seq replay` (core/adapters/produce/replay-lanes.ts).
+import type { ReplayRequest, Source } from '../../core/adapters/produce/replay-lanes.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { ReplayOutcome } from '../../core/base/replayed.js';
-import type { SnapshotSource } from '../../core/base/snapshots.js';
-import { advice, seq, type SeqStep, type StepFlags } from '../../core/base/steps.js';
-import { lanePattern } from '../../core/fleet/pattern.js';
-import { decodeBlockData } from '../../core/format/items.js';
-import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../../core/format/snapshot.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import type { Height } from '../../core/protocol/types.js';
 
-export interface ReplayRequest extends Pick<ReplayOptions, 'child' | 'signal' | 'progress' | 'warn'> {
-  store: string | undefined;
-  backup: string | undefined;
-  lane: string;
-  fromSnapshot: boolean;
-  to: Height | undefined;
+interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
   onClose(close: () => Promise<void> | void): void;
 }
 
-interface Source {
-  /** Completes "block 5 is not in …". */
-  name: string;
-  chain: { cluster: string; lane: string; generation: number };
-  first: Height;
-  head: Height;
-  /** See `HistoryMark`. A backup does not say. */
-  trustedFrom?: Height | undefined;
-  snapshots: SnapshotSource;
-  read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
+export function replayPorts(place: Place): Pick<ReplayRequest, 'clock' | 'namedLanes' | 'openLane'> {
+  return {
+    clock: systemClock,
+    namedLanes: () => namedLanes(place),
+    openLane: (lane, onClose) =>
+      place.store === undefined ? backupSource({ ...place, onClose }, lane) : storeSource(place.store, lane, onClose),
+  };
 }
 
-/** Without a lane and without anything to compare, the application may well run in the other lanes. */
-export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {
-  const outcome = await replayOne(request);
-  if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
-  const others = await namedLanes(request);
-  return others.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep(request, { lanes: '*' }) };
-}
-
-/** One lane after the other, each with a new child, up to the first that differs or fails. Progress counts lanes. */
-export async function replayLanes(request: ReplayRequest, pattern: string): Promise<ReplayOutcome> {
-  const wanted = lanePattern(pattern);
-  const held = await namedLanes(request);
-  const lanes = held.filter(wanted).sort();
-  const compared = { blocks: 0, digests: 0, results: 0 };
-  const passed = { count: 0, of: lanes.length, uncompared: 0 };
-  let outcome: ReplayOutcome | undefined;
-  for (const lane of lanes) {
-    const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
-    outcome = await replayOne({ ...request, lane, warn, progress() {} });
-    if (outcome.end !== 'through') return { ...outcome, passed };
-    for (const part of ['blocks', 'digests', 'results'] as const) compared[part] += outcome.compared[part];
-    if (outcome.compared.blocks === 0) passed.uncompared++;
-    request.progress(++passed.count, lanes.length);
-  }
-  if (outcome === undefined) throw noLaneFits(request, pattern, held);
-  return { ...outcome, compared, passed };
-}
-
-/** All but the default lane, to which a fleet gives no child. */
-async function namedLanes({ store, backup = '', signal, onClose }: ReplayRequest): Promise<string[]> {
+async function namedLanes({ store, backup = '', signal, onClose }: Place): Promise<string[]> {
   if (store !== undefined) {
     const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(store);
     await folder.close();
@@ -78,53 +28,7 @@ async function namedLanes({ store, backup = '', signal, onClose }: ReplayRequest
   return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== DEFAULT_LANE);
 }
 
-/** The source is closed with its lane, so that a thousand lanes do not hold a thousand readers. */
-async function replayOne(request: ReplayRequest): Promise<ReplayOutcome> {
-  const closers: (() => Promise<void> | void)[] = [];
-  const own: ReplayRequest = { ...request, onClose: (close) => closers.push(close) };
-  try {
-    return await replaySource(await (own.store === undefined ? backupSource(own) : storeSource(own.store, own)), own);
-  } finally {
-    for (const close of closers) await close();
-  }
-}
-
-async function replaySource(source: Source, request: ReplayRequest): Promise<ReplayOutcome> {
-  const { cluster, lane, generation } = source.chain;
-  const { to = source.head } = request;
-  if (to > source.head) throw beyondHead(source, request);
-  const snapshots = snapshotCopies(source, to, request);
-  try {
-    const replayed = await replay({
-      ...request,
-      identity: { cluster: `${cluster}.${Math.max(1, generation)}`, lane },
-      produces: await isOfProducer(source),
-      head: source.head,
-      to,
-      read(from) {
-        if (from < source.first) throw trimmed(source, from, request);
-        return source.read(from, to);
-      },
-      nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
-      async recordAt(height) {
-        if (height >= source.first) for await (const { record } of source.read(height, height)) return record;
-        return undefined;
-      },
-      clock: systemClock,
-    });
-    return { ...replayed, lane };
-  } finally {
-    await snapshots.return();
-  }
-}
-
-/** The same command with other flags. */
-function replayStep({ store, backup, lane, fromSnapshot, child }: ReplayRequest, flags: StepFlags = {}): SeqStep {
-  const own = { store, backup, lane: lane === DEFAULT_LANE ? undefined : lane, 'from-snapshot': fromSnapshot };
-  return { ...seq('replay', own, flags), child: [child.command, ...child.args] };
-}
-
-async function storeSource(dir: string, { lane, onClose }: ReplayRequest): Promise<Source> {
+async function storeSource(dir: string, lane: string, onClose: Place['onClose']): Promise<Source> {
   const reader = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreReader(dir, lane);
   onClose(() => reader.close());
   return {
@@ -140,7 +44,7 @@ async function storeSource(dir: string, { lane, onClose }: ReplayRequest): Promi
   };
 }
 
-async function backupSource({ backup = '', lane, signal, onClose }: ReplayRequest): Promise<Source> {
+async function backupSource({ backup = '', signal, onClose }: Place, lane: string): Promise<Source> {
   const { backupChain, openTarget } = await import('./backups.js');
   const { note, first, head, snapshots, read, history } = await backupChain(
     await openTarget(backup, signal, onClose),
@@ -156,91 +60,4 @@ async function backupSource({ backup = '', lane, signal, onClose }: ReplayReques
       for await (const block of read(from, to)) yield { block, record: await history(block) };
     },
   };
-}
-
-/** A lane has one producer, and each block of a child says so. */
-async function isOfProducer({ read, head }: Source): Promise<boolean> {
-  if (head === 0) return true;
-  for await (const { block } of read(head, head)) return decodeBlockData(block.data).format === 'exec';
-  return false;
-}
-
-/** The sound snapshots from which the child can reach block `to`, the newest first. Each is removed before the next. */
-async function* snapshotCopies(source: Source, to: Height, request: ReplayRequest) {
-  // The block that `--to` names is to be replayed, so it must not be in the snapshot.
-  const highest = request.to === undefined ? to : to - 1;
-  const { cluster, lane } = source.chain;
-  for (const id of await snapshotIds(source, highest, request)) {
-    const height = heightOfSnapshot(id);
-    if (height > highest || height + 1 < source.first) continue;
-    const scratch = await mkdtemp(join(tmpdir(), 'seq-replay-'));
-    try {
-      const manifest = decodeManifest(id, await source.snapshots.manifest(id));
-      for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
-        if (block.parent !== manifest.hash) throw snapshotDamaged(id, 'it is of another chain than the blocks');
-      const copies = snapshotFolder(scratch, { cluster, lane });
-      await copies.install(source.snapshots, id);
-      yield {
-        height,
-        path: copies.pathOf(id),
-        version: manifest.version,
-        state: manifest.state,
-        bytes: bytesOf(manifest),
-      };
-    } catch (error) {
-      if (!(error instanceof SeqError) || error.code !== 'SNAPSHOT_DAMAGED') throw error;
-      request.warn(`the snapshot at block ${height} is damaged: ${error.why}`);
-    } finally {
-      await rm(scratch, { recursive: true, force: true });
-    }
-  }
-}
-
-/** No build passes both the records that `--trust-state` has written and those below. So it begins at that seam. */
-async function snapshotIds(
-  { snapshots, trustedFrom = 0 }: Source,
-  highest: Height,
-  request: ReplayRequest,
-): Promise<string[]> {
-  if (request.fromSnapshot) return snapshots.list();
-  if (trustedFrom === 0 || trustedFrom > highest) return [];
-  request.warn(
-    `--trust-state has replaced the history after block ${trustedFrom}, so the child is offered the oldest snapshot ` +
-      'from there on, and older blocks are not compared',
-  );
-  return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
-}
-
-function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
-  return new SeqError({
-    code: 'LANE_NOT_FOUND',
-    message: `no lane in ${request.store ?? request.backup} fits ${pattern}`,
-    why: `it holds ${held.length} lanes besides the default one`,
-    changed: 'nothing',
-    next: [replayStep(request, held.length > 0 ? { lanes: '*' } : {})],
-  });
-}
-
-function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
-  return new SeqError({
-    code: 'HEIGHT_NOT_FOUND',
-    message: `block ${request.to} is not in ${name}`,
-    why: `it ends at block ${head}`,
-    changed: 'nothing',
-    next: [replayStep(request)],
-  });
-}
-
-function trimmed({ name, first }: Source, height: Height, request: ReplayRequest): SeqError {
-  return new SeqError({
-    code: 'BLOCK_TRIMMED',
-    message: `the child needs block ${height}, but ${name} begins at block ${first}`,
-    why: request.fromSnapshot
-      ? 'the older blocks were removed, and the child has loaded no snapshot that leads to the others'
-      : 'the older blocks were removed, and without --from-snapshot the child is offered no snapshot',
-    changed: 'nothing',
-    next: request.fromSnapshot
-      ? [advice('replay a backup that has the older blocks, or a build that can load one of the snapshots')]
-      : [replayStep(request, { 'from-snapshot': true, to: request.to })],
-  });
 }

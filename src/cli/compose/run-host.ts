@@ -14,6 +14,7 @@ import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
+import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
 import { reload } from '../run/reload.js';
 import { RunningBackup } from '../run/running-backup.js';
@@ -57,7 +58,7 @@ export async function runHost(
     closers.push(() => store.close());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts));
-    const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log });
+    const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;
     const ports: HostPorts = {

@@ -4,9 +4,9 @@ import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { peerSnapshots } from '../../core/adapters/snapshot/peer.js';
-import type { InTurn } from '../../core/base/snapshots.js';
 import { familyOf } from '../../core/format/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
+import { turnsOf } from '../../core/nodes/in-turns.js';
 import { openTarget } from './backups.js';
 import type { RunSettings } from '../run/settings.js';
 
@@ -17,7 +17,7 @@ export function snapshotsOf(
   { backup, files, snapshotEvery }: RunSettings,
   host: { dir: string; signal: AbortSignal; onClose(close: () => Promise<void> | void): void },
 ): NonNullable<HostPorts['snapshots']> {
-  const turns = { child: inTurns(AT_ONCE), disk: inTurns(AT_ONCE) };
+  const turns = { child: turnsOf(AT_ONCE), disk: turnsOf(AT_ONCE) };
   let target: Promise<BackupTarget> | undefined;
   return ({ cluster, lane }) => {
     const chain = { cluster: familyOf(cluster), lane };
@@ -35,21 +35,5 @@ export function snapshotsOf(
         ),
       backup: backup ? () => inBackup(backup.target) : undefined,
     };
-  };
-}
-
-function inTurns(most: number): InTurn {
-  const waiting: (() => void)[] = [];
-  let running = 0;
-  return async (work) => {
-    if (running < most) running++;
-    else await new Promise<void>((resolve) => waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      const next = waiting.shift();
-      if (next) next();
-      else running--;
-    }
   };
 }

@@ -1,8 +1,8 @@
 // Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
 import type { HostLog } from '../../core/base/log.js';
-import type { Remembered, StartPorts } from '../../core/host/start/ports.js';
+import type { StartPorts } from '../../core/host/start/ports.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
-import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
+import { asRemembered, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import type { Machine } from './machine.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
@@ -29,13 +29,4 @@ export async function startPorts(
       return askStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);
     },
   };
-}
-
-/** The remembered members, with the credentials of the listed nodes. */
-function asRemembered(listed: ClusterSettings, { cluster, members }: Remembered): ClusterSettings {
-  const nodes = members.map(({ id, url, since }) => {
-    const known = listed.nodes.find((node) => node.url === url) ?? listed.nodes.find((node) => node.id === id);
-    return known ? { ...known, id, url: since === undefined ? known.url : url } : { id, url, ...listed.unlisted };
-  });
-  return { ...listed, nodes, cluster };
 }

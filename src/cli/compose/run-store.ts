@@ -1,25 +1,20 @@
-// The one store of `seq run`: where it lies, how its lanes are opened, and how it is closed when its disk hangs.
+// The one store of `seq run`: where it lies, and how its lanes are opened.
 import { resolve } from 'node:path';
 import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
 import type { HostPorts, RosterStore } from '../../core/host/ports.js';
 import { FLEET_STORE } from '../../core/host/start/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { networkDisk } from '../../core/adapters/store/disk-kind.js';
 import { lossAcceptedWarning, setAsideWarning } from '../../core/adapters/store/journal/errors.js';
 import type { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { foreign } from '../../core/adapters/store/store-errors.js';
-import { threadHangs } from '../support/hung-threads.js';
+import { closeInTime, progressOf } from '../run/slow-store.js';
 import { atHand } from './recovery.js';
 import type { RunMachine } from './run-machine.js';
 import type { RunSettings } from '../run/settings.js';
 import { takeOverChain } from '../../core/adapters/store/take-over-chain.js';
-
-const CLOSE_LIMIT_MS = 2000;
-const PROGRESS_MS = 2000;
 
 export interface RunStore {
   dir: string;
@@ -103,27 +98,4 @@ export async function openRunStore(
     dormantLanes: () => stores.dormantLanes(),
     close: () => closeInTime(stores, dir, log),
   };
-}
-
-/** Logs the first step of a long copy, and then one every few seconds. */
-function progressOf(what: string, dir: string, log: SeqLog) {
-  let nextAt = 0;
-  return ({ lane, done, total }: { lane: string; done: number; total: number }): void => {
-    if (systemClock.now() < nextAt) return;
-    nextAt = systemClock.now() + PROGRESS_MS;
-    const text = `${lane || 'the default lane'}: ${what} ${dir}: ${done} of ${total} blocks`;
-    log.line('info', text, { event: 'store', lane, done, total });
-  };
-}
-
-/** What was acknowledged is synced, and a store that nobody closed opens like one after a power cut. */
-async function closeInTime(stores: LaneStores, dir: string, log: SeqLog): Promise<void> {
-  const closed = new AbortController();
-  const closing = stores.close().then(() => closed.abort());
-  await Promise.race([closing, pause(systemClock, CLOSE_LIMIT_MS, closed.signal)]);
-  if (closed.signal.aborted) return;
-  threadHangs();
-  log.line('warn', `the disk of ${dir} does not answer: the process ends without closing its store`, {
-    code: 'STORE_STALLED',
-  });
 }

@@ -3,14 +3,12 @@
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
-import { generationOf } from '../../core/format/generation.js';
-import { commonCluster } from '../../core/nodes/cluster-name.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { aimAt } from '../cluster/aim.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import { startCommands } from './target.js';
-import { everyNamed } from '../../core/nodes/found-cluster.js';
+import { everyNamed, mayReplace } from '../../core/nodes/found-cluster.js';
 
 export interface WatchedLane {
   name: string;
@@ -52,10 +50,7 @@ function rediscovery(first: Cluster, { surroundings, onClose, signal }: Reopenin
   onClose(() => present.close());
   return async () => {
     const cluster = await openCluster(await surroundings(first.settings.lane), { signal });
-    const { identity, configuration } = cluster;
-    // A name that the settings fix follows only a lossless recovery. After another one it is not that of the nodes.
-    const isLeft = generationOf(commonCluster([...cluster.views.values()])) > generationOf(identity.cluster);
-    if (identity.cluster === '' || isLeft || (configuration === null && present.configuration !== null)) {
+    if (!mayReplace(cluster, present)) {
       await cluster.close();
       return null;
     }

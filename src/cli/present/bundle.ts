@@ -1,6 +1,7 @@
 // An export → Result. Pure. The names in `data` are a contract (schemas/stream.export.json).
 import { seq } from '../../core/base/steps.js';
 import type { Exported } from '../../core/adapters/bundle/export.js';
+import type { BundleFile } from '../../core/adapters/bundle/file.js';
 import type { Result } from './result.js';
 import { rangeData } from './range.js';
 
@@ -48,4 +49,17 @@ export function exportResult(
     warnings: silent.map(({ id }) => `${id} did not answer: the bundle says so, and nothing else of it`),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
+}
+
+/** What every answer from a bundle says of its age and its limits. */
+export function bundleNote(path: string, { head, facts }: Pick<BundleFile, 'head' | 'facts'>): string {
+  const whole = facts.ranges.some(({ from, to }) => from === 0 && to === Number.MAX_SAFE_INTEGER);
+  const holds = facts.ranges
+    .map(({ from, to }) => (to === Number.MAX_SAFE_INTEGER ? `${from} and above` : `${from} to ${to}`))
+    .join(', ');
+  return (
+    `this is how it was at ${new Date(head.madeAtMs).toISOString()} (${path})` +
+    (whole ? '' : `; of the streams it holds heights ${holds}`) +
+    (head.payloads ? '' : '; it holds no payloads')
+  );
 }

@@ -12,7 +12,7 @@ import { BackupReader } from '../../core/adapters/backup/backed-blocks.js';
 import { laneName } from '../../core/adapters/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
-import { openTarget } from '../compose/backups.js';
+import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import { PruneSchedule } from '../../core/adapters/backup/prune-schedule.js';
 import type { BackupSettings } from './settings.js';
 
@@ -38,6 +38,13 @@ interface Round {
   error?: { code: string; message: string; why: string } | null;
 }
 
+interface BackupHost {
+  dir: string;
+  facts: HostFacts;
+  log: Pick<SeqLog, 'line'>;
+  openTarget(name: string, signal: AbortSignal, onClose: (close: () => unknown) => void): Promise<BackupTarget>;
+}
+
 /** Keeps `backupLagMs` and `backupBehind` up to date in the facts of the presence records. */
 export class RunningBackup {
   private child: ChildProcess | undefined;
@@ -52,7 +59,7 @@ export class RunningBackup {
   private readonly saved = new Map<string, number>();
   private readonly stopped = new AbortController();
   private readonly reader = new BackupReader(() =>
-    openTarget(this.settings.target, this.stopped.signal, (close) =>
+    this.host.openTarget(this.settings.target, this.stopped.signal, (close) =>
       this.stopped.signal.addEventListener('abort', close),
     ),
   );
@@ -60,7 +67,7 @@ export class RunningBackup {
 
   constructor(
     private readonly settings: BackupSettings,
-    private readonly host: { dir: string; facts: HostFacts; log: Pick<SeqLog, 'line'> },
+    private readonly host: BackupHost,
   ) {
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
     this.timers = [

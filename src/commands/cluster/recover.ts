@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
-import { chosen } from '../../cli/compose/open-cluster.js';
+import { chosen } from '../../cli/cluster/settings.js';
 import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
 import { everyLaneResult } from '../../cli/present/cluster/every-lane.js';

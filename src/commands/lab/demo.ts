@@ -1,7 +1,9 @@
 import { Args } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { inspectLab, LAB_CONTEXT, openLabCluster, withoutSettings } from '../../cli/compose/lab.js';
+import { inspectLab, openLabCluster } from '../../cli/compose/lab.js';
+import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
+import { withoutSettings } from '../../lab/environment.js';
 import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { positiveFlag } from '../../cli/support/flags.js';

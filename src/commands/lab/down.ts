@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { removeLabContext } from '../../cli/compose/lab.js';
+import { removeLabContext } from '../../cli/config/lab-context.js';
 import type { Result } from '../../cli/present/result.js';
 import { labDown } from '../../lab/down.js';
 import { labDirectory } from '../../lab/state.js';

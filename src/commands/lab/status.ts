@@ -1,7 +1,7 @@
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
-import { LAB_CONTEXT } from '../../cli/compose/lab.js';
+import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { nextForLab, processTable } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { labDirectory, readState } from '../../lab/state.js';

@@ -2,9 +2,11 @@
 import { SeqError } from '../base/errors.js';
 import type { Clock, ClusterIdentity, NodePort } from '../base/ports.js';
 import { seq } from '../base/steps.js';
+import { generationOf } from '../format/generation.js';
 import type { Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
+import { commonCluster } from './cluster-name.js';
 import type { NodeAt } from './find-lane.js';
 import type { ListedNode, Listing } from './identity.js';
 
@@ -92,4 +94,11 @@ export function everyNamed({ nodes, strangers }: Pick<FoundCluster, 'nodes' | 's
 /** What every command needs that asks the members and judges their answers. */
 export function askingOf({ nodes, nodeTimeoutMs, clock, identity }: OpenCluster) {
   return { nodes, limitMs: nodeTimeoutMs, clock, expectedCluster: identity.cluster };
+}
+
+/** False while it is not known whose the nodes are, or less is known than before. */
+export function mayReplace({ identity, configuration, views }: FoundCluster, former: FoundCluster): boolean {
+  // A name that the settings fix follows only a lossless recovery. After another one it is not that of the nodes.
+  const isLeft = generationOf(commonCluster([...views.values()])) > generationOf(identity.cluster);
+  return identity.cluster !== '' && !isLeft && (configuration !== null || former.configuration === null);
 }

@@ -1,4 +1,5 @@
-// Bounds how much is asked of the nodes at once.
+// Bounds how much work is under way at once.
+import type { InTurn } from '../base/snapshots.js';
 
 /** Runs `work` for each, `atOnce` at a time: a pipeline of a thousand scripts would be everybody's time. */
 export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (one: T) => Promise<R>): Promise<R[]> {
@@ -12,4 +13,21 @@ export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (on
   };
   await Promise.all(Array.from({ length: Math.min(atOnce, all.length) }, worker));
   return results;
+}
+
+/** For work that comes over time: `most` run at once, and the others wait in their order. */
+export function turnsOf(most: number): InTurn {
+  const waiting: (() => void)[] = [];
+  let running = 0;
+  return async (work) => {
+    if (running < most) running++;
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    try {
+      return await work();
+    } finally {
+      const next = waiting.shift();
+      if (next) next();
+      else running--;
+    }
+  };
 }
