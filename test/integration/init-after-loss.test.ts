@@ -1,7 +1,7 @@
 // All nodes have lost their data while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
 import { ALL, cluster, done, LONG_MS, run, seq } from '../support/fleet-operator.js';
-import { afterTest, client, endAllAfterEach, flagsOf, redis, view } from '../support/live-sequencers.js';
+import { afterTest, client, endAllAfterEach, flagsOf, redis, until, view } from '../support/live-sequencers.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
@@ -90,6 +90,30 @@ test(
     await after.line(
       /it begins a new store, and \S+ holds blocks of cluster .* give --store \S+ to seq cluster recover/,
     );
+  },
+  LONG_MS,
+);
+
+test(
+  'the nodes have lost a lane of cluster init --lane, and its sequencer was refused → status covers that lane',
+  async () => {
+    const nodes = await cluster(['t1']);
+    await done(nodes, 'cluster', 'init', '--lane', 'pay');
+    await (await run(nodes, ALL)).submit('t1', 'k');
+    const pay = await run(nodes, ['--lane', 'pay']);
+    await pay.submit('pay', 'k');
+    await pay.kill();
+    for (const server of Object.values(nodes)) await client(server).del(await client(server).keys('seq:pay:*'));
+
+    const start = ['run', '--id', pay.id, '--lane', 'pay', '--store', pay.store, '--ttl', '4s', '--node-timeout', '2s'];
+    const refused = await runSeq(newHome(), [...start, ...flagsOf(nodes)]);
+    expect(refused.stdout + refused.stderr).toContain('NOT_INITIALISED');
+    await until('only the index names the sequencer', async () => {
+      const records = await Promise.all(Object.values(nodes).map((one) => client(one).keys('seq:pay:sequencer:*')));
+      return records.flat().length === 0 || undefined;
+    });
+    const { data } = await seq(nodes, 'status', ...ALL);
+    expect(data!.lanes).toContainEqual(expect.objectContaining({ name: 'pay', verdict: 'CRIT' }));
   },
   LONG_MS,
 );

@@ -74,7 +74,9 @@ export async function unlistedLanes(
   });
   const others = names.filter((lane) => !isListed(lane));
   const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
-  const isThere = (view: NodeView): boolean => (view.cluster !== '' && !isRetired(view)) || view.sequencers.length > 0;
+  // Nodes that have lost a lane know it only by the sequencers that came with its chain, which may have ended.
+  const isThere = (view: NodeView): boolean =>
+    view.sequencers.length > 0 || (view.cluster === '' ? (view.absent ?? []).length > 0 : !isRetired(view));
   return found.flatMap((one) => (!isRemoved(one) && !isLeftOut(one) && memberViews(one).some(isThere) ? one.lane : []));
 }
 
