@@ -1,4 +1,5 @@
-// Turns automatic recovery on and off, and lets the stores of the roster (edit-roster.ts) sync what an operator has changed.
+// Turns automatic recovery on and off, and lets the stores of the roster (edit-roster.ts) sync what an operator has
+// changed.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { factOf } from '../format/presence.js';
 import { amended, EXIT, SeqError } from '../base/errors.js';

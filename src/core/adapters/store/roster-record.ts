@@ -1,6 +1,6 @@
-// The store's record of the roster (format/roster-text.ts), and the file that it was written into. A copy of the file has
-// another inode or another time of birth, so it knows that it is not the store that the roster names. A disk that is
-// rolled back in place has the same of both (docs/PERSISTENCE.md).
+// The store's record of the roster (format/roster-text.ts), and the file that it was written into. A copy of the file
+// has another inode or another time of birth, so it knows that it is not the store that the roster names. A disk that
+// is rolled back in place has the same of both (docs/PERSISTENCE.md).
 import { META, written, type ChainFile } from './chain-file.js';
 
 /** `<inode> <birth in ns, or 0> <text>`. */
