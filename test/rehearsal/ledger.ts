@@ -48,12 +48,13 @@ export class Ledger {
     return true;
   }
 
-  /** A client that has not heard the answer sends the newest item again. */
-  async repeat(lane: string, patienceMs: number): Promise<void> {
+  /** A client that has not heard the answer sends the newest item again. False: it gets no receipt. */
+  async repeat(lane: string, patienceMs: number): Promise<boolean> {
     const last = this.receipts.get(lane)?.at(-1);
-    if (last === undefined || last.mayBeLost) return;
+    if (last === undefined || last.mayBeLost) return true;
     const again = (await this.send(lane, last.key, patienceMs))?.receipt;
-    if (again === undefined || (again.height === last.height && again.index === last.index)) return;
+    if (again === undefined) return false;
+    if (again.height === last.height && again.index === last.index) return true;
     const detail = `${last.key} in ${nameOf(lane)} moves from height ${last.height} to ${again.height}`;
     throw new Failure(1, 'an acknowledged item is lost or doubled', detail);
   }

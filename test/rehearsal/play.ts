@@ -372,7 +372,9 @@ export class Play {
       const { code, says } = await site.type(statusOf(stalled));
       throw new Failure(3, `after an OK a lane does not commit, at ${code}`, `${nameOf(stalled)}: ${says}`);
     }
-    for (const lane of site.servedLanes()) await ledger.repeat(lane, FAILOVER_MS);
+    for (const lane of site.servedLanes())
+      if (!(await ledger.repeat(lane, FAILOVER_MS)))
+        throw new Failure(3, 'after an OK a repeated key gets no receipt', nameOf(lane));
     for (const { dir } of site.services.filter(({ running }) => running)) {
       ledger.givenUp.delete(dir);
       ledger.rivals.delete(dir);

@@ -1,6 +1,7 @@
 // How does virtual time work for a whole cluster? The clock is a binary heap of timers. Between two timers, every
 // promise that can continue does so. Timers run in order of their time, then of their creation, so that one seed gives
 // one history. A `quiet` timer wakes no promise, so the clock does not wait for promises after it.
+import { setImmediate } from 'node:timers';
 import type { Clock } from '../../src/core/base/ports.js';
 
 interface Timer {

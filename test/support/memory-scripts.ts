@@ -992,6 +992,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   // The same check as for the answer of a real node: adapters/redis/scripts.ts.
   const newer = whyNewer({ level: record?.level ?? 1, config: record?.config ?? '', epoch: s.epoch ?? 0 });
   const stray = memory === 'admitted' && record !== null && newer === '' ? whyStray(record.config, s.epoch ?? 0) : '';
+  const { sequencers, absent } = presenceIn(s, now);
   // Written field by field: spreads here cost the simulator a tenth of its time.
   const view: NodeView = {
     head: record?.head ?? 0,
@@ -1015,7 +1016,8 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
     hold: s.hold === null ? null : { by: s.hold.by, reason: s.hold.reason, pttlMs: pttl(s.hold.expiresAtMs, now) },
     handover: s.handover === null ? null : { to: s.handover.to, pttlMs: pttl(s.handover.expiresAtMs, now) },
     request: s.request === null ? null : { ...s.request.request },
-    ...presenceIn(s, now),
+    sequencers,
+    absent,
     timeMs: Math.floor(now),
     info: {},
   };

@@ -1,4 +1,5 @@
 // A stage in memory and in virtual time. One seed gives one history.
+import { setImmediate } from 'node:timers';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
 import { Interrupted } from '../../../src/cli/support/interrupt.js';
 import { lineOf } from '../../../src/core/adapters/log/lines.js';

@@ -2,6 +2,7 @@
 // HTTP routes also read the time of the process, and one real timer or file operation would make a seed unrepeatable.
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers/promises';
 import type { Clock, Random } from '../../../src/core/base/ports.js';
 import { systemClock, systemRandom } from '../../../src/core/nodes/system-clock.js';
 import type { SimClock } from '../../sim/sim-clock.js';
@@ -54,9 +55,15 @@ export function useVirtualTime(clock: Clock, random: Random): void {
     setTimeout: (run: () => void, ms = 0) => timer(clock.after(ms, run)),
     // Only the free space of a disk is measured so, and that would go on after the end of its process.
     setInterval: () => timer(() => undefined),
+    setImmediate: (run: () => void) => timer(clock.after(0, run)),
+    clearImmediate: clear,
     clearTimeout: clear,
     clearInterval: clear,
   });
+  // The real event loop gets a turn only after thousands of timers, which may be a minute of a story.
+  const later = (ms: number, value?: unknown) => new Promise((resolve) => clock.after(ms, () => resolve(value)));
+  Object.assign(timers, { setTimeout: later, setImmediate: (value?: unknown) => later(0, value) });
+  syncBuiltinESMExports();
   Date.now = () => clock.wall();
   performance.now = () => clock.now();
   AbortSignal.timeout = (ms) => {
