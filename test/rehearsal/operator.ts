@@ -2,7 +2,7 @@
 // on. Besides what is printed it knows only its own machines, and that its cluster is not new. Condition 2.
 import { wordsOf, type Answer, type Step } from './answer.js';
 import type { Changes } from './changes.js';
-import { Failure, lineOf, type Service, type Site } from './site.js';
+import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
 import type { Manner } from './story.js';
 
 const MOST_COMMANDS = 10;
@@ -56,6 +56,9 @@ export class Operator {
       if (status.code === 'CLOCK_OFF') return status.code;
       // It is true, and only other flags would end it.
       if (status.code === 'STORE_OVER_BOUND') return 'WARN';
+      // It has no backup.
+      const namesBackup = status.steps.some(({ text }) => text.includes('only a backup has these blocks'));
+      if (namesBackup && (await this.needsBackup())) throw new EndsEarly();
       const before = steps;
       // What it has tried is tried again only after it has waited in vain.
       const isStuck = pauseMs > 8 * READING_MS * site.stage.slowness;
@@ -71,6 +74,16 @@ export class Operator {
       await site.stage.sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, 20_000 * site.stage.slowness);
     }
+  }
+
+  /** The nodes have the end of a chain, and every store that had its beginning is lost. */
+  private async needsBackup(): Promise<boolean> {
+    const { site } = this;
+    for (const lane of ['', ...site.lanes]) {
+      const floor = Math.max(...(await site.views(lane)).map((view) => view.floor));
+      if (site.services.every((service) => (site.headOf(service, lane) ?? 0) < floor)) return true;
+    }
+    return false;
   }
 
   private async forgetLostAfterRecovery(): Promise<void> {

@@ -5,7 +5,7 @@ import { Changes } from './changes.js';
 import { changeOf } from './commands.js';
 import { Ledger, nameOf } from './ledger.js';
 import { Operator, statusOf } from './operator.js';
-import { Failure, lineOf, type Service, type Site } from './site.js';
+import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
 import { pick, type Event, type Manner, type PowerCut } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
@@ -16,9 +16,6 @@ const RECOVERY_MS = 45_000;
 /** Events come this far apart. */
 const BETWEEN_MS = 300;
 const THOROUGH: Manner = { isPatient: true, haste: 0, leavesWarnings: false };
-
-/** No step could help: a chain is lost for good, or its owner cannot tell which lanes or members the cluster has. */
-export class EndsEarly extends Error {}
 
 export class Play {
   private readonly ledger: Ledger;
@@ -387,20 +384,15 @@ export class Play {
   private async work(manner: Manner, lane: string): Promise<string> {
     const { site, ledger } = this;
     const operator = new Operator(site, this.changes, manner);
-    try {
-      const verdict = await operator.work(lane);
-      if (verdict !== 'CLOCK_OFF' || site.clockBackMs === 0) return verdict;
-      // Clients go on before anybody looks at the clocks.
-      await this.stalledLane(1000);
-      if (ledger.hasLocked) await ledger.lock('75s');
-      site.note('# the clocks of the nodes are set right');
-      site.setClocksBack(0);
-      await site.stage.sleep(FAILOVER_MS / 2);
-      return await operator.work(lane);
-    } catch (error) {
-      if (error instanceof Failure && error.condition === 2 && (await this.needsBackup())) throw new EndsEarly();
-      throw error;
-    }
+    const verdict = await operator.work(lane);
+    if (verdict !== 'CLOCK_OFF' || site.clockBackMs === 0) return verdict;
+    // Clients go on before anybody looks at the clocks.
+    await this.stalledLane(1000);
+    if (ledger.hasLocked) await ledger.lock('75s');
+    site.note('# the clocks of the nodes are set right');
+    site.setClocksBack(0);
+    await site.stage.sleep(FAILOVER_MS / 2);
+    return operator.work(lane);
   }
 
   /** No node and no store is left of a cluster, so its owner begins a new one. */
@@ -414,16 +406,6 @@ export class Play {
     for (const lanes of clusters) {
       const isStored = lanes.some((lane) => site.services.some((service) => site.headOf(service, lane) !== undefined));
       if (!isStored && (await site.views(lanes[0]!)).every(({ cluster }) => cluster === '')) return true;
-    }
-    return false;
-  }
-
-  /** The nodes have the end of a chain, and every store that had its beginning is lost. */
-  private async needsBackup(): Promise<boolean> {
-    const { site } = this;
-    for (const lane of ['', ...site.lanes]) {
-      const floor = Math.max(...(await site.views(lane)).map((view) => view.floor));
-      if (site.services.every((service) => (site.headOf(service, lane) ?? 0) < floor)) return true;
     }
     return false;
   }

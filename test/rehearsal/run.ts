@@ -4,9 +4,9 @@ import { parseArgs } from 'node:util';
 import { captureOutput, type Commands } from './memory/commands.js';
 import { MemoryStage } from './memory/stage.js';
 import { useNoFiles } from './memory/time.js';
-import { EndsEarly, Play } from './play.js';
+import { Play } from './play.js';
 import { shorten } from './shorten.js';
-import { Failure, Site } from './site.js';
+import { EndsEarly, Failure, Site } from './site.js';
 import type { Stage } from './stage.js';
 import { drawStory, type Story } from './story.js';
 

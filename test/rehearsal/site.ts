@@ -39,6 +39,9 @@ export class Failure extends Error {
   }
 }
 
+/** No step could help: a chain is lost for good, or its owner cannot tell which lanes or members the cluster has. */
+export class EndsEarly extends Error {}
+
 export class Site {
   readonly transcript: string[] = [];
   readonly services: Service[] = [];

@@ -1,5 +1,6 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
+import { seq } from '../../src/core/base/steps.js';
 import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
@@ -57,6 +58,18 @@ test.each([
   const facts = { cluster: '', lane: 'x', configured: 1, nodes: [{ id: 'r1', state: 'EMPTY', admitted: false }] };
   const finding = crit('NO_QUORUM', 'they are empty', [], []);
   expect(withRecovery(finding, facts as Facts, { roster: seenWith({ a: { lost } }) }).reason).toBe(reason);
+});
+
+test.each([
+  [0, /are recovering them$/, '1m'],
+  [2000, /needs store b of b \(h:\/s\), which may have stopped$/, '3s'],
+])('status after dumps: the post of a store is %i ms old → %s, and a wait of %s', (ageMs, reason, timeout) => {
+  const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
+  const roster = seenWith({ a: { lost: [''] }, b: { ageMs } });
+  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster })).toMatchObject({
+    reason: expect.stringMatching(reason),
+    next: [seq('wait', { for: 'leader', timeout })],
+  });
 });
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {

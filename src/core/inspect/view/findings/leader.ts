@@ -90,7 +90,8 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     return withAbsent(`no sequencer can: ${unable.join('; ')}`, [
       ...fetchTrimmed(facts),
       ...steps,
-      seq('wait', { for: 'leader', timeout: '1m' }),
+      // It is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
+      seq('wait', { for: 'leader', timeout: '10s' }),
     ]);
   const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
   // One that has failed in this lane has said why.
@@ -108,7 +109,10 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
 function fetchTrimmed(facts: Facts): NextStep[] {
   const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
   if (floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)) return [];
-  return [advice(`start a sequencer whose store has block ${floor}: no store that runs reaches what the nodes retain`)];
+  return [
+    advice(`start a sequencer whose store has block ${floor}: no store that runs reaches what the nodes retain`),
+    advice('if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET'),
+  ];
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */

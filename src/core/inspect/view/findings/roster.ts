@@ -2,11 +2,12 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
-import { absentStores, seatText, type Posts } from '../../../nodes/roster-posts.js';
+import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, type Seat } from '../../../protocol/roster.js';
 import type { Finding, SummarizeOptions } from '../cluster-view.js';
+import { LATE_MS } from '../power-cut.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
 const WITHOUT_SILENT = advice(
@@ -59,8 +60,14 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
       seq('wait', { for: 'leader', timeout: '1m' }),
     ]);
   }
+  // Posts that came back with a dump are young for a moment, although their sequencers may have ended. Whether they
+  // have is known within seconds, and nobody should wait a minute for a recovery that cannot begin.
+  const late = absentStores({ roster: seen.roster, posts: seen.posts.filter(({ ageMs }) => ageMs <= LATE_MS) });
+  if (late.length > 0) {
+    const reason = `${lost}; the recovery needs ${list(late.map(seatText))}, which may have stopped`;
+    return crit('NO_QUORUM', reason, finding.nodes, [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
+  }
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
-  // Posts that came back with a dump are young for a moment, although their sequencers may have ended.
   const doing = isToldLost ? 'are recovering them' : 'recover them if they run';
   const trying = failure === undefined ? doing : `try again to recover them, after this: ${failure}`;
   return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
