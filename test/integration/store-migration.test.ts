@@ -169,3 +169,10 @@ test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved 
   await environment.root.close();
   expect(await downgrade(dir, '')).toEqual({ outcome: 'fleet', height: 3 });
 });
+
+// The command also takes a journal in, so it must not tell the operator that the other hosts can do without it.
+test('store downgrade: the store of a fleet → ready now, and nothing moved', async () => {
+  await writeLanes(['', 'a'], true);
+  const { stdout } = await runSeq(['store', 'downgrade', '--store', dir]);
+  expect(stdout).toContain('release 0.1.0 can open the store now, with --lanes; no lane was moved');
+});

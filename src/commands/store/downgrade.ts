@@ -8,7 +8,7 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 const REASONS = {
   moved: 'release 0.1.0 can open the store now',
   there: 'the store needs no downgrade',
-  fleet: 'the store of a fleet needs no downgrade: release 0.1.0 opens it with --lanes',
+  fleet: 'release 0.1.0 can open the store now, with --lanes; no lane was moved',
   settled: 'release 0.2.0 can open the store now, with all its lanes',
 };
 
