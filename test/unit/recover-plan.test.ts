@@ -4,6 +4,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Chain, Evidence, NodeEvidence, StoreEvidence } from '../../src/core/change/recovery/evidence.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
+import { evidenceOf } from '../../src/core/change/recovery/roster-evidence.js';
+import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 
 const hash = (height: number, fork = ''): string =>
@@ -210,6 +212,21 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     for (const one of nodes) Object.assign(one.view!, more);
     const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
+  });
+
+  test.each([
+    ['on', 1, false],
+    ['turned off', 2, true],
+  ])('dumps, and a roster that is %s → whether the plan may miss a store', (_, switched, mayMissStores) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    for (const one of nodes) Object.assign(one.view!, DUMP);
+    const known = { ...EMPTY_ROSTER, switched, isEveryMemberAway: false };
+    const roster = evidenceOf(known, '', { isVouched: false, others: [] });
+    const decision = decideRecovery(
+      { nodes, stores: ['5', '5'].map(store), roster, oldGone: ['r1', 'r2', 'r3'] },
+      'c.1',
+    );
+    expect(decision).toMatchObject({ plan: { mayMissStores } });
   });
 
   test.each([

@@ -73,6 +73,8 @@ export interface RosterEvidence {
   fence?: string;
   /** Every member of the roster is away. Nodes that fell back to a dump know nothing of the recoveries since. */
   isEveryMemberAway?: boolean | undefined;
+  /** Automatic recovery was turned off, so the roster knows no store that has started since. */
+  isOff?: boolean;
   /** The plan is for another lane than the default lane. */
   isOtherLane?: boolean;
   /** Stores that were not given. One whose sequencer runs may be asked. `isReplaced`: another store has its path. */

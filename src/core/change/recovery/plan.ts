@@ -315,7 +315,8 @@ function planOf(
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
     configuration,
     knowsSettings: newest !== null,
-    mayMissStores: dumpedNodes(scene).length > 0 && (scene.roster?.isEveryMemberAway ?? true),
+    mayMissStores:
+      dumpedNodes(scene).length > 0 && (scene.roster?.isOff === true || (scene.roster?.isEveryMemberAway ?? true)),
     emptyChain,
     assumed: scene.emptyChain,
   };

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Provenance } from '../../protocol/provenance.js';
-import { lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
+import { isOn, lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, GIVE_FORMER_STORE, giveStore, startStore, type Doubt } from './doubts.js';
 import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
@@ -15,10 +15,11 @@ export type KnownRoster = Roster &
   Partial<Pick<RosterEvidence, 'others' | 'isEveryMemberAway'>> & { members?: readonly string[] };
 
 export function evidenceOf(
-  { givenUp, least, home, fence, isEveryMemberAway }: KnownRoster,
+  roster: KnownRoster,
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
+  const { givenUp, least, home, fence, isEveryMemberAway } = roster;
   return {
     ...rest,
     givenUp: givenUp.get(lane),
@@ -27,6 +28,7 @@ export function evidenceOf(
     homeGeneration: home.generation,
     fence,
     isEveryMemberAway,
+    isOff: !isOn(roster),
     isOtherLane: lane !== DEFAULT_LANE,
   };
 }
