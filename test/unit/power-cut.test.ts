@@ -33,6 +33,8 @@ test.each([
   ['only newcomers', seenWith({ a: { joined: false } }), false, /is a member/],
   ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],
   ['all stores lack it', seenWith({ a: { lacks: ['x'] }, b: { lacks: ['x'] } }), false, /blocks of x/],
+  ['a doubt in this lane', seenWith({ a: { doubts: new Map([['', 'why']]) } }), false, /^why$/],
+  ['a doubt in another lane', seenWith({ a: { doubts: new Map([['x', 'why']]) } }), false, /^x: why$/],
   ['a hold stands', withHold(6000), false, /hold would keep every sequencer from leading x/],
   ['a hold has ended', withHold(4000), true, /one store/],
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],

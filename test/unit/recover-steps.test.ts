@@ -99,3 +99,10 @@ test.each([
   const [first] = stepsForFormerMembers(at(['r1', 'r2']), at(ids)).map((step) => stepLine(step).text);
   expect(first).toEqual(text && expect.stringContaining(text));
 });
+
+test.each([
+  ['', /seq cluster init$/],
+  ['own', /seq cluster init --lane own$/],
+])('nothing shows the lane %j → the last resort initialises that lane', (lane, line) => {
+  expect(stepLine(insteadOfRecovery('NOT_INITIALISED', lane, command).at(-1)!).text).toMatch(line);
+});

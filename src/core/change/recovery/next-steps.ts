@@ -26,7 +26,7 @@ const EVERY_STORE = advice(
 );
 const RELISTS = advice('the nodes may have forgotten the list of lanes, which this command gives back');
 /** Whoever asks for a recovery has had a chain, which new nodes would never take again. */
-const ONLY_IF_NEW = advice('only if the cluster is new, or every store and backup is lost: seq cluster init');
+const ONLY_IF_NEW = 'only if the cluster is new, or every store and backup is lost: seq cluster init';
 
 interface Planned {
   lanes: readonly LaneOutcome[];
@@ -131,7 +131,8 @@ export function insteadOfRecovery(
 ): NextStep[] {
   if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
   const give = withFlags(command, { store: blank('DIR') });
-  if (why === 'NOT_INITIALISED') return [START_SEQUENCERS, give, ONLY_IF_NEW];
+  if (why === 'NOT_INITIALISED')
+    return [START_SEQUENCERS, give, advice(lane === DEFAULT_LANE ? ONLY_IF_NEW : `${ONLY_IF_NEW} --lane ${lane}`)];
   if (lane === DEFAULT_LANE) return [give, seq('status')];
   return [give, seq('lane add', lane, { anew: true, 'dry-run': true })];
 }

@@ -46,8 +46,8 @@ export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, seen, nowMs }:
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
   if (!running.some((post) => isMember(post, roster))) return no('no store that runs is a member of the roster');
   if (running.some((post) => post.roster.home.config === '')) return no('a store does not know the nodes yet');
-  const [doubt] = running.flatMap(({ doubts }) => [...doubts.values()]);
-  if (doubt !== undefined) return no(doubt);
+  const [doubted, doubt] = running.flatMap(({ doubts }) => [...doubts])[0] ?? [];
+  if (doubt !== undefined) return no(doubted === lane ? doubt : `${doubted || 'the default lane'}: ${doubt}`);
   const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
   if (lacking.length > 0) {
     const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
