@@ -774,6 +774,8 @@ describe.each(KINDS)('contract on %s', (kind) => {
       'seq-a follower 3 1',
       'seq-b follower 3 1',
     ]);
+    await play([[{ script: 'announce', presence: { ...presence, id: 'gone+' }, ttlMs: TTL }, 'accepted']]);
+    expect((await view()).absent).toMatchObject([{ id: 'gone', lanes: 'many' }]);
   });
 
   test('read: ranges, limits, both directions, without payload', async () => {

@@ -115,7 +115,7 @@ export function parseView(values: unknown[]): NodeView {
       .map(([id, seenAtMs, lanes]) => ({
         id: text(id),
         seenAtMs: whole(seenAtMs),
-        ...(lanes === 'many' && { lanes }),
+        ...(text(lanes ?? '') === 'many' && { lanes: 'many' as const }),
       })),
     timeMs: whole(view('time_ms')),
     info,
