@@ -3,13 +3,13 @@
 -- The call is accepted only while the node is as the plan saw it (expect:
 -- run|cluster|incarnation|pending|epoch|head|head_epoch|head_hash|length). So of two recoveries at most one has a
 -- quorum of marks. From now on no term of the former generation can act on this node.
--- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans
+-- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans · 6 handover
 -- ARGV 1 cluster · 2 node · 3 owner · 4 writer_epoch_text · 5 nonce · 6 expect · 7 keep · 8 head_text · 9 head_epoch_text · 10 head_hash · 11 floor_text · 12 floor_hash · 13 keep_ms · 14 config
 -- accepted: incarnation · challenge (what `backfill` and `admit` bring back, as after begin_admission)
 -- refused: EXPECTATION (why: moved; actual) · NOT_READY (head: what the stream ends in) · STALE_NONCE (actual) · FENCING_ERROR (check: epoch, epoch) · WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- Keeps I3, I6, I7: the epoch key does not change until `admit`. docs/PROTOCOL.md section 8.
 local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local orphans_key = KEYS[5]
+local orphans_key, handover_key = KEYS[5], KEYS[6]
 local cluster, node_id, owner, writer_epoch_text, nonce = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 local expect, keep, head_text, head_epoch_text, head_hash = ARGV[6], ARGV[7], ARGV[8], ARGV[9], ARGV[10]
 local floor_text, floor_hash, keep_ms, config = ARGV[11], ARGV[12], ARGV[13], ARGV[14]
@@ -95,7 +95,8 @@ local aside = record[11]
 
 local time = redis.call('TIME')
 local challenge = time[1] .. '.' .. time[2]
-local first = redis.pcall('DEL', admission_key)
+-- Under a clock that was set back, a handover from a dump would keep everybody else from leading for that long.
+local first = redis.pcall('DEL', admission_key, handover_key)
 if type(first) == 'table' then return first end
 if keep == '0' and must('EXISTS', stream_key) == 1 then
   if aside then must('DEL', orphans_key .. ':' .. aside) end

@@ -139,6 +139,13 @@ describe.each(KINDS)('recover_node on %s', (kind) => {
     expect(await view(third)).toMatchObject({ admission: 'admitting', pending: 'rec-2', length: 2 });
   });
 
+  test('recover_node: a handover of the former generation stands → it ends', async () => {
+    await ask({ script: 'release_lock', owner: A, handover: { to: 'gone', ttlMs: 3_600_000 } });
+    expect((await view()).handover).toMatchObject({ to: 'gone' });
+    expect(await ask(recover(recoveryExpectation(await view())), NEXT)).toBe('accepted');
+    expect((await view()).handover).toBeNull();
+  });
+
   test('recover_node: keep false → the stream is set aside; also on a wiped node', async () => {
     expect(await ask(recover(recoveryExpectation(await view()), { keep: false, facts: NONE }), NEXT)).toBe('accepted');
     expect(await view()).toMatchObject({ admission: 'admitting', length: 0, head: 0 });

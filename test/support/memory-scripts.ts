@@ -731,6 +731,7 @@ function recoverNode(
   } else {
     setAside(s, nonce);
   }
+  s.handover = null;
   s.record = {
     ...freshRecord(identity.cluster, nodeId, s.runId, identity.genesis),
     claimant: record?.claimant ?? '',

@@ -228,7 +228,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: parseHead,
   },
   recover_node: {
-    keys: [...BASE, 'orphans'],
+    keys: [...BASE, 'orphans', 'handover'],
     args: [
       ...OWNED,
       'nonce',
