@@ -1,6 +1,6 @@
 // Restores the lane registry on the nodes after a recovery. Recovered nodes have new incarnations, so none of them
-// counts as remembering it (docs/PROTOCOL.md section 2). Every lane that anybody knows of is listed, also one that
-// could not be recovered: a listed name is never given to a second chain by mistake.
+// counts as remembering it (docs/PROTOCOL.md section 2). Every lane that is known to be of this cluster is listed,
+// also one that could not be recovered: a listed name is never given to a second chain by mistake.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
@@ -35,7 +35,7 @@ export function relistLanes(access: LaneAccess, lanes: readonly Outcome[], optio
     const known = knownLanes.registry(cluster);
     // Version 0 loses against any real entry that a running process writes back.
     const guessed = lanes
-      .filter((one) => one.lane !== DEFAULT_LANE && !known.has(one.lane) && belongsTo(cluster, one))
+      .filter((one) => one.lane !== DEFAULT_LANE && !known.has(one.lane) && belongsTo(cluster, one, knownLanes))
       .map((one): LaneEntry => ({ name: one.lane, version: 0, state: wasRemoved(one) ? 'removed' : 'open', ...stamp }));
     const entries = [...known.values(), ...guessed];
     if (isForgotten(registry)) {
@@ -69,8 +69,10 @@ async function withRegistry<T>(
   }
 }
 
-/** A lane that could not be read is taken for one of this cluster. */
-function belongsTo(cluster: string, { result }: Outcome): boolean {
+/** A lane that could not be read, and that no fleet has, may be of `cluster init --lane`: a cluster of its own. */
+function belongsTo(cluster: string, { lane, state, result }: Outcome, { processes, stored }: KnownLanes): boolean {
+  if (state === 'refused' && result === undefined)
+    return [...processes.values(), ...stored.values()].some((lanes) => lanes.has(lane));
   const own = result?.outcome === 'plan' ? result.plan.cluster : (result?.cluster ?? cluster);
   return clusterIdOf(own) === clusterIdOf(cluster);
 }
