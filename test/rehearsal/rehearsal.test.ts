@@ -48,6 +48,9 @@ const MENDED = [
   ['only a forgotten store is left', 5230],
   ['only dumps are left of a lane, and they are older than its last recovery', 10169],
   ['a process of a fleet is refused on empty nodes, and starts again after the recovery', 4371],
+  ['a hand-over to a host that is down outlives clocks that were set back', 829],
+  ['a fleet is recovered before the store of a lane of cluster init --lane is read', 1012],
+  ['the stores of a fleet on empty nodes come back one by one', 1300],
 ] as const;
 
 describe('rehearsal', () => {

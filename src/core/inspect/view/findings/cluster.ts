@@ -1,6 +1,6 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { familyOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
@@ -189,7 +189,8 @@ function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow
   const anew = lane === DEFAULT_LANE ? 'the cluster is new: seq cluster init' : `the lane is new: seq lane add ${lane}`;
   return crit('NOT_INITIALISED', reason, idsOf(empty), [
     ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
-    seq('cluster recover', { 'dry-run': true }),
+    // Only a store that is given can be read: no sequencer runs.
+    seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
     advice(`only if ${anew}`),
   ]);
 }
