@@ -86,8 +86,12 @@ test.each([
     changed: 'nothing',
     next,
   });
-  const [lane] = lostTogether([{ lane: 'x', state: 'refused', text: '', error }], roster);
-  expect(commandsIn([...lane!.error!.steps])).toEqual(commands);
+  const commandsWith = (...listed: string[]) => {
+    const [lane] = lostTogether([{ lane: 'x', state: 'refused', text: '', error }], roster, new Set(listed));
+    return commandsIn([...lane!.error!.steps]);
+  };
+  expect(commandsWith('x')).toEqual(commands);
+  expect(commandsWith(), 'no roster has the stores of a lane that is not listed').toEqual([]);
 });
 
 test.each([

@@ -6,6 +6,7 @@ import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
 import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import type { Lanes } from '../../fleet/entries.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
@@ -140,18 +141,21 @@ export function insteadOfRecovery(
 /**
  * Lanes that nothing shows are given up in one step. While a store of the roster is away, or no roster names
  * the stores, that step is no command. A roster that no store has left names every store, so there is none to give.
+ * It says nothing of a lane that is not `listed`: the stores of a lane of `cluster init --lane` never join it.
  */
 export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],
   roster: KnownRoster | undefined,
+  listed: Pick<Lanes, 'has'>,
 ): LaneOutcome<Result>[] {
-  const isEveryStoreNamed = roster !== undefined && isOn(roster) && roster.gone.size === 0;
-  const isNeedless = (step: NextStep): boolean => isEveryStoreNamed && step.kind === 'given';
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
+  const isOfRoster = roster !== undefined && isOn(roster) && lost.every(({ lane }) => listed.has(lane));
+  const isEveryStoreNamed = isOfRoster && roster.gone.size === 0;
+  const isNeedless = (step: NextStep): boolean => isEveryStoreNamed && step.kind === 'given';
   const names = lost.slice(0, MOST_NAMED).map(({ lane }) => lane);
   const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
-  const mayHaveStore = isStoreAway(roster) || roster === undefined || !isOn(roster);
+  const mayHaveStore = isStoreAway(roster) || !isOfRoster;
   const givingUp = mayHaveStore
     ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
     : [

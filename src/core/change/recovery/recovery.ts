@@ -96,7 +96,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     home === DEFAULT_LANE && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
   if (planned.length === 0 && !relists)
-    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request.command), request);
+    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request.command), request, knownLanes);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   return {
     lanes,
@@ -124,7 +124,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
       { writer: request.random.hex(8), by: request.operator.by },
       options.access.limitMs,
     );
-  requireRecovered(lanes, request);
+  requireRecovered(lanes, request, plan.knownLanes);
   if (
     !request.vouched &&
     request.home === DEFAULT_LANE &&
@@ -135,12 +135,16 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
 }
 
-function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { roster, command }: RecoveryRequest): void {
+function requireRecovered(
+  lanes: readonly LaneOutcome<LaneDecision>[],
+  { roster, command }: RecoveryRequest,
+  knownLanes: KnownLanes,
+): void {
   // The same command would be refused in the same way.
   const isFutile = lanes.every(
     ({ state, error }) => state !== 'left' && (error?.code ?? 'NOTHING_TO_RECOVER_FROM') === 'NOTHING_TO_RECOVER_FROM',
   );
-  requireFinished(lostTogether(lanes, roster), isFutile ? seq('status') : asDryRun(command));
+  requireFinished(lostTogether(lanes, roster, knownLanes.registry('')), isFutile ? seq('status') : asDryRun(command));
 }
 
 /**
