@@ -51,6 +51,7 @@ const MENDED = [
   ['a hand-over to a host that is down outlives clocks that were set back', 829],
   ['a fleet is recovered before the store of a lane of cluster init --lane is read', 1012],
   ['the stores of a fleet on empty nodes come back one by one', 1300],
+  ['only the post of a store names a lane whose own store is away', 2536],
 ] as const;
 
 describe('rehearsal', () => {

@@ -42,6 +42,8 @@ export interface LaneSearch {
 export interface KnownLanes {
   /** Without the default lane, sorted. */
   names: string[];
+  /** Those that a store of the roster or a process of the fleet names. None is of `cluster init --lane`. */
+  claimed: ReadonlySet<string>;
   /** The newest entry of each lane that a node or a store of this cluster has. */
   registry(cluster: string): Lanes;
   /** The lanes that each running process names, by its address. */
@@ -55,6 +57,7 @@ export interface KnownLanes {
 
 const NO_KNOWN_LANES: KnownLanes = {
   names: [],
+  claimed: new Set(),
   registry: () => new Map(),
   processes: new Map(),
   stored: new Map(),
@@ -85,15 +88,19 @@ export async function findKnownLanes(
       merged.set(id, mergeLanes([...scanned.lists, ...own.map(({ entries }) => entriesOf(entries))]));
     return merged.get(id)!;
   };
+  const claimed = new Set([
+    ...known.flatMap(({ posted }) => posted?.lanes ?? []),
+    ...[...fleet.processes.values(), ...fleet.stored.values()].flatMap((lanes) => [...lanes.keys()]),
+  ]);
   const names = new Set([
     ...scanned.names,
     ...[...registry(cluster).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name)),
     ...folders.flatMap(({ lanes }) => lanes),
-    ...known.flatMap(({ posted }) => posted?.lanes ?? []),
-    ...[...fleet.processes.values(), ...fleet.stored.values()].flatMap((lanes) => [...lanes.keys()]),
+    ...claimed,
   ]);
   return {
     names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
+    claimed,
     registry,
     processes: fleet.processes,
     stored: fleet.stored,

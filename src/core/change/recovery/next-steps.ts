@@ -6,7 +6,6 @@ import { amended, type SeqError } from '../../base/errors.js';
 import { stepLine } from '../../base/step-lines.js';
 import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
-import type { Lanes } from '../../fleet/entries.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
@@ -146,7 +145,7 @@ export function insteadOfRecovery(
 export function lostTogether<Result>(
   lanes: readonly LaneOutcome<Result>[],
   roster: KnownRoster | undefined,
-  listed: Pick<Lanes, 'has'>,
+  listed: ReadonlySet<string>,
 ): LaneOutcome<Result>[] {
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));

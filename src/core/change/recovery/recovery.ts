@@ -144,7 +144,8 @@ function requireRecovered(
   const isFutile = lanes.every(
     ({ state, error }) => state !== 'left' && (error?.code ?? 'NOTHING_TO_RECOVER_FROM') === 'NOTHING_TO_RECOVER_FROM',
   );
-  requireFinished(lostTogether(lanes, roster, knownLanes.registry('')), isFutile ? seq('status') : asDryRun(command));
+  const listed = new Set([...knownLanes.registry('').keys(), ...knownLanes.claimed]);
+  requireFinished(lostTogether(lanes, roster, listed), isFutile ? seq('status') : asDryRun(command));
 }
 
 /**

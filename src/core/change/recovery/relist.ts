@@ -69,10 +69,9 @@ async function withRegistry<T>(
   }
 }
 
-/** A lane that could not be read, and that no fleet has, may be of `cluster init --lane`: a cluster of its own. */
-function belongsTo(cluster: string, { lane, state, result }: Outcome, { processes, stored }: KnownLanes): boolean {
-  if (state === 'refused' && result === undefined)
-    return [...processes.values(), ...stored.values()].some((lanes) => lanes.has(lane));
+/** A lane that could not be read may be of `cluster init --lane`, which is a cluster of its own. */
+function belongsTo(cluster: string, { lane, state, result }: Outcome, { claimed }: KnownLanes): boolean {
+  if (state === 'refused' && result === undefined) return claimed.has(lane);
   const own = result?.outcome === 'plan' ? result.plan.cluster : (result?.cluster ?? cluster);
   return clusterIdOf(own) === clusterIdOf(cluster);
 }
