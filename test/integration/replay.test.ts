@@ -27,9 +27,9 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
 
 /** Every tenth block is empty, unless a child makes them. The others have two items. Snapshots are at 51 and 151. */
 async function makeStore(
-  options: { exec?: boolean; first?: number; dir?: string; lane?: string; wakeAt?: number } = {},
+  options: { exec?: boolean; first?: number; dir?: string; lane?: string; wakeAt?: number; snapshots?: number[] } = {},
 ): Promise<string> {
-  const { dir = newHome(), lane = CHAIN.lane, wakeAt } = options;
+  const { dir = newHome(), lane = CHAIN.lane, wakeAt, snapshots = [51, 151] } = options;
   const store = await openStore({ dir, ...CHAIN, lane, keepItems: 2 });
   const chain = new ChainMaker(CHAIN.cluster, lane);
   const writes: Promise<unknown>[] = [];
@@ -51,7 +51,7 @@ async function makeStore(
         version: 'old',
         wakeAt: height >= 88 ? wakeAt : undefined,
       });
-    if (height % 100 !== 51) continue;
+    if (!snapshots.includes(height)) continue;
     const draft = await snapshotFolder(dir, { ...CHAIN, lane }).draft();
     writeFileSync(join(draft.path, 'total'), String(total));
     const about = { height, hash, by: 'seq-a', version: 'old' };
@@ -200,5 +200,18 @@ describe('replay', () => {
     [['--backup', 'too'], 64, 'USAGE'],
   ])('replay: %j → exit %i, %s', async (flags, code, error) => {
     expect(await replay(['--store', store, ...flags])).toMatchObject({ code, error: { code: error } });
+  });
+});
+
+describe('replay from a snapshot that only an empty block follows', () => {
+  const unchecked = 'no item follows the snapshot, so how this build applies items is unchecked';
+  test.each([
+    [[], [`${unchecked}: --to 199 begins before that snapshot`]],
+    [['--lanes', '*'], [`in 1 lane, ${unchecked}`]],
+    [['--to', '199'], []],
+  ])('%j → warnings %j', async (flags, warnings) => {
+    const dir = await makeStore({ snapshots: [151, 199] });
+    const ran = await replay(['--store', dir, '--from-snapshot', ...flags], 'reply.state = String(total)');
+    expect(ran).toMatchObject({ code: 0, warnings });
   });
 });

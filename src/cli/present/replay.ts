@@ -41,6 +41,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const { forOtherLanes } = replayed;
     if (forOtherLanes) warnings.push(OTHER_LANES);
     else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
+    else if (replayed.onlyLoaded) warnings.push(`${ONLY_LOADED}: --to ${snapshot} begins before that snapshot`);
     const verdict = ok(`the child got through: ${agreementText(compared)}`);
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
@@ -92,13 +93,15 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
 
 function presentPassed({ version, compared }: ReplayOutcome, passed: NonNullable<ReplayOutcome['passed']>): Result {
   const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
+  const warnings = passed.uncompared > 0 ? [`there was nothing to compare in ${count(passed.uncompared, 'lane')}`] : [];
+  if (passed.onlyLoaded > 0) warnings.push(`in ${count(passed.onlyLoaded, 'lane')}, ${ONLY_LOADED}`);
   return {
     data: { ...ofOneLane, version: version ?? null, compared, lanesPassed: passed.count },
     facts: [
       ['version', version ?? 'not named'],
       ['compared', comparedText(compared)],
     ],
-    warnings: passed.uncompared > 0 ? [`there was nothing to compare in ${count(passed.uncompared, 'lane')}`] : [],
+    warnings,
     verdict: ok(`the child got through ${count(passed.count, 'lane')}: ${agreementText(compared)}`),
   };
 }
@@ -122,6 +125,7 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
 const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
+const ONLY_LOADED = 'no item follows the snapshot, so how this build applies items is unchecked';
 const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
 
 /** `keys` has null for an item without one. */

@@ -21,13 +21,15 @@ export type Replayed = ReplayEnd & {
   applied: Height;
   /** Blocks whose digest, whose results, and of which either was compared with a record. */
   compared: { blocks: number; digests: number; results: number };
+  /** The child began from a snapshot and got no item, so an agreement says nothing about how it applies items. */
+  onlyLoaded: boolean;
 };
 
 /** Of several lanes it is that of the last one. If that got through too, `compared` counts all of them. */
 export type ReplayOutcome = Replayed & {
   lane: string;
-  /** With `--lanes`: how many lanes got through, and in how many of them there was nothing to compare. */
-  passed?: { count: number; of: number; uncompared: number };
+  /** With `--lanes`: how many lanes got through, how many of them had nothing to compare, and how many others no item. */
+  passed?: { count: number; of: number; uncompared: number; onlyLoaded: number };
   /** The command for the lanes that were left out. */
   forOtherLanes?: SeqStep;
 };

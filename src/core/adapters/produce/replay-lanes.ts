@@ -53,7 +53,7 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   const held = await request.namedLanes();
   const lanes = held.filter(wanted).sort();
   const compared = { blocks: 0, digests: 0, results: 0 };
-  const passed = { count: 0, of: lanes.length, uncompared: 0 };
+  const passed = { count: 0, of: lanes.length, uncompared: 0, onlyLoaded: 0 };
   let outcome: ReplayOutcome | undefined;
   for (const lane of lanes) {
     const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
@@ -61,6 +61,7 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
     if (outcome.end !== 'through') return { ...outcome, passed };
     for (const part of ['blocks', 'digests', 'results'] as const) compared[part] += outcome.compared[part];
     if (outcome.compared.blocks === 0) passed.uncompared++;
+    else if (outcome.onlyLoaded) passed.onlyLoaded++;
     request.progress(++passed.count, lanes.length);
   }
   if (outcome === undefined) throw noLaneFits(request, pattern, held);

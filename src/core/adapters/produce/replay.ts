@@ -53,6 +53,7 @@ class Replay {
   private openedAt: Height | undefined;
   private applied: Height = 0;
   private version: string | undefined;
+  private hasAppliedItem = false;
   private hasDroppedWish = false;
   private isOver = false;
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
@@ -109,7 +110,9 @@ class Replay {
     await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
     if (outcome instanceof Error) throw outcome;
     const { version, openedAt, applied, compared } = this;
-    return { ...outcome, version, snapshot: this.offered?.height, openedAt, applied, compared };
+    const snapshot = this.offered?.height;
+    const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
+    return { ...outcome, version, snapshot, openedAt, applied, compared, onlyLoaded };
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
@@ -162,6 +165,7 @@ class Replay {
     const owed = this.feed.owed;
     if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { block, record } = this.sent.shift()!;
+    if (owed.items > 0) this.hasAppliedItem = true;
     if (record !== undefined) {
       const replayed = appliedOf(ack, owed.items);
       const hasDigests = record.digest !== undefined && replayed.digest !== undefined;
