@@ -249,6 +249,9 @@ describe('recover', () => {
         const next = await sequencersBack(lab);
         await lab.waitForHeight(next, Number(plan.data.head) + 2);
         await lab.startProcess('r3');
+        const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+        const dryRun = await runSeq(home, ['cluster', 'recover', ...nodes, '--dry-run']);
+        expect(dryRun.stdout).toContain('would hand to the leader\tr3');
         expect(await recover(lab)).toMatchObject({ code: 0, data: { result: 'not-needed', rejoined: ['r3'] } });
         await untilAdmitted(lab, 'r3', plan.data.cluster, '');
         await untilIdentical(lab);

@@ -142,6 +142,7 @@ function recoverResult(
 /** `view`: a quorum is admitted, and still nothing may be committed. Then that is said, with what helps. */
 export function notNeededResult(decision: NotNeeded, rejoined: string[], view: ClusterView, steps: NextStep[]): Result {
   const { cluster, admitted } = decision;
+  const waiting = decision.rejoin.map(({ id }) => id).filter((id) => !rejoined.includes(id));
   const stands = saidByAll(view);
   const next = steps.length > 0 ? steps : (stands?.next ?? [seq('status')]);
   return {
@@ -160,6 +161,7 @@ export function notNeededResult(decision: NotNeeded, rejoined: string[], view: C
     facts: [
       ['nothing to recover', `${admitted.join(', ')} are admitted to ${cluster}: a quorum`],
       ...(stands === null ? [] : [['and yet', stands.reason] as [string, string]]),
+      ...(waiting.length === 0 ? [] : [['would hand to the leader', waiting.join(', ')] as [string, string]]),
       ...(rejoined.length === 0 ? [] : [['handed to the leader', rejoined.join(', ')] as [string, string]]),
     ],
     next,
