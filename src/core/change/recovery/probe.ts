@@ -119,7 +119,7 @@ function impossible(
     ...evidence.nodes.flatMap((node) =>
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
-    advice(`bring back the old servers of ${unsure.join(', ')}, or stop them for good`),
+    advice(`if ${unsure.join(', ')} ran on other servers before, bring those back, or stop them for good`),
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
   const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));
