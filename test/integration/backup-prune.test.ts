@@ -60,6 +60,31 @@ describe.each([
     expect([await rangesIn(target, lanes), await damagesIn(target)]).toEqual([['1-61', '1-61'], []]);
   });
 
+  test.each([
+    ['pruned', 'lags', 20, 1, {}, undefined],
+    ['pruned', 'lags after a lossless recovery', 20, 2, { lossless: '1-2' }, undefined],
+    ['pruned', 'is empty after a recovery', 0, 2, {}, undefined],
+    ['pruned', 'was recovered', 20, 2, {}, 'BACKUP_FOREIGN'],
+    ['pruned', 'was recovered twice, once without loss', 20, 3, { lossless: '2-3' }, 'BACKUP_FOREIGN'],
+    ['unsaved', 'lags', 20, 1, {}, undefined],
+    ['unsaved', 'was recovered', 20, 2, {}, 'BACKUP_FOREIGN'],
+  ])(
+    'writer: a store ends among %s heights, and %s → saved only if it cannot have forked',
+    async (heights, _, head, generation, settings, code) => {
+      const lanes = new Lanes(['t-1'], level);
+      const target = memoryTarget();
+      if (heights === 'pruned') await prune(await saved(target, lanes, { snapshotsAt: [45] }), 50_000);
+      else await newWriter().save(target, lanes.grow(60).source({ first: 40 }), watcher);
+      lanes.settings = settings;
+      const source = lanes.source({ head });
+      source.chains[0]!.note.generation = generation;
+      const outcome = await newWriter()
+        .save(target, source, watcher)
+        .catch((error) => error);
+      expect(outcome).toMatchObject(code ? { code } : { lanes: [{ height: head }] });
+    },
+  );
+
   test('merge: a damaged file → it stays, and the files on both sides are merged', async () => {
     const lanes = new Lanes(['t-1'], level);
     const target = await saved(memoryTarget(), lanes);

@@ -2,10 +2,12 @@
 // highest block that both have is compared, and the block below each gap that the writer is going to fill.
 import type { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
+import { losslessSince } from '../../format/generation.js';
+import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { backupForeign, laneName } from './errors.js';
 import { shortHash } from './files.js';
-import { heldOf, missingOf, type BackedChain } from './holdings.js';
+import { firstOf, headOf, heldOf, missingOf, type BackedChain } from './holdings.js';
 import { gapsIn, within } from './ranges.js';
 import { headersAt, type Backup } from './read.js';
 import type { SourceChain } from './source.js';
@@ -31,7 +33,8 @@ export async function compareChains(
     const { last, ends } = chain.blocks;
     if (ends !== undefined && last >= source.first && last <= source.head && !heights.includes(last))
       heights.push(last);
-    if (heights.length === 0 && mayBeAnother(pair)) failed(pair, unproven(backup.target.name, pair));
+    const doubt = heights.length === 0 ? doubtOf(pair) : undefined;
+    if (doubt !== undefined) failed(pair, unproven(backup.target.name, doubt));
     return heights.map((height) => ({ pair, chain, height, ends: height === last ? ends : undefined }));
   });
   const unknown = places.filter(({ ends }) => ends === undefined);
@@ -46,15 +49,23 @@ export async function compareChains(
     }
 }
 
-/** A recovery lies between the two, and the source would fill heights whose blocks the backup has lost. */
-function mayBeAnother({ source, chain }: Pair): boolean {
-  const isLater = source.note.generation > (chain.note?.generation ?? Infinity);
-  return isLater && within(missingOf(chain), source.first, source.head).length > 0;
+/** For a pair without a common block: why a recovery between the two may have left the backup's chain. */
+function doubtOf({ source, chain }: Pair): string | undefined {
+  const { first, head, note } = source;
+  const savedGeneration = chain.note?.generation ?? Infinity;
+  if (note.generation <= savedGeneration) return undefined;
+  const lane = laneName(chain.lane);
+  if (within(missingOf(chain), first, head).length > 0) return `it has lost its blocks of ${lane}`;
+  // Pruned heights count as saved, so --keep would remove the new blocks that the source has made at them.
+  const endsBelow = first <= head && head < headOf(chain);
+  const lossless = parseConfiguration(note.config ?? '')?.settings.lossless;
+  if (endsBelow && losslessSince(note.generation, lossless) > savedGeneration)
+    return `it has ${lane} from block ${firstOf(chain)} on, this sequencer ends at ${head}`;
+  return undefined;
 }
 
-function unproven(target: string, { chain }: Pair): SeqError {
-  const lost = `it has lost its blocks of ${laneName(chain.lane)}`;
-  return backupForeign(target, `${lost}, and nothing shows that a recovery since has kept that chain`);
+function unproven(target: string, doubt: string): SeqError {
+  return backupForeign(target, `${doubt}, and nothing shows that a recovery since has kept that chain`);
 }
 
 function forked(target: string, { chain }: Pair, height: Height): SeqError {
