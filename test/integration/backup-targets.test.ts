@@ -10,6 +10,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { s3Settings } from '../../src/core/adapters/backup/s3-settings.js';
 import { openS3Target } from '../../src/core/adapters/backup/s3-target.js';
+import { holdsAny, type BackupTarget } from '../../src/core/adapters/backup/target.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { watcher } from '../support/backups.js';
 
@@ -104,6 +105,37 @@ test.each([
   const read = await target.read('file').then(String, ({ code }) => code);
   target.close();
   expect([read, asked.length]).toEqual([outcome, requests]);
+});
+
+const asHtml = (body: string) => (response: ServerResponse) =>
+  void response.writeHead(200, { 'content-type': 'text/html' }).end(body);
+const page = asHtml('<html><body>maintenance</body></html>');
+const noFiles = asHtml('<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>');
+const tagged = (response: ServerResponse): void => void response.writeHead(200, { etag: '"1"' }).end();
+const REQUESTS = {
+  list: (target: BackupTarget) => holdsAny(target, ''),
+  read: (target: BackupTarget) => target.read('file'),
+  write: (target: BackupTarget) => target.write('file', Buffer.from('content')),
+};
+
+test.each([
+  ['list', 'a web page', 'BACKUP_UNREACHABLE', [page]],
+  ['list', 'a listing of the wrong type', 'done', [noFiles]],
+  ['read', 'a web page', 'BACKUP_UNREACHABLE', [page]],
+  ['read', 'a file of the wrong type', 'done', [asHtml('content')]],
+  ['write', 'a web page', 'BACKUP_UNREACHABLE', [page, refuse(404, 'NoSuchKey')]],
+  ['write', 'no ETag, and the file is there', 'done', [asHtml(''), asHtml('content')]],
+  ['write', 'an ETag', 'done', [tagged]],
+] as const)('bucket: a %s gets status 200 with %s → %s', async (request, _, expected, answers) => {
+  configure(OWN);
+  faults = [...answers];
+  const target = await openBucket();
+  const outcome = await REQUESTS[request](target).then(
+    () => 'done',
+    ({ code }) => code,
+  );
+  target.close();
+  expect([outcome, asked.length]).toEqual([expected, answers.length]);
 });
 
 test('bucket: the signal comes while a request waits and another socket rests → it ends, and none follows', async () => {

@@ -9,6 +9,7 @@ import {
   NoSuchKey,
   PutObjectCommand,
   S3Client,
+  type ListObjectsV2Output,
 } from '@aws-sdk/client-s3';
 import type { Clock } from '../../base/ports.js';
 import { sleep } from '../../nodes/pause.js';
@@ -29,6 +30,19 @@ function mayPass({ name, code, $metadata }: Failure, hasAnswered: boolean): bool
   const status = $metadata?.httpStatusCode ?? 0;
   if (status >= 300) return (status >= 500 && status !== 501) || status === 429 || name === 'RequestTimeout';
   return hasAnswered || code === 'ECONNRESET';
+}
+
+/** A proxy or a console may answer every request with status 200 and a page, which the SDK takes for a success. */
+const NOT_S3 = 'the answer is not that of an S3 server: a proxy or a web page may be at the endpoint';
+
+/** The SDK reads any other document as an empty listing. */
+function isListing({ Name, IsTruncated, KeyCount, Contents }: ListObjectsV2Output): boolean {
+  return [Name, IsTruncated, KeyCount, Contents].some((field) => field !== undefined);
+}
+
+/** Some servers give every object this type, but no file of a backup begins with a tag. */
+function isWebPage(contentType: string | undefined, bytes: Buffer): boolean {
+  return contentType?.startsWith('text/html') === true && /^\s*</.test(bytes.toString('utf8', 0, 256));
 }
 
 /** `name` is `s3://BUCKET[/PREFIX]`. */
@@ -70,6 +84,19 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     }
   }
 
+  async function get(file: string): Promise<Buffer | undefined> {
+    try {
+      const { Body, ContentType } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }));
+      const { buffer, byteOffset, byteLength } = await Body!.transformToByteArray();
+      const bytes = Buffer.from(buffer, byteOffset, byteLength);
+      if (isWebPage(ContentType, bytes)) throw new Error(NOT_S3);
+      return bytes;
+    } catch (error) {
+      if (error instanceof NoSuchKey) return undefined;
+      throw error;
+    }
+  }
+
   return {
     name,
     atOnce: CONNECTIONS,
@@ -78,28 +105,26 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
       let ContinuationToken: string | undefined;
       do {
         const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken };
-        const page = await ask('read', () => client.send(new ListObjectsV2Command(asked)));
+        const page = await ask('read', async () => {
+          const answer = await client.send(new ListObjectsV2Command(asked));
+          if (!isListing(answer)) throw new Error(NOT_S3);
+          return answer;
+        });
         for (const { Key = '', Size = 0 } of page.Contents ?? [])
           // Some servers also give names that sort before `StartAfter`.
           if (Key > (StartAfter ?? '')) yield { name: Key.slice(base.length), bytes: Size };
         ContinuationToken = page.NextContinuationToken;
       } while (ContinuationToken);
     },
-    read: (file) =>
-      ask('read', async () => {
-        try {
-          const { Body } = await client.send(new GetObjectCommand({ Bucket, Key: base + file }));
-          const bytes = await Body!.transformToByteArray();
-          return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-        } catch (error) {
-          if (error instanceof NoSuchKey) return undefined;
-          throw error;
-        }
-      }),
+    read: (file) => ask('read', () => get(file)),
     async write(file, Body) {
       const ContentMD5 = settings.needsMd5 ? createHash('md5').update(Body).digest('base64') : undefined;
       const object = { Bucket, Key: base + file, Body, ContentMD5 };
-      await ask('written', () => client.send(new PutObjectCommand(object)));
+      await ask('written', async () => {
+        const { ETag } = await client.send(new PutObjectCommand(object));
+        // Stores are trimmed on the word of this answer. Without the ETag of an S3 server, the file is read back.
+        if (ETag === undefined && !(await get(file))?.equals(Body)) throw new Error(NOT_S3);
+      });
     },
     async remove(file) {
       await ask('pruned', () => client.send(new DeleteObjectCommand({ Bucket, Key: base + file })));
