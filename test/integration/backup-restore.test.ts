@@ -301,6 +301,12 @@ describe('rounds: their folder is lost', () => {
     expect(warnings).toContainEqual(expect.stringContaining('the notes of lane t-1 are lost'));
   });
 
+  test('and it had every block → no step is promised', async () => {
+    const target = await withSnapshots(new Lanes(['t-1', 't-2']));
+    remove(target, /^seq-backup-2/);
+    await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining('copy the backup')] });
+  });
+
   test('and all that names the cluster → no step is promised', async () => {
     const { target } = await withoutRounds();
     remove(target, /record-|note-|snapshots/);

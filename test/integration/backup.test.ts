@@ -445,6 +445,7 @@ test('backup: the commands, with no cluster → answers that fit their schemas',
     data: { lanes: [{ height: '9' }] },
   });
   expect(await ask('backup', 'ls', target)).toMatchObject({ data: { lanes: [{ cluster: 'c1.2', height: '9' }] } });
+  expect((await ask('backup', 'ls', target, '--lane', 'other')).error.next).toEqual(['seq explain BACKUP_NOT_FOUND']);
   expect(await ask('backup', 'restore', target, '--store', at('restored'), '--to-height', '6')).toMatchObject({
     code: 0,
   });

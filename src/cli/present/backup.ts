@@ -178,6 +178,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     return {
       data,
       verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
+      facts: whole.facts,
       warnings,
       next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
       tables: [{ columns: HELD, rows: heldRows(catalog) }],
@@ -225,7 +226,7 @@ export function presentRestored(target: string, store: string, restored: Planned
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
       advice('if the cluster still runs, start a sequencer with this --store: it fetches the newer blocks'),
-      advice('after the loss of all nodes and stores, give this --store to seq cluster recover (docs/BACKUP.md)'),
+      advice('after the loss of all nodes and stores, give this --store to seq cluster recover (docs/RUNBOOKS.md)'),
     ],
   };
 }

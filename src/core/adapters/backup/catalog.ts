@@ -9,7 +9,7 @@ import { formatNewer } from '../../format/newer.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
 import { NO_CHAIN, isNewerNote, mergeStates, type ChainState } from './chain-state.js';
-import { backupNotFound, laneName, type Damage } from './errors.js';
+import { backupNotFound, laneNotFound, type Damage } from './errors.js';
 import {
   BACKUP_FORMAT,
   REGISTRY_FOLDER,
@@ -108,7 +108,7 @@ export async function requireCatalog(target: BackupTarget, survey: Survey = {}):
   // Tables show the default lane under this name.
   if (lane === 'default') return requireCatalog(target, { ...survey, lane: DEFAULT_LANE });
   const hasOthers = lane !== undefined && (catalog.log !== undefined || (await holdsAny(target, `${ROOT}/`)));
-  throw backupNotFound(target.name, hasOthers ? laneName(lane) : undefined);
+  throw hasOthers ? laneNotFound(target.name, lane) : backupNotFound(target.name);
 }
 
 /** The lanes that the list of lanes names, and of which the backup has never held a chain, as far as it knows. */

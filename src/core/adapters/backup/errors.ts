@@ -161,6 +161,17 @@ export function backupNotFound(target: string, lacks?: string, more: NextStep[] 
   });
 }
 
+/** A printed command would keep the --lane, and be refused in the same way. */
+export function laneNotFound(target: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    message: `the backup in ${target} lacks ${laneName(lane)}`,
+    why: 'no file there names that lane',
+    changed: 'nothing',
+    next: [advice('without --lane, seq backup ls shows the lanes that it has')],
+  });
+}
+
 export function snapshotNotRestored(store: string, lane: string, cause: Error): SeqError {
   return new SeqError({
     code: 'STORE_WRITE_FAILED',

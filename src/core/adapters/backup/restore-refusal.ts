@@ -31,8 +31,9 @@ export function restoreRefused(
   const again = (changes: StepFlags): NextStep => seq('backup restore', name, flagsOf(asked), changes);
   const shared = damages.find(({ of }) => of === 'round');
   if (shared) {
-    // Nothing else says whose chains the files hold.
-    if (catalog.log === undefined && catalog.chains.every(({ note }) => note === undefined))
+    // Without the rounds, a lane needs blocks in files of its own, and a note that says whose they are.
+    const hasLaneLeft = catalog.chains.some(({ note, filed }) => note !== undefined && filed.blocks.length > 0);
+    if (catalog.log === undefined && !hasLaneLeft)
       return backupDamaged(name, damages, [advice('copy the backup again: these files alone cannot be restored')]);
     const text = `without a whole copy, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
     return backupDamaged(name, damages, [advice(text)]);
