@@ -143,7 +143,8 @@ def _write_snapshot(folder, state, save):
 
 def _read_snapshot(snapshot, load):
     try:
-        (file,) = pathlib.Path(snapshot["path"]).iterdir()
+        # seqctl/app may add tables.json, which matters only in JavaScript.
+        (file,) = (one for one in pathlib.Path(snapshot["path"]).iterdir() if one.name != "tables.json")
         if file.name != STATE_FILE and not load:
             raise ValueError(f"its file {file.name} needs a function load")
         saved = json.loads(file.read_bytes()) if file.suffix == ".json" else file.read_bytes()

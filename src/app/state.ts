@@ -10,6 +10,8 @@ type App = Application<object, unknown>;
 
 /** The state itself. What `save` returns has another name, so that a build without `load` declines it. */
 const STATE_FILE = 'state.json';
+/** Which of the saved objects have no prototype, by their places in `visitObjects`. Absent if all have one. */
+const TABLES_FILE = 'tables.json';
 /** On average, a block pays for hashing at most this much of the state. */
 const HASHED_PER_BLOCK = 32 * 1024;
 
@@ -18,6 +20,11 @@ export async function writeSnapshot(app: App, state: object, folder: string): Pr
   if (app.save && saved instanceof Uint8Array) return writeFileSync(join(folder, 'saved.bin'), saved);
   requireJson(saved, app.save ? 'save(state)' : 'state');
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
+  const tables: number[] = [];
+  visitObjects(saved, (object, place) => {
+    if (Object.getPrototypeOf(object) === null) tables.push(place);
+  });
+  if (tables.length > 0) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
 }
 
 /** Undefined: the snapshot is declined, and stderr says why. */
@@ -27,11 +34,13 @@ export async function readSnapshot(
   { height, path, version }: { height: number; path: string; version?: string | undefined },
 ): Promise<object | undefined> {
   try {
-    const [file, ...others] = readdirSync(path);
+    const files = readdirSync(path);
+    const [file, ...others] = files.filter((name) => name !== TABLES_FILE);
     if (file === undefined || others.length > 0) throw new Error('it is not one file');
     if (file !== STATE_FILE && !app.load) throw new Error(`its file ${file} needs a function "load"`);
     const bytes = readFileSync(join(path, file));
     const saved: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
+    if (files.includes(TABLES_FILE)) restoreTables(saved, join(path, TABLES_FILE));
     const state = app.load ? await app.load(saved, version) : withPrototypesOf(app.initial(lane), saved);
     if (!isObject(state)) throw new Error('it gives no state');
     return state;
@@ -42,6 +51,22 @@ export async function readSnapshot(
 }
 
 /** A table that began as `Object.create(null)` must not gain the key "constructor" by a snapshot. */
+function restoreTables(saved: unknown, file: string): void {
+  const tables = new Set(JSON.parse(readFileSync(file, 'utf8')) as number[]);
+  visitObjects(saved, (object, place) => {
+    if (tables.has(place)) Object.setPrototypeOf(object, null);
+  });
+}
+
+/** Numbers objects and lists in the order of their JSON text, and returns the next free place. */
+function visitObjects(value: unknown, visit: (object: object, place: number) => void, place = 0): number {
+  if (!isObject(value)) return place;
+  visit(value, place);
+  const parts: unknown[] = Array.isArray(value) ? value : Object.values(value);
+  return parts.reduce<number>((next, part) => visitObjects(part, visit, next), place + 1);
+}
+
+/** For a snapshot that does not list its tables, such as one of the Python kit. */
 function withPrototypesOf(initial: unknown, loaded: unknown): unknown {
   if (!isObject(initial) || !isObject(loaded)) return loaded;
   if (Object.getPrototypeOf(initial) === null) Object.setPrototypeOf(loaded, null);

@@ -209,6 +209,27 @@ test('kit seqctl/app: a table without a prototype → has none after a snapshot'
   expect(replies[2]).toMatchObject({ results: [false] });
 });
 
+test.each([
+  ['the state', ''],
+  ['the state, with load', 'load: (saved) => saved'],
+  ['what save returns', 'save: (state) => ({ format: 2, state }), load: (saved) => saved.state'],
+])(
+  'kit seqctl/app: tables that apply has made, in a snapshot of %s → only they have no prototype',
+  async (_, options) => {
+    const program = kitProgram(
+      'js',
+      `serve({ initial: () => ({ gone: undefined }), apply(state, { text }) {
+      state.all ??= [{ inner: {} }, Object.create(null), {}];
+      return state.all.map((table) => text in table);
+    }, ${options} })`,
+    );
+    const path = newHome();
+    await talk(program, [open(), block(1, ['a']), { type: 'snapshot', path }]);
+    const { replies } = await talk(program, [open({ height: 1, path }), block(2, ['constructor'])]);
+    expect(replies[2]).toMatchObject({ results: [[true, false, true]] });
+  },
+);
+
 test.skipIf(!PYTHON)('examples/orderbook.py: a snapshot of release 0.2.0 → loads, with that digest', async () => {
   const path = newHome();
   writeFileSync(join(path, 'book.json'), '{"orders": 1, "buy": [{"id": 1, "price": 9, "size": 2}], "sell": []}');
