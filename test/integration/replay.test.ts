@@ -113,6 +113,18 @@ describe('replay', () => {
     expect(await replay(['--store', store, ...flags], change)).toMatchObject({ code, data });
   });
 
+  test.each([
+    ['all are declined', [], 'reply.declined = snapshot?.version === "old"', /it declined each one/],
+    ['none is below --to', ['--to', '9'], '', /has none that fits$/],
+  ])(
+    'replay --from-snapshot: %s → the warning gives that reason, and blames no feature',
+    async (_, flags, change, why) => {
+      const { warnings } = await replay(['--store', store, snapshot, ...flags], change);
+      expect(warnings).toContainEqual(expect.stringMatching(why));
+      expect(warnings).not.toContainEqual(expect.stringContaining('feature'));
+    },
+  );
+
   test('replay: a child drops a wish for a block → 0, and the block is named', async () => {
     const ran = await replay(['--store', await makeStore({ wakeAt: 5 })]);
     expect(ran).toMatchObject({ code: 0, warnings: [expect.stringMatching(/after block 88, .*wakeAt 5/)] });

@@ -17,7 +17,7 @@ const count = (number: number, what: string): string => `${number} ${what}${numb
 
 export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): Result {
   const { lane, version, openedAt, applied, compared, snapshot, passed } = replayed;
-  if (passed !== undefined && replayed.end === 'through') return presentPassed(replayed, passed);
+  if (passed !== undefined && replayed.end === 'through') return presentPassed(replayed, passed, fromSnapshot);
   const hasBlocks = openedAt !== undefined && applied > openedAt;
   const data = {
     lane,
@@ -36,7 +36,8 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     ['compared', comparedText(compared)],
   ];
   if (passed) facts.push(['lanes', `${passed.count} of ${passed.of} got through before this one`]);
-  const warnings = fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT] : [];
+  const warnings =
+    fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT[replayed.whyNoSnapshot]] : [];
   if (replayed.end === 'through') {
     const { forOtherLanes } = replayed;
     if (forOtherLanes) warnings.push(OTHER_LANES);
@@ -91,10 +92,16 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   };
 }
 
-function presentPassed({ version, compared }: ReplayOutcome, passed: NonNullable<ReplayOutcome['passed']>): Result {
+function presentPassed(
+  { version, compared }: ReplayOutcome,
+  passed: NonNullable<ReplayOutcome['passed']>,
+  fromSnapshot: boolean,
+): Result {
   const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
   const warnings = passed.uncompared > 0 ? [`there was nothing to compare in ${count(passed.uncompared, 'lane')}`] : [];
   if (passed.onlyLoaded > 0) warnings.push(`in ${count(passed.onlyLoaded, 'lane')}, ${ONLY_LOADED}`);
+  if (fromSnapshot && passed.withoutSnapshot > 0)
+    warnings.push(`in ${count(passed.withoutSnapshot, 'lane')}, the child began without a snapshot`);
   return {
     data: { ...ofOneLane, version: version ?? null, compared, lanesPassed: passed.count },
     facts: [
@@ -126,7 +133,11 @@ const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const ONLY_LOADED = 'no item follows the snapshot, so how this build applies items is unchecked';
-const NO_SNAPSHOT = 'the child got no snapshot: none fits, or it has not named the feature "snapshot"';
+const NO_SNAPSHOT = {
+  'no-feature': 'the child got no snapshot: it has not named the feature "snapshot"',
+  'none-fits': 'the child got no snapshot: the store or backup has none that fits',
+  declined: 'the child began without a snapshot: it declined each one that it was offered',
+};
 
 /** `keys` has null for an item without one. */
 function itemsOf(block: CommittedBlock | undefined): { items: number; keys: (string | null)[] } {

@@ -15,6 +15,8 @@ export type Replayed = ReplayEnd & {
   version: string | undefined;
   /** The height of the snapshot that the child was offered last. */
   snapshot: Height | undefined;
+  /** Why `snapshot` is undefined, if it is. */
+  whyNoSnapshot: 'no-feature' | 'none-fits' | 'declined';
   /** The child began with this block in its state. Undefined: it did not open the lane. */
   openedAt: Height | undefined;
   /** The last block that the child got through, and that agrees. */
@@ -29,7 +31,7 @@ export type Replayed = ReplayEnd & {
 export type ReplayOutcome = Replayed & {
   lane: string;
   /** With `--lanes`: how many lanes got through, how many of them had nothing to compare, and how many others no item. */
-  passed?: { count: number; of: number; uncompared: number; onlyLoaded: number };
+  passed?: { count: number; of: number; uncompared: number; onlyLoaded: number; withoutSnapshot: number };
   /** The command for the lanes that were left out. */
   forOtherLanes?: SeqStep;
 };

@@ -53,7 +53,7 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   const held = await request.namedLanes();
   const lanes = held.filter(wanted).sort();
   const compared = { blocks: 0, digests: 0, results: 0 };
-  const passed = { count: 0, of: lanes.length, uncompared: 0, onlyLoaded: 0 };
+  const passed = { count: 0, of: lanes.length, uncompared: 0, onlyLoaded: 0, withoutSnapshot: 0 };
   let outcome: ReplayOutcome | undefined;
   for (const lane of lanes) {
     const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
@@ -62,6 +62,7 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
     for (const part of ['blocks', 'digests', 'results'] as const) compared[part] += outcome.compared[part];
     if (outcome.compared.blocks === 0) passed.uncompared++;
     else if (outcome.onlyLoaded) passed.onlyLoaded++;
+    if (outcome.snapshot === undefined) passed.withoutSnapshot++;
     request.progress(++passed.count, lanes.length);
   }
   if (outcome === undefined) throw noLaneFits(request, pattern, held);
@@ -169,7 +170,7 @@ function noLaneFits(request: ReplayRequest, pattern: string, held: readonly stri
   return new SeqError({
     code: 'LANE_NOT_FOUND',
     message: `no lane in ${request.store ?? request.backup} fits ${pattern}`,
-    why: `it holds ${held.length} lanes besides the default one`,
+    why: `it holds ${held.length} ${held.length === 1 ? 'lane' : 'lanes'} besides the default one`,
     changed: 'nothing',
     next: [replayStep(request, held.length > 0 ? { lanes: '*' } : {})],
   });

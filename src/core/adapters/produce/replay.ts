@@ -53,6 +53,7 @@ class Replay {
   private openedAt: Height | undefined;
   private applied: Height = 0;
   private version: string | undefined;
+  private whyNoSnapshot: Replayed['whyNoSnapshot'] = 'no-feature';
   private hasAppliedItem = false;
   private hasDroppedWish = false;
   private isOver = false;
@@ -109,10 +110,10 @@ class Replay {
     signal.removeEventListener('abort', abort);
     await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
     if (outcome instanceof Error) throw outcome;
-    const { version, openedAt, applied, compared } = this;
+    const { version, openedAt, applied, compared, whyNoSnapshot } = this;
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
-    return { ...outcome, version, snapshot, openedAt, applied, compared, onlyLoaded };
+    return { ...outcome, version, snapshot, whyNoSnapshot, openedAt, applied, compared, onlyLoaded };
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
@@ -121,6 +122,7 @@ class Replay {
     const offer = await this.options.nextSnapshot().catch(failed);
     const record = offer && (await this.options.recordAt(offer.height).catch(failed));
     if (this.isOver) return null;
+    this.whyNoSnapshot = this.offered ? 'declined' : 'none-fits';
     this.offered = offer;
     this.saved = record?.digest === undefined ? { digest: offer?.state, version: offer?.version } : record;
     this.deadline.awaitOpened(offer?.bytes);
