@@ -1,6 +1,6 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
-import { lastingFailure, replayStep, withLastWords } from '../../format/child-report.js';
+import { lastingFailure, NOT_DETERMINISTIC, replayStep, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import { inWords } from './lease.js';
@@ -53,9 +53,10 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): 
   if (isOfLoad === true) return advice(afterWrongSnapshot(ids).join('; '));
   const isNamed = recorded.version !== undefined && recorded.version !== replayed.version;
   const version = isNamed ? ` (version ${JSON.stringify(recorded.version)})` : '';
-  return advice(
-    `restart ${ids} with the earlier build of the child${version}, or, if the change is meant, once with --trust-state`,
-  );
+  const restart =
+    `restart ${ids} with the earlier build of the child${version}, ` +
+    'or, if the change is meant, once with --trust-state';
+  return advice(recorded.version === replayed.version ? `${restart}; ${NOT_DETERMINISTIC}` : restart);
 }
 
 /** A child stays on a wrong snapshot only when it has found nothing else to begin from. */
