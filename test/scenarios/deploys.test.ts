@@ -6,6 +6,7 @@ import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
 import { DEFAULT_TIMING } from '../../src/core/base/config.js';
 import { childFindings } from '../../src/core/inspect/view/findings/children.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { stateFindings } from '../../src/core/inspect/view/findings/states.js';
 import { mergePresence } from '../../src/core/inspect/view/presence.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { MemoryNode } from '../support/memory-node.js';
@@ -120,9 +121,13 @@ class Deployment {
 
   /** What `seq status` says about the children. */
   async findings(): Promise<string[]> {
+    return childFindings(await this.facts()).map(({ reason }) => reason);
+  }
+
+  async facts(): Promise<Facts> {
     const node = new MemoryNode(this.cluster.servers[0]!, IDENTITY, this.cluster.clock);
     const { value } = (await this.settled(node.call({ script: 'inspect' }, 1000))) as { value: NodeView };
-    return childFindings({ lane: '', sequencers: mergePresence([value], null) } as Facts).map(({ reason }) => reason);
+    return { lane: '', leader: null, sequencers: mergePresence([value], null) } as Facts;
   }
 
   get alarms(): string[] {
@@ -210,6 +215,33 @@ test('a changed build is rolled with --trust-state → it takes over, and no fin
   await lane.add(1);
   expect([await lane.findings(), lane.given.at(-1)!.json]).toEqual([[], '12']);
 });
+
+test.each([
+  ['one standby of two', 'abc', 'c', 5, ['6', '6', 'diverged']],
+  ['both standbys', 'abc', 'cb', 5, ['diverged', '12', '12']],
+  ['both standbys, and only a new block differs', 'abc', 'cb', 0, ['diverged', '2', '2']],
+])(
+  'a changed build with --trust-state on %s → only one of the states answers',
+  async (_, ids, rolled, first, expected) => {
+    const lane = await Deployment.of(ids, V1);
+    await lane.add(first);
+    await lane.pass(3000);
+    for (const id of rolled) await lane.restart(id, DOUBLED, { trustsState: true });
+    await lane.until(() => lane.leader !== undefined);
+    await lane.add(1);
+    await lane.pass(10_000);
+    const answers = [];
+    for (const id of ids) {
+      const asked = await lane.settled(lane.running.get(id)!.sequencer.machine!.query('0', 0, 100));
+      answers.push(asked.outcome === 'diverged' ? asked.outcome : (await lane.results(id)).at(-1));
+    }
+    expect(answers).toEqual(expected);
+    expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(/is outvoted.*if the change is meant/);
+    for (const id of ids) if (!rolled.includes(id)) await lane.restart(id, DOUBLED, { trustsState: true });
+    await lane.until(() => lane.leader !== undefined && [...ids].every((id) => lane.isReady(id)));
+    expect([await lane.findings(), stateFindings(await lane.facts())]).toEqual([[], []]);
+  },
+);
 
 test('a child without a version has changed → it leads, and only the blocks that changed have no results', async () => {
   const lane = await Deployment.of('a', { digests: false });

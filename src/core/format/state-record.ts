@@ -27,6 +27,8 @@ export interface StateRecord {
   agreed?: Height | undefined;
   /** It has made its records itself while the blocks were new, or another such replica agrees with them. */
   proven?: boolean | undefined;
+  /** It runs with `--trust-state`, so it does not yield to the leader's records. */
+  trusted?: boolean | undefined;
 }
 
 export function printOf(digest: string): string {
@@ -38,7 +40,7 @@ export function writeStateRecord(record: StateRecord): string {
 }
 
 export function readStateRecord(text: string): StateRecord | undefined {
-  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven } = parseObject(text) ?? {};
+  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven, trusted } = parseObject(text) ?? {};
   const isSound =
     format === STATE_FORMAT &&
     isText(life) &&
@@ -49,6 +51,7 @@ export function readStateRecord(text: string): StateRecord | undefined {
     (dispute === null || isDispute(dispute));
   if (!isSound) return undefined;
   const record = { life, openedAt, prints, asks, digests, dispute } as StateRecord;
+  if (trusted === true) record.trusted = true;
   return isHeight(agreed) ? { ...record, agreed, proven: proven === true } : record;
 }
 

@@ -22,11 +22,16 @@ export function newcomers({ comparison, agreed, version, versions }: Builds): st
   );
 }
 
-/** The replicas of another version that differ from this one, while its version leads and gives the results. */
+/**
+ * The replicas of another version that differ from this one, while its version leads and gives the results. Only those
+ * that yield to its records lose their vote. Otherwise each side would find itself right, and both would answer.
+ */
 export function rivals({ comparison, version, versions }: Builds, leading: string | undefined): string[] {
   if (version === undefined || version !== leading) return [];
-  return [...comparison.peers].flatMap(([id, { differsAt }]) =>
-    (versions.get(id) ?? version) !== version && differsAt !== Infinity ? id : [],
+  const yields = ({ record, differsAt }: Peer): boolean =>
+    differsAt !== Infinity && record.trusted !== true && (record.agreed ?? 0) < differsAt;
+  return [...comparison.peers].flatMap(([id, peer]) =>
+    (versions.get(id) ?? version) !== version && yields(peer) ? id : [],
   );
 }
 

@@ -136,7 +136,7 @@ export class StateWatch {
     if (!this.isActive || this.history?.obstacle !== undefined) return undefined;
     const proven = this.history?.isUnproven === false && this.history.rewrite === undefined;
     const record = this.comparison.record(this.current, SHOWN_POLLS * this.options.timing.pollMs);
-    return { ...record, agreed: this.history?.agreed, proven };
+    return { ...record, agreed: this.history?.agreed, proven, trusted: this.options.trustsState || undefined };
   }
 
   /** What goes to the nodes with the presence record, and stays there. Only the leader says it, also as it stops. */

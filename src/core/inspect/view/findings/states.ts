@@ -6,6 +6,10 @@ import type { StateStanding, StateVote } from '../../../protocol/divergence.js';
 import type { Finding } from '../cluster-view.js';
 import { crit, list, warning, type Facts } from './facts.js';
 
+const FINISH_DEPLOY =
+  'or, if the change is meant, restart each sequencer of the earlier build once with the new one and --trust-state: ' +
+  'old keys get the new results then';
+
 export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
     dispute === undefined || dispute.standing === 'trusted' ? [] : { id, ...dispute },
@@ -26,7 +30,9 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
     const reason = `${differ}: ${list(outvoted)} ${outcome} lead or answer`;
-    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), explain)];
+    const versions = new Set(sequencers.flatMap(({ child }) => child?.version ?? []));
+    const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
+    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, explain)];
   }
   const outcomes = [
     'there is no majority',
