@@ -85,6 +85,31 @@ describe.each([
     },
   );
 
+  test.each([
+    ['older than', 2, 39_999, undefined],
+    ['as old as', 2, 40_000, undefined],
+    ['newer than', 2, 40_001, 'BACKUP_FOREIGN'],
+    ['newer than', 3, 40_001, 'BACKUP_FOREIGN'],
+  ])(
+    'writer: block 20 of generation 2 is %s the first saved block, 40 of generation %i → foreign only if newer',
+    async (_, savedGeneration, timestamp, code) => {
+      const lanes = new Lanes(['t-1'], level).grow(60);
+      const target = memoryTarget();
+      const trimmed = lanes.source({ first: 40 });
+      trimmed.chains[0]!.note.generation = savedGeneration;
+      await newWriter().save(target, trimmed, watcher);
+      const blocks = lanes.blocks.get('t-1')!;
+      blocks[19] = { ...blocks[19]!, timestamp };
+      const source = lanes.source({ head: 20 });
+      source.chains[0]!.note.generation = 2;
+      const writer = newWriter();
+      for (let round = 0; round < 2; round++) {
+        const outcome = await writer.save(target, source, watcher).catch((error) => error);
+        expect(outcome).toMatchObject(code ? { code } : { lanes: [{ height: 20 }] });
+      }
+    },
+  );
+
   test('merge: a damaged file → it stays, and the files on both sides are merged', async () => {
     const lanes = new Lanes(['t-1'], level);
     const target = await saved(memoryTarget(), lanes);

@@ -1,6 +1,8 @@
 // Is the chain in a backup the one that a writer has? A hash covers the blocks below it, but none beyond a gap. So the
 // highest block that both have is compared, and the block below each gap that the writer is going to fill.
+// Without a common block, generations and block times decide.
 import type { SeqError } from '../../base/errors.js';
+import type { CommittedBlock } from '../../base/ports.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { losslessSince } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
@@ -24,6 +26,7 @@ export async function compareChains(
   pairs: readonly Pair[],
   failed: (pair: Pair, error: unknown) => void,
 ): Promise<void> {
+  const apart: Pair[] = [];
   const places = pairs.flatMap((pair) => {
     const { source, chain } = pair;
     const common = within(heldOf(chain), Math.max(1, source.first - 1), source.head);
@@ -35,6 +38,7 @@ export async function compareChains(
       heights.push(last);
     const doubt = heights.length === 0 ? doubtOf(pair) : undefined;
     if (doubt !== undefined) failed(pair, unproven(backup.target.name, doubt));
+    else if (heights.length === 0) apart.push(pair);
     return heights.map((height) => ({ pair, chain, height, ends: height === last ? ends : undefined }));
   });
   const unknown = places.filter(({ ends }) => ends === undefined);
@@ -44,6 +48,32 @@ export async function compareChains(
     try {
       const own = ends === undefined ? undefined : await hashAt(pair.source, height);
       if (own !== undefined && shortHash(own) !== ends) throw forked(backup.target.name, pair, height);
+    } catch (error) {
+      failed(pair, error);
+    }
+  await compareTimes(backup, apart, failed);
+}
+
+/**
+ * A recovery from an old store uses a generation again, so its chain looks like one that lags. But times never fall
+ * along a chain: a head that is newer than a saved block above it is not that block's ancestor.
+ */
+async function compareTimes(
+  backup: Backup,
+  pairs: readonly Pair[],
+  failed: (pair: Pair, error: unknown) => void,
+): Promise<void> {
+  const places = pairs.flatMap((pair) => {
+    const { source, chain } = pair;
+    const above = heldOf(chain).find(({ from }) => from > source.head);
+    return above && source.first <= source.head ? [{ pair, chain, height: above.from }] : [];
+  });
+  const headers = await headersAt(backup, places);
+  for (const [at, { pair, height }] of places.entries())
+    try {
+      const saved = headers[at];
+      const own = await blockAt(pair.source, pair.source.head);
+      if (saved && own && own.timestamp > saved.timestamp) throw outOfOrder(backup.target.name, pair, height);
     } catch (error) {
       failed(pair, error);
     }
@@ -73,11 +103,21 @@ function forked(target: string, { chain }: Pair, height: Height): SeqError {
   return backupForeign(target, `${block} is not this sequencer's: a recovery has lost blocks since`);
 }
 
+function outOfOrder(target: string, { source, chain }: Pair, height: Height): SeqError {
+  const order = `its block ${height} of ${laneName(chain.lane)} is older than this sequencer's block ${source.head}`;
+  return backupForeign(target, `${order}: a recovery has lost blocks since`);
+}
+
 /** The block below the first one is known as a parent. Undefined: it has been trimmed meanwhile. */
 async function hashAt(source: SourceChain, height: Height): Promise<Hash | undefined> {
   const at = Math.max(height, source.first);
+  const block = await blockAt(source, at);
+  return at === height ? block?.hash : block?.parent;
+}
+
+async function blockAt(source: SourceChain, height: Height): Promise<CommittedBlock | undefined> {
   try {
-    for await (const { hash, parent } of source.read(at, at)) return at === height ? hash : parent;
+    for await (const block of source.read(height, height)) return block;
   } catch (error) {
     if (!(error instanceof BlockTrimmed)) throw error;
   }
