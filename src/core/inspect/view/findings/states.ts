@@ -27,12 +27,16 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const explain = seq('explain', 'STATE_DIVERGED');
   const rebuild = (who: string) =>
     advice(`fix the child of ${who}, remove any state that the child keeps itself, and restart that sequencer`);
+  const versions = new Set(sequencers.flatMap(({ child }) => child?.version ?? []));
+  const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
     const reason = `${differ}: ${list(outvoted)} ${outcome} lead or answer`;
-    const versions = new Set(sequencers.flatMap(({ child }) => child?.version ?? []));
-    const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
-    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, explain)];
+    const copy = advice(
+      `if the same build differs again, run seq snapshot, and restart ${list(outvoted)} with a new, empty --store: ` +
+        'the child then begins from the state of the others',
+    );
+    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, copy, explain)];
   }
   const outcomes = [
     'there is no majority',
@@ -46,6 +50,7 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       [],
       [
         advice('start one more sequencer with an empty store: its child applies that block, and votes'),
+        ...ofDeploy,
         advice('or, if you know which state is right, restart its sequencer once with --trust-state'),
         explain,
       ],
