@@ -27,7 +27,15 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
 
 /** Every tenth block is empty, unless a child makes them. The others have two items. Snapshots are at 51 and 151. */
 async function makeStore(
-  options: { exec?: boolean; first?: number; dir?: string; lane?: string; wakeAt?: number; snapshots?: number[] } = {},
+  options: {
+    exec?: boolean;
+    first?: number;
+    dir?: string;
+    lane?: string;
+    wakeAt?: number;
+    snapshots?: number[];
+    ofEmpty?: Record<number, string>;
+  } = {},
 ): Promise<string> {
   const { dir = newHome(), lane = CHAIN.lane, wakeAt, snapshots = [51, 151] } = options;
   const store = await openStore({ dir, ...CHAIN, lane, keepItems: 2 });
@@ -51,6 +59,8 @@ async function makeStore(
         version: 'old',
         wakeAt: height >= 88 ? wakeAt : undefined,
       });
+    const digest = options.ofEmpty?.[height];
+    if (digest !== undefined) store.history.keep({ height, hash, digest, version: 'old' });
     if (!snapshots.includes(height)) continue;
     const draft = await snapshotFolder(dir, { ...CHAIN, lane }).draft();
     writeFileSync(join(draft.path, 'total'), String(total));
@@ -124,6 +134,20 @@ describe('replay', () => {
       expect(warnings).not.toContainEqual(expect.stringContaining('feature'));
     },
   );
+
+  test.each<[string, Record<number, string>, string, object]>([
+    ['the same state', { 200: '360' }, '', { code: 0, warnings: [] }],
+    ['another state', { 200: 'x' }, '', { code: 1, data: { heightTo: '199', firstDifferent: { height: '200' } } }],
+    ['another state, but later blocks agree', { 190: 'x' }, '', { code: 0 }],
+    [
+      'a digest, and it has none',
+      { 200: 'x' },
+      'delete reply.state',
+      { code: 0, warnings: [expect.stringContaining('from 200 on are unchecked')] },
+    ],
+  ])('replay: a child skips an empty block whose record has %s', async (_, ofEmpty, change, expected) => {
+    expect(await replay(['--store', await makeStore({ ofEmpty })], change)).toMatchObject(expected);
+  });
 
   test('replay: a child drops a wish for a block → 0, and the block is named', async () => {
     const ran = await replay(['--store', await makeStore({ wakeAt: 5 })]);

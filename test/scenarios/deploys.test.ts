@@ -236,10 +236,62 @@ test.each([
       answers.push(asked.outcome === 'diverged' ? asked.outcome : (await lane.results(id)).at(-1));
     }
     expect(answers).toEqual(expected);
-    expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(/is outvoted.*if the change is meant/);
+    expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(
+      /is outvoted.*if the change is meant.*empty --store/,
+    );
     for (const id of ids) if (!rolled.includes(id)) await lane.restart(id, DOUBLED, { trustsState: true });
     await lane.until(() => lane.leader !== undefined && [...ids].every((id) => lane.isReady(id)));
     expect([await lane.findings(), stateFindings(await lane.facts())]).toEqual([[], []]);
+  },
+);
+
+test('a changed build with --trust-state on the only standby → the advice is to finish the roll', async () => {
+  const lane = await Deployment.of('ab', V1);
+  await lane.add(5);
+  await lane.pass(3000);
+  await lane.restart('b', DOUBLED);
+  await lane.restart('b', DOUBLED, { trustsState: true });
+  expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(/no majority.*each sequencer of the earlier build/);
+  await lane.restart('a', DOUBLED, { trustsState: true });
+  await lane.until(() => lane.isReady('a') && lane.isReady('b'));
+});
+
+const TIMED: Build = { version: 'timed', timerAdds: 1000 };
+const UNTIMED: Build = { version: 'untimed', features: ['query'] };
+
+test.each([
+  ['has changed the state', TIMED, {}, false],
+  ['has changed the state, and the store is empty', TIMED, { empty: true }, false],
+  ['has changed the state, with --trust-state', TIMED, { trustsState: true }, true],
+  ['has changed nothing', V1, {}, true],
+])('a build skips the empty blocks at the end, in which a timer %s', async (_, before, options, leads) => {
+  const lane = await Deployment.of('a', before, false);
+  await lane.add('timer 2500');
+  await lane.pass(8000);
+  await lane.restart('a', UNTIMED, options);
+  expect([lane.leader !== undefined, (await lane.findings()).length]).toEqual([leads, leads ? 0 : 1]);
+  await lane.restart('a', leads ? UNTIMED : before);
+  expect([lane.leader !== undefined, await lane.findings()]).toEqual([true, []]);
+});
+
+test('a timer fires on the leader while a standby skips empty blocks → that standby is refused', async () => {
+  const lane = await Deployment.of('ab', TIMED);
+  await lane.restart('b', UNTIMED);
+  await lane.add('timer 2500');
+  await lane.pass(15_000);
+  expect([lane.isReady('a'), lane.isReady('b')]).toEqual([true, false]);
+});
+
+test.each([[[]], [[1]]])(
+  'a standby has fired a timer that the leader lacks, items %j follow → it can go back',
+  async (items) => {
+    const lane = await Deployment.of('ab', UNTIMED, false);
+    await lane.add('timer 500');
+    await lane.restart('b', TIMED);
+    for (const item of items) await lane.add(item);
+    await lane.pass(3000);
+    await lane.restart('b', UNTIMED);
+    expect([lane.isReady('b'), await lane.findings()]).toEqual([true, []]);
   },
 );
 

@@ -12,6 +12,9 @@ export interface Build {
   /** The result of an item, from the total. */
   says?: (total: number) => number;
   blockMs?: number;
+  /** What a timer adds when it fires. */
+  timerAdds?: number;
+  features?: string[];
 }
 
 export const builds = new Map<string, Build>();
@@ -30,7 +33,8 @@ export class Child {
     private readonly events: ChildEvents,
   ) {
     this.build = builds.get(options.command)!;
-    this.say(0, { type: 'hello', protocol: 2, features: ['query', 'empty-blocks'], version: this.build.version });
+    const { features = ['query', 'empty-blocks'], version } = this.build;
+    this.say(0, { type: 'hello', protocol: 2, features, version });
   }
 
   send(line: string): boolean {
@@ -40,7 +44,10 @@ export class Child {
     if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
     if (type !== 'committed') return true;
     this.hangs ||= items.some(({ data }: { data: string }) => atob(data) === 'hang');
-    if (this.due !== null && timestamp >= this.due) this.due = null;
+    if (this.due !== null && timestamp >= this.due) {
+      this.due = null;
+      this.total += this.build.timerAdds ?? 0;
+    }
     const results = items.map(({ data }: { data: string }) => {
       const text = atob(data);
       if (text.startsWith('timer ')) return (this.due = timestamp + Number(text.slice(6)));

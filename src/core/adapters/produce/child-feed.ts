@@ -24,6 +24,8 @@ export interface FeedOptions {
   isOpen(): boolean;
   wantsEmptyBlocks(): boolean;
   send(message: SeqMessage): void;
+  /** The child does not get the block that was read last. */
+  skipped?(): void;
   fail(why: string): void;
   /** The child owed no acknowledgement, and owes one now. */
   beginsToOwe(): void;
@@ -96,8 +98,12 @@ export class ChildFeed {
       if (block === undefined)
         return options.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
       this.told++;
-      if (options.produces || block.data.length > 0 || options.wantsEmptyBlocks()) this.tellBlock(block);
-      else if (++skipped === SKIPPED_AT_ONCE) {
+      if (options.produces || block.data.length > 0 || options.wantsEmptyBlocks()) {
+        this.tellBlock(block);
+        continue;
+      }
+      options.skipped?.();
+      if (++skipped === SKIPPED_AT_ONCE) {
         this.cancelSkipping();
         this.cancelSkipping = options.clock.after(0, () => this.tell());
         break;

@@ -47,6 +47,10 @@ class Replay {
   private readonly compared = { blocks: 0, digests: 0, results: 0 };
   /** The blocks that the child has not acknowledged, the oldest first. */
   private readonly sent: RecordedBlock[] = [];
+  /** Of the empty blocks since the last one that was sent, the first two with distinct digests: one at most can agree. */
+  private skipped: { block: RecordedBlock['block']; recorded: Applied }[] = [];
+  /** Of the child's present state, if it gave one. */
+  private digest: string | undefined;
   private offered: SnapshotOffer | undefined;
   /** What history has of the state in that snapshot. */
   private saved: Applied | undefined;
@@ -79,6 +83,7 @@ class Replay {
       isOpen: () => this.openedAt !== undefined && !this.isOver,
       wantsEmptyBlocks: () => this.host.has('empty-blocks'),
       send: (message) => this.send(message),
+      skipped: () => this.noteSkipped(this.blocks.given!),
       fail: (why) => this.fail(why),
       beginsToOwe: () => this.awaitAck(),
       fed: () => this.advance(),
@@ -130,8 +135,34 @@ class Replay {
   }
 
   private send(message: SeqMessage): void {
-    if (message.type === 'committed') this.sent.push(this.blocks.given!);
+    if (message.type === 'committed') {
+      this.sent.push(this.blocks.given!);
+      this.skipped = [];
+    }
     if (!this.host.send(this.session, message)) this.feed.pipeFull = true;
+  }
+
+  private noteSkipped({ block, record }: RecordedBlock): void {
+    const { skipped } = this;
+    if (record?.digest !== undefined && skipped.length < 2 && record.digest !== skipped[0]?.recorded.digest)
+      skipped.push({ block, recorded: record });
+  }
+
+  /** The recorded child may have changed its state in the empty blocks at the end, where no later block shows it. */
+  private compareSkipped(): ReplayEnd {
+    const { digest, options } = this;
+    const changed = this.skipped.find(({ recorded }) => recorded.digest !== digest);
+    if (changed === undefined || options.to < options.head) return { end: 'through' };
+    const { height } = changed.block;
+    if (digest === undefined) {
+      options.warn(
+        `the empty blocks from ${height} on are unchecked: the recorded child may have changed its state in them, ` +
+          'and this one does not ask for them',
+      );
+      return { end: 'through' };
+    }
+    this.applied = height - 1;
+    return { end: 'different', height, ...changed, replayed: { digest } };
   }
 
   private hear(message: LaneMessage): void {
@@ -152,6 +183,7 @@ class Replay {
     if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
     this.deadline.cancel();
     this.openedAt = height;
+    this.digest = state;
     const { saved } = this;
     if (height === this.offered?.height && state !== undefined && saved?.digest !== undefined) {
       this.compared.blocks++;
@@ -167,6 +199,7 @@ class Replay {
     const owed = this.feed.owed;
     if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { block, record } = this.sent.shift()!;
+    this.digest = ack.state;
     if (owed.items > 0) this.hasAppliedItem = true;
     if (record !== undefined) {
       const replayed = appliedOf(ack, owed.items);
@@ -199,7 +232,7 @@ class Replay {
     const { to, progress } = this.options;
     if (this.isOver || this.openedAt === undefined) return;
     this.applied = this.feed.applied;
-    if (this.applied >= to) this.finish({ end: 'through' });
+    if (this.applied >= to) this.finish(this.compareSkipped());
     else progress(this.applied - this.openedAt, to - this.openedAt);
   }
 

@@ -36,6 +36,8 @@ export class HistoryWatch {
   private load: 'none' | 'unchecked' | 'checked' = 'none';
   /** What the child said last about its state. */
   private last: { height: Height; applied: Applied } = { height: 0, applied: {} };
+  /** The blocks above `last`, up to here, are empty, and the child did not get them. */
+  private reachedUpTo: Height = 0;
   /** The digest in the newest snapshot that a child was offered. The blocks below the store have no other record. */
   private landmark: { height: Height; recorded: Applied; isDue: boolean } | undefined;
   private newest = new NewestRecords();
@@ -126,6 +128,8 @@ export class HistoryWatch {
 
   /** The child's state includes this block. */
   reached(height: Height): void {
+    this.reachedUpTo = height;
+    this.judgeSkipped();
     const { landmark, last } = this;
     if (landmark?.isDue !== true || height < landmark.height) return;
     landmark.isDue = false;
@@ -137,6 +141,7 @@ export class HistoryWatch {
   opened({ height, loaded, snapshot }: OpenedState): void {
     this.load = snapshot === undefined ? 'none' : 'unchecked';
     this.last = { height, applied: loaded };
+    this.reachedUpTo = height;
     if (this.landmark) this.landmark.isDue = height < this.landmark.height;
     this.givesDigests = false;
     this.openedAt = height;
@@ -222,6 +227,7 @@ export class HistoryWatch {
       this.adopt(shared);
       this.found(shared);
     }
+    this.judgeSkipped();
   }
 
   /** This state differs from the history that another replica has recorded, where this store has none. */
@@ -255,6 +261,25 @@ export class HistoryWatch {
     this.keep(height, recorded);
     if (rewrite?.height === height && differences(recorded, rewrite.replayed).length === 0) this.lift();
     else if (this.appliedUpTo >= height) this.found(overruled);
+  }
+
+  /**
+   * A build without timers skips the empty blocks in which another build has changed its state. Only a leader's record
+   * decides that: this store's record of an empty block may be that of a standby's build which was taken back.
+   */
+  private judgeSkipped(): void {
+    const { last, reachedUpTo } = this;
+    const { digest, version } = last.applied;
+    if (reachedUpTo <= last.height || digest === undefined || this.rewrite !== undefined) return;
+    const ofLeader = this.others.skippedRewrite({ above: last.height, upTo: reachedUpTo }, { digest, version });
+    if (ofLeader === undefined) return;
+    // The nodes carry only the newest digest. The store may know where the difference began.
+    for (let height = Math.max(last.height + 1, this.options.store.first()); height <= ofLeader.height; height++) {
+      const own = this.history.get(height);
+      const first = own && this.rewriteOf(height, own, ofLeader.replayed);
+      if (first !== undefined) return this.found(first);
+    }
+    this.found(ofLeader);
   }
 
   private checkedLoad(): void {

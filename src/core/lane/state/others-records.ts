@@ -94,6 +94,13 @@ export class OthersRecords {
     return undefined;
   }
 
+  /** The last leader had another state after one of these empty blocks, which this child did not get. */
+  skippedRewrite({ above, upTo }: { above: Height; upTo: Height }, unchanged: Applied): Rewrite | undefined {
+    const { led } = this;
+    const skipped = led?.records.findLast(({ height }) => height > above && height <= upTo);
+    return skipped && this.rewriteIn(led, skipped.height, unchanged);
+  }
+
   private rewriteIn(carried: CarriedHistory | undefined, height: Height, replayed: Applied): Rewrite | undefined {
     const record = carried?.records.find((one) => one.height === height);
     if (record === undefined) return undefined;
