@@ -48,6 +48,38 @@ const settingsOf = async ({ r1 }: Nodes, lane: string): Promise<string | undefin
   );
 
 test(
+  'dumps are older than the removal of a lane → it stays removed, and status leads to the end of its keys',
+  async () => {
+    const nodes = await cluster(['t-1', 'gone']);
+    const fleet = await run(nodes, ALL);
+    for (const lane of ['t-1', 'gone']) await fleet.submit(lane, 'k1');
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    const remove = async () =>
+      done(nodes, 'lane', 'rm', 'gone', '--confirm', (await done(nodes, 'lane', 'rm', 'gone', '-n')).data!.digest);
+    await remove();
+    // A process reads the registry before it starts a new lane.
+    await done(nodes, 'lane', 'add', 'late');
+    await fleet.submit('late', 'k1');
+    await fleet.kill();
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+
+    expect(states(await recover(nodes, '--store', fleet.store))).toMatchObject({
+      gone: 'not-needed',
+      't-1': 'changed',
+    });
+    expect((await seq(nodes, 'status', '--lane', 'gone')).data).toMatchObject({
+      reasonCode: 'LANE_REMOVED',
+      powerCut: { recovers: false, why: 'the lane was removed' },
+      next: [expect.stringMatching(/^seq lane rm gone --dry-run(?!.* --lane )/)],
+    });
+    expect(await client(nodes['r1']!).exists('seq:gone:block:stream')).toBe(1);
+    await remove();
+    expect(await client(nodes['r1']!).exists('seq:gone:block:stream')).toBe(0);
+  },
+  LONG_MS,
+);
+
+test(
   'everything is lost but a store → each lane is back with its receipts and settings, and no removed lane is',
   async () => {
     const nodes = await cluster(['t-1', 't-2', 'gone'], ['--dedup-window', '72h']);

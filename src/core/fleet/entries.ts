@@ -177,3 +177,8 @@ export function missingFrom(lanes: Lanes, merged: Lanes): LaneEntry[] {
   if (lanes === merged) return [];
   return [...merged.values()].filter((entry) => isNewer(entry, lanes.get(entry.name)));
 }
+
+/** `seq lane rm` has closed or removed the lane. */
+export function hasEnded(entry: LaneEntry | undefined): boolean {
+  return entry?.state === 'closed' || entry?.state === 'removed';
+}

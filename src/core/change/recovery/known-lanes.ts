@@ -4,7 +4,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
-import { entriesOf, mergeLanes, type Lanes } from '../../fleet/entries.js';
+import { entriesOf, hasEnded, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
 import type { LaneAccess } from '../../nodes/find-lane.js';
 import { scanNodes } from '../../fleet/lanes-held.js';
 import { liveProcesses } from '../../fleet/processes.js';
@@ -44,6 +44,8 @@ export interface KnownLanes {
   names: string[];
   /** Those that a store of the roster or a process of the fleet names. None is of `cluster init --lane`. */
   claimed: ReadonlySet<string>;
+  /** Those that a store, or a quorum of the nodes, lists as closed or removed. */
+  ended: ReadonlySet<string>;
   /** The newest entry of each lane that a node or a store of this cluster has. */
   registry(cluster: string): Lanes;
   /** The lanes that each running process names, by its address. */
@@ -58,6 +60,7 @@ export interface KnownLanes {
 const NO_KNOWN_LANES: KnownLanes = {
   names: [],
   claimed: new Set(),
+  ended: new Set(),
   registry: () => new Map(),
   processes: new Map(),
   stored: new Map(),
@@ -92,6 +95,10 @@ export async function findKnownLanes(
     ...known.flatMap(({ posted }) => posted?.lanes ?? []),
     ...[...fleet.processes.values(), ...fleet.stored.values()].flatMap((lanes) => [...lanes.keys()]),
   ]);
+  const trusted = mergeLanes([
+    judgeLanes(scanned.lists, at.nodes.length).lanes,
+    ...copies.map(({ entries }) => entriesOf(entries)),
+  ]);
   const names = new Set([
     ...scanned.names,
     ...[...registry(cluster).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name)),
@@ -101,6 +108,7 @@ export async function findKnownLanes(
   return {
     names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
     claimed,
+    ended: new Set([...trusted.values()].filter(hasEnded).map(({ name }) => name)),
     registry,
     processes: fleet.processes,
     stored: fleet.stored,

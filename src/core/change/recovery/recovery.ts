@@ -24,6 +24,7 @@ import {
   type LaneScope,
 } from '../members/every-lane.js';
 import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import { hasEnded } from '../../fleet/entries.js';
 import { isRemoved } from '../../fleet/lanes-held.js';
 import { askToReread, type RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
@@ -252,14 +253,13 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
 }
 
 /**
- * A store keeps the chain of a removed lane, and its copy of the registry may say only that the removal has begun. A
- * stray entry hides no lane that a quorum of nodes still has.
+ * Stores and old dumps keep the chain of a removed lane, and a store's copy of the registry may say only that the
+ * removal has begun. A stray entry on one node hides no lane that a quorum of nodes still has.
  */
 function wasRemoved(found: FoundLane, knownLanes: KnownLanes, { cluster }: RecoveryRequest): boolean {
-  const state = knownLanes.registry(cluster).get(found.lane)?.state ?? 'open';
-  return (
-    isRemoved(found) || ((state === 'closed' || state === 'removed') && whatLaneShows(found, found.cluster) !== 'made')
-  );
+  if (isRemoved(found)) return true;
+  if (!hasEnded(knownLanes.registry(cluster).get(found.lane))) return false;
+  return knownLanes.ended.has(found.lane) || whatLaneShows(found, found.cluster) !== 'made';
 }
 
 /**

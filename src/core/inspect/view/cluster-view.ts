@@ -199,6 +199,8 @@ export interface SummarizeOptions {
   lane?: string;
   /** The list of lanes names this lane, so nodes that hold nothing of it have lost it. */
   isListed?: boolean;
+  /** The list of lanes has it as closed or removed. Read only where the lane has no quorum. */
+  wasRemoved?: boolean;
   /** The command that starts a node's server, when it is known. */
   startCommand?: (nodeId: string) => NextStep | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */

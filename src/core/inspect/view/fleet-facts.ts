@@ -1,7 +1,7 @@
 // What the fleet knows of a lane whose own records do not explain why it stands still. It is read only then.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
-import { entriesOf } from '../../fleet/entries.js';
+import { entriesOf, hasEnded, judgeLanes, type Lanes } from '../../fleet/entries.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -21,21 +21,36 @@ interface Asking {
 export async function fleetFacts(
   view: ClusterView,
   asking: Asking,
-): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed'> | undefined> {
+): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved'> | undefined> {
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
+  if (view.reasonCode === 'NO_QUORUM') return (await wasRemoved(view, asking)) ? { wasRemoved: true } : undefined;
   const fitting = await fittingProcesses(view, asking);
   return fitting.length > 0 ? { fitting } : undefined;
 }
 
 /** Nodes that hold nothing of a listed lane have lost it. */
-async function isListedToo(view: ClusterView, { nodes, lane, isListed, limitMs }: Asking): Promise<boolean> {
-  if (lane === DEFAULT_LANE || isListed !== undefined) return false;
-  const answering = nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state === 'EMPTY'));
+async function isListedToo(view: ClusterView, asking: Asking): Promise<boolean> {
+  return (await listsOn(['EMPTY'], view, asking)).some((list) => list.get(asking.lane)?.state === 'open');
+}
+
+/** Dumps that are older than `seq lane rm` bring the lane's keys back, and no recovery takes them up. */
+async function wasRemoved(view: ClusterView, asking: Asking): Promise<boolean> {
+  const lists = await listsOn(['EMPTY', 'OUT'], view, asking);
+  return hasEnded(judgeLanes(lists, asking.nodes.length).lanes.get(asking.lane));
+}
+
+/** The lists of lanes on the nodes in these states. None is read where the caller has read them. */
+async function listsOn(
+  states: readonly ClusterView['nodes'][number]['state'][],
+  view: ClusterView,
+  asking: Asking,
+): Promise<Lanes[]> {
+  const { nodes, lane, isListed, limitMs } = asking;
+  if (lane === DEFAULT_LANE || isListed !== undefined) return [];
+  const asked = nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && states.includes(state)));
   // Only the list is wanted, so the scan ends after its first page.
-  const replies = await Promise.all(answering.flatMap((node) => node.scanLanes?.(limitMs, 0) ?? []));
-  return replies.some(
-    (reply) => reply.outcome === 'accepted' && entriesOf(reply.value.listed).get(lane)?.state === 'open',
-  );
+  const replies = await Promise.all(asked.flatMap((node) => node.scanLanes?.(limitMs, 0) ?? []));
+  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? entriesOf(reply.value.listed) : []));
 }
 
 /**

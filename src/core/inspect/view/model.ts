@@ -122,6 +122,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       isAgreed: configuration?.settings.autoRecover,
       isAnswered: answers.length >= quorum,
       isKnown: own.some(({ view }) => view.cluster !== ''),
+      wasRemoved: options.wasRemoved,
       seen: options.roster,
       nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),

@@ -19,6 +19,7 @@ export interface PowerCutFacts {
   isAnswered: boolean;
   /** A node knows the lane. Otherwise only the stores know its settings. */
   isKnown: boolean;
+  wasRemoved?: boolean;
   /** Undefined: the posts were not read. */
   seen: Posts | undefined;
   /** By the nodes' clocks. */
@@ -31,7 +32,8 @@ export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
-export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, seen, nowMs }: PowerCutFacts): PowerCut {
+export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, wasRemoved, seen, nowMs }: PowerCutFacts): PowerCut {
+  if (wasRemoved) return no('the lane was removed');
   if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
   const isOfRoster = lane === DEFAULT_LANE || seen?.posts.some(({ lost }) => lost.includes(lane));
   if (!isKnown && !(seen?.roster.switched && isOfRoster)) return unknown('the nodes hold nothing of this lane');

@@ -19,6 +19,7 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Findin
   const unfit =
     newerFormat(facts) ??
     removedLane(facts) ??
+    leftOfRemovedLane(facts, options) ??
     otherCluster(facts) ??
     notInitialised(facts, options) ??
     noQuorum(facts, options);
@@ -88,6 +89,19 @@ function newerFormat({ newer, configured, quorum }: Facts): Finding | null {
   if (newer.length === 0 || configured - newer.length >= quorum) return null;
   const reason = `a later release of seq has written ${list(newer)}: this one cannot read them`;
   return { verdict: 'UNKNOWN', code: 'NODE_FOREIGN', reason, nodes: newer, next: [USE_NEWER_RELEASE] };
+}
+
+function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): Finding | null {
+  if (!wasRemoved) return null;
+  return crit(
+    'LANE_REMOVED',
+    'seq lane rm has closed the lane, so no recovery brings it back',
+    [],
+    [
+      advice('name another lane (--lane), or repeat the removal to delete what the nodes still hold of it'),
+      { ...seq('lane rm', lane, { 'dry-run': true }), lane: DEFAULT_LANE },
+    ],
+  );
 }
 
 /** Too few nodes are left that could ever lead the lane again. */
