@@ -105,6 +105,39 @@ describe.each([
     expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot: its child cannot replay it');
   });
 
+  test.each([
+    ['its newest', [45]],
+    ['an older one', [45, 55]],
+  ])(
+    "snapshot: the one that an age keeps is lost → another replica's of that height replaces it (%s)",
+    async (_which, heights) => {
+      const lanes = new Lanes(['t-1'], level);
+      const target = await withSnapshots(lanes);
+      await prune(target, 50_500);
+      remove(target, /snapshots/);
+      const snapshots = snapshotFolder(join(base, 'other'), { cluster: 'c1', lane: 't-1' });
+      for (const height of heights) {
+        const draft = await snapshots.draft();
+        writeFileSync(join(draft.path, 'state'), String(height));
+        await draft.publish({ height, hash: lanes.blocks.get('t-1')![height - 1]!.hash, by: 'b' });
+      }
+      const saved = await save(target, lanes.source({ snapshots, hasChild: true }));
+      expect([saved.snapshots.map(({ height }) => height), await damagesIn(target)]).toEqual([heights, []]);
+      await prune(target, 50_500);
+      expect(await restore(target, { toTimeMs: 50_500 })).toMatchObject({ snapshots: [45], warnings: [] });
+    },
+  );
+
+  test('time: in the first round above blocks that were never saved → restored; among those → refused', async () => {
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    for (const first of [11, 41]) await save(target, lanes.grow(30).source({ first }));
+    expect((await restore(target, { toTimeMs: 20_500 })).ranges).toEqual(['t-1 11-20']);
+    expect((await restore(target, { toTimeMs: 50_500 })).ranges).toEqual(['t-1 41-50']);
+    for (const toTimeMs of [5000, 35_000])
+      await expect(restore(target, { toTimeMs })).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+  });
+
   test('keys: a time before the kept age → the printed command has the same lanes, at a time that suits all', async () => {
     const lanes = new Lanes(['t-1', 't-2', 'u'], level);
     const target = await withSnapshots(lanes);
@@ -410,4 +443,20 @@ test('notes: they are lost beside a running writer → its next round puts them 
   remove(target, /note-/);
   await writer.save(target, lanes.source(), watcher);
   expect(await damagesIn(target)).toEqual([]);
+});
+
+test('copy: the rounds from before a prune, and the segments from after it → what verify passes is restored', async () => {
+  const lanes = new Lanes(['t-1']);
+  const target = memoryTarget();
+  for (const _ of [1, 2, 3]) await save(target, lanes.grow(10).source());
+  const copy = memoryTarget(new Map(target.files));
+  await save(target, lanes.grow(10).source());
+  await prune(target, 30_500);
+  for (const name of target.names(/^seq-backup-1/)) copy.files.set(name, target.files.get(name)!);
+  const outcome = async () => [await damagesIn(copy), (await restore(copy)).ranges];
+  expect(await outcome()).toEqual([[], ['t-1 1-40']]);
+  await save(copy, lanes.grow(10).source({ first: 35 }));
+  expect(await outcome()).toEqual([[], ['t-1 1-50']]);
+  await prune(copy);
+  expect(await outcome()).toEqual([[], ['t-1 1-50']]);
 });

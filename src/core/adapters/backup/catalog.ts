@@ -27,7 +27,7 @@ import {
   type SnapshotPart,
 } from './files.js';
 import { absencesOf, headOf, isUnfinished, type BackedChain, type ListedChain } from './holdings.js';
-import { countLeftOver } from './left-over.js';
+import { countLeftOver, countOvertaken } from './left-over.js';
 import {
   contentOfNote,
   decodeChainNote,
@@ -92,6 +92,8 @@ export async function readCatalog(target: BackupTarget, survey: Survey = {}): Pr
     const lacks = JSON.stringify([...catalog.damages, ...catalog.chains.flatMap(absencesOf)]);
     if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) {
       if (catalog.log) await countLeftOver(catalog.log, catalog.chains);
+      // A writer surveys again and again, and loses nothing by writing such blocks once more.
+      if (catalog.log && survey.isWriter !== true) await countOvertaken(catalog.log, catalog.chains);
       return catalog;
     }
     lackedBefore = lacks;

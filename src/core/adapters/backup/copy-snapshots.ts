@@ -1,16 +1,32 @@
-// Adds a lane's newest snapshot to a backup, unless the backup has one as new.
+// Adds a lane's newest snapshot to a backup, unless the backup has one as new, and puts back the one that an age keeps.
 import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import type { Pair } from './compare.js';
 import type { Copying } from './copy.js';
 import { headOf, missingSnapshots } from './holdings.js';
 import { BackedSnapshots } from './snapshots.js';
-import type { Watcher } from './target.js';
+import type { BackupTarget, Watcher } from './target.js';
 
 export interface AddedSnapshot {
   lane: string;
   height: Height;
   bytes: number;
+}
+
+/** The chain's listing must be of this round. Progress is counted in bytes. */
+export async function putBackKeptSnapshot(
+  { source, chain }: Pair,
+  target: BackupTarget,
+  progress: Watcher['progress'],
+): Promise<AddedSnapshot | undefined> {
+  if (chain.floor?.snapshot === undefined) return undefined;
+  const height = heightOfSnapshot(chain.floor.snapshot);
+  if (chain.snapshots.hasAt(height)) return undefined;
+  const id = (await source.snapshots?.list())?.find((one) => heightOfSnapshot(one) === height);
+  if (id === undefined) return undefined;
+  const bytes = await new BackedSnapshots(target, chain.folder).save(source.snapshots!, id, progress);
+  chain.snapshots.add({ id, bytes });
+  return { lane: chain.lane, height, bytes };
 }
 
 /**

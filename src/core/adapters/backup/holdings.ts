@@ -85,10 +85,10 @@ export function keysWholeAt(chain: BackedChain, from: Height): Height {
 
 /** The ids of the recorded snapshots that a listing does not show whole. */
 export function missingSnapshots({ snapshot, floor, snapshots }: BackedChain): string[] {
-  const lacks = (id: string, bytes = 0): boolean => (snapshots.get(id)?.bytes ?? -1) < bytes;
   const missing = new Set<string>();
-  if (snapshot && lacks(snapshot.id, snapshot.bytes)) missing.add(snapshot.id);
-  if (floor?.snapshot !== undefined && lacks(floor.snapshot)) missing.add(floor.snapshot);
+  if (snapshot && (snapshots.get(snapshot.id)?.bytes ?? -1) < snapshot.bytes) missing.add(snapshot.id);
+  // Each replica gives its snapshot of a height another id, and any of them serves the age.
+  if (floor?.snapshot !== undefined && !snapshots.hasAt(heightOfSnapshot(floor.snapshot))) missing.add(floor.snapshot);
   return [...missing];
 }
 

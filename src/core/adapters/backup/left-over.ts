@@ -1,7 +1,7 @@
 // A copy that was taken beside a prune may have the rounds from before it and the record from after it, without the
 // files into which those rounds were merged. Their blocks are there all the same, and the next prune merges them again.
 import { missingHistoryOf, missingOf, type BackedChain } from './holdings.js';
-import { addRange } from './ranges.js';
+import { addRange, within } from './ranges.js';
 import type { RoundLog } from './round-log.js';
 import type { RoundFile } from './rounds.js';
 
@@ -23,4 +23,30 @@ export async function countLeftOver(log: RoundLog, chains: readonly BackedChain[
       addRange(chain.filed[part.track], part);
       chain.hasLeftOver = true;
     }
+}
+
+/**
+ * The reverse copy has the record from before the prune, and a segment from after it. Blocks below a segment are
+ * expected in segments, so those that only the rounds have are counted as filed, too.
+ */
+export async function countOvertaken(log: RoundLog, chains: readonly BackedChain[]): Promise<void> {
+  const lacking = new Map(
+    chains.flatMap((chain) => {
+      const gap = within(missingOf(chain), 1, chain.blocks.filedTo).at(-1);
+      return gap && log.record.chains.has(chain.folder) ? [[chain.folder, { chain, to: gap.to }] as const] : [];
+    }),
+  );
+  if (lacking.size === 0) return;
+  let lastNumber = Infinity;
+  for await (const { file, round } of log.read(log.list(log.record.keptFrom))) {
+    if (file.number > lastNumber) return;
+    if (typeof round === 'string') continue;
+    for (const part of round.parts) {
+      const gap = lacking.get(part.folder);
+      if (gap && part.track === 'blocks' && part.from <= gap.to) addRange(gap.chain.filed.blocks, part);
+    }
+    const recorded = round.record().chains;
+    if ([...lacking].every(([folder, { to }]) => (recorded.get(folder)?.blocks.last ?? 0) >= to))
+      lastNumber = file.number;
+  }
 }

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { eachAhead } from './ahead.js';
 import { compareChains, type Pair } from './compare.js';
-import { copySnapshot, type AddedSnapshot } from './copy-snapshots.js';
+import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
@@ -204,6 +204,8 @@ class Round {
       try {
         const added = await copySnapshot(pair, { ...how, draft }, progress);
         if (added) this.snapshots.push(added);
+        const kept = how.isSurveyed && (await putBackKeptSnapshot(pair, draft.catalog.target, progress));
+        if (kept) this.snapshots.push(kept);
       } catch (error) {
         watcher.signal.throwIfAborted();
         const { code, message, why } = error as Partial<SeqError>;
@@ -221,7 +223,7 @@ class Round {
     return {
       asOfMs,
       lanes: this.sound().map((pair) => ({ lane: pair.chain.lane, height: savedTo(pair), ...this.added.get(pair)! })),
-      snapshots: this.snapshots.toSorted((a, b) => a.lane.localeCompare(b.lane)),
+      snapshots: this.snapshots.toSorted((a, b) => a.lane.localeCompare(b.lane) || a.height - b.height),
       failures: [...this.failures].map(([{ chain }, error]) => ({ lane: chain.lane, error })),
       warnings: [
         ...this.warnings,

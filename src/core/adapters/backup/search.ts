@@ -44,14 +44,25 @@ export async function heightsAt(
     const isExact = recorded !== undefined && recorded.height >= chain.blocks.filedTo;
     found.set(chain, isExact ? recorded : await bisect(backup, chain, timeMs));
   });
-  const wants = chains.map((chain) => {
+  let wants = chains.map((chain) => {
     const { height } = found.get(chain)!;
     return { chain, from: height === 0 ? firstOf(chain, 0) : height + 1, to: headOf(chain), untilMs: timeMs };
   });
-  for await (const piece of readChains(backup, wants)) {
-    const { chain } = piece.want;
-    if ('damage' in piece) found.get(chain)!.damage = piece.damage;
-    else found.set(chain, { height: piece.blocks.at(-1)!.height, timestamp: piece.blocks.at(-1)!.timestamp });
+  while (wants.length > 0) {
+    const aboveGaps: typeof wants = [];
+    for await (const piece of readChains(backup, wants)) {
+      const { chain } = piece.want;
+      if ('blocks' in piece) {
+        found.set(chain, { height: piece.blocks.at(-1)!.height, timestamp: piece.blocks.at(-1)!.timestamp });
+        continue;
+      }
+      found.get(chain)!.damage ??= piece.damage;
+      // A record shows only where its round ends, so the time may lie in the first round above a gap.
+      const stoppedAt = Math.max(piece.want.from, piece.damage.range!.from);
+      const above = heldOf(chain).find(({ from }) => from > stoppedAt);
+      if (above) aboveGaps.push({ ...piece.want, from: above.from });
+    }
+    wants = aboveGaps;
   }
   return found;
 }

@@ -55,6 +55,10 @@ export class SnapshotList {
     return index < this.length && this.at(index).id === id ? this.at(index) : undefined;
   }
 
+  hasAt(height: Height): boolean {
+    return this.countBelow(height + 1) > this.countBelow(height);
+  }
+
   /** It is also the index of the first snapshot at this height or above. */
   countBelow(height: Height): number {
     return this.countWhile((one) => one.height < height);

@@ -88,10 +88,7 @@ export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<
         notHeld(piece.damage.lane, { from: Math.max(piece.want.from, piece.damage.range!.from), to: piece.want.to }),
       );
   const isStillThere = ({ lane, snapshot }: Damage): boolean =>
-    now.chains.some(
-      ({ lane: own, snapshots }) =>
-        own === lane && snapshots.countBelow(snapshot! + 1) > snapshots.countBelow(snapshot!),
-    );
+    now.chains.some(({ lane: own, snapshots }) => own === lane && snapshots.hasAt(snapshot!));
   const named = ofSnapshots.filter(isStillThere);
   const isNamed = (absent: Damage): boolean =>
     named.some(({ lane, snapshot }) => lane === absent.lane && snapshot === absent.snapshot);
