@@ -460,3 +460,21 @@ test('copy: the rounds from before a prune, and the segments from after it → w
   await prune(copy);
   expect(await outcome()).toEqual([[], ['t-1 1-50']]);
 });
+
+// Rounds of one number are listed by their digests, so the rows differ in which comes first.
+test.each([11, 12, 13, 14])(
+  'copy: the same, where two writers began at once, at 5 and at %d → restored from 5',
+  async (first) => {
+    const lanes = new Lanes(['t-1']).grow(30);
+    const target = memoryTarget();
+    const other = memoryTarget();
+    await save(target, lanes.source({ first }), 1);
+    await save(other, lanes.source({ first: 5 }), 1);
+    for (const [name, bytes] of other.files) target.files.set(name, bytes);
+    const copy = memoryTarget(new Map(target.files));
+    await save(target, lanes.grow(10).source({ first }));
+    await prune(target, 30_500);
+    for (const name of target.names(/^seq-backup-1/)) copy.files.set(name, target.files.get(name)!);
+    expect([await damagesIn(copy), (await restore(copy)).ranges]).toEqual([[], ['t-1 5-40']]);
+  },
+);

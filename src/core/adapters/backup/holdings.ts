@@ -17,7 +17,7 @@ export interface ListedChain {
   folder: string;
   lane: string;
   filed: Record<Track, Range[]>;
-  /** Some of `filed` lies only in rounds that a prune has merged already (left-over.ts). */
+  /** Some of `filed` lies only in rounds (left-over.ts). */
   hasLeftOver?: boolean;
   /** Other files have shown whose chain it is (lost-notes.ts). */
   hasLostNotes?: boolean;

@@ -43,7 +43,9 @@ export async function countOvertaken(log: RoundLog, chains: readonly BackedChain
     if (typeof round === 'string') continue;
     for (const part of round.parts) {
       const gap = lacking.get(part.folder);
-      if (gap && part.track === 'blocks' && part.from <= gap.to) addRange(gap.chain.filed.blocks, part);
+      if (gap === undefined || part.track !== 'blocks' || part.from > gap.to) continue;
+      addRange(gap.chain.filed.blocks, part);
+      gap.chain.hasLeftOver = true;
     }
     const recorded = round.record().chains;
     if ([...lacking].every(([folder, { to }]) => (recorded.get(folder)?.blocks.last ?? 0) >= to))

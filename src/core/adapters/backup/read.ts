@@ -57,8 +57,14 @@ class Cursor<Wanted extends Want> {
     return !this.isDone && this.stalledAt === undefined;
   }
 
+  /** Writers that began at different heights leave parts out of order, and a half copy may have no other. */
+  get looksPastGaps(): boolean {
+    return !this.isDone && this.want.chain.hasLeftOver === true;
+  }
+
   /** Whether a file of this range holds the next block. */
   needs({ from, to }: Range): boolean {
+    if (this.looksPastGaps && from <= this.next && this.next <= to) this.stalledAt = undefined;
     if (this.isWaiting && from > this.next) this.stalledAt = from;
     return this.isWaiting && to >= this.next;
   }
@@ -167,7 +173,7 @@ async function* fromRounds<Wanted extends Want>(
     for (const part of round.parts)
       for (const cursor of part.track === 'blocks' ? (byFolder.get(part.folder) ?? []) : [])
         if (cursor.needs(part)) yield* cursor.take(file.name, part, decodeBlocks(part, part.plain));
-    if (!cursors.some(({ isWaiting }) => isWaiting)) break;
+    if (!cursors.some(({ isWaiting, looksPastGaps }) => isWaiting || looksPastGaps)) break;
   }
   for (const [at, cursor] of cursors.entries())
     if (segmentsAt[at]! > cursor.next) cursor.stalledAt = Math.min(cursor.stalledAt ?? Infinity, segmentsAt[at]!);
