@@ -183,6 +183,16 @@ test('query: six different ones crash the child → no cool-down', async () => {
   await lane.ready();
 });
 
+test('snapshot: six fail, with sound blocks between them → no cool-down', async () => {
+  const lane = await start(hostOf({ features: ['snapshot'] }), { coolDownMs: 2 * LIMIT_MS, snapshotMs: 1 });
+  for (let at = 1; at <= 6; at++) {
+    await lane.ready();
+    await lane.commit(`item ${at}`);
+    await expect(lane.machine.replica.snapshot('never-written')).rejects.toThrow('did not say snapshotted');
+  }
+  await lane.ready();
+});
+
 test("query: it hangs the child of two lanes → one new child, and the other lane's query may be repeated", async () => {
   const host = hostOf({}, true);
   const laneOf = (lane: string) => start(host, { identity: { cluster: 'c1.1', lane }, answerMs: 1100 });

@@ -290,6 +290,8 @@ export class ChildMachine implements StateMachine {
   fail(why: string, kind: FailureKind = 'failed'): void {
     if (this.isEnded) return;
     this.failure = this.explain(why);
+    // Snapshots have a pace of their own, and the child works between them. A cool-down would only stall the lane.
+    if (this.work().at === 'snapshot') this.restarts.forgive();
     const told = `the producer failed: ${this.failure.why}`;
     this.state = { phase: 'down', why: told };
     // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
