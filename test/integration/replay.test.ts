@@ -239,6 +239,13 @@ describe('replay', () => {
   });
 });
 
+test.each([
+  ['up to block 128', 'height > 128', [expect.stringContaining('no digest was compared from block 129 on')]],
+  ['of the last item alone', 'height < 199', []],
+])('replay: the child gives digests %s → the blocks after the last one are named', async (_, without, warnings) => {
+  expect(await replay(['--store', store], `if (${without}) delete reply.state`)).toMatchObject({ code: 0, warnings });
+});
+
 describe('replay from a snapshot that only an empty block follows', () => {
   const unchecked = 'no item follows the snapshot, so how this build applies items is unchecked';
   test.each([

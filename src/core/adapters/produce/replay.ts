@@ -59,6 +59,8 @@ class Replay {
   private version: string | undefined;
   private whyNoSnapshot: Replayed['whyNoSnapshot'] = 'no-feature';
   private hasAppliedItem = false;
+  /** The first block with items after the last digest that was compared. */
+  private uncheckedFrom: Height | undefined;
   private hasDroppedWish = false;
   private isOver = false;
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
@@ -116,6 +118,10 @@ class Replay {
     await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
     if (outcome instanceof Error) throw outcome;
     const { version, openedAt, applied, compared, whyNoSnapshot } = this;
+    if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
+      this.options.warn(
+        `no digest was compared from block ${this.uncheckedFrom} on, so the state that its items make is unchecked`,
+      );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
     return { ...outcome, version, snapshot, whyNoSnapshot, openedAt, applied, compared, onlyLoaded };
@@ -200,12 +206,18 @@ class Replay {
     if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { block, record } = this.sent.shift()!;
     this.digest = ack.state;
-    if (owed.items > 0) this.hasAppliedItem = true;
+    if (owed.items > 0) {
+      this.hasAppliedItem = true;
+      this.uncheckedFrom ??= block.height;
+    }
     if (record !== undefined) {
       const replayed = appliedOf(ack, owed.items);
       const hasDigests = record.digest !== undefined && replayed.digest !== undefined;
       const hasResults = record.results !== undefined && replayed.results !== undefined;
-      if (hasDigests) this.compared.digests++;
+      if (hasDigests) {
+        this.compared.digests++;
+        this.uncheckedFrom = undefined;
+      }
       if (hasResults) this.compared.results++;
       if (hasDigests || hasResults) this.compared.blocks++;
       if (differences(record, replayed).length > 0)
