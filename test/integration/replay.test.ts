@@ -143,7 +143,10 @@ describe('replay', () => {
       'a digest, and it has none',
       { 200: 'x' },
       'delete reply.state',
-      { code: 0, warnings: [expect.stringContaining('from 200 on are unchecked')] },
+      {
+        code: 0,
+        warnings: [expect.stringContaining('from 200 on are unchecked'), expect.stringContaining('from block 1 on')],
+      },
     ],
   ])('replay: a child skips an empty block whose record has %s', async (_, ofEmpty, change, expected) => {
     expect(await replay(['--store', await makeStore({ ofEmpty })], change)).toMatchObject(expected);
