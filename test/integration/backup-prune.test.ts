@@ -141,6 +141,15 @@ describe.each([
     expect(await damagesIn(target)).toMatchObject([{ snapshot: 25 }]);
   });
 
+  test.each([25, 40])('age: the snapshot at %i is of a lost chain → the older one stays', async (height) => {
+    const draft = await snapshotFolder(join(base, 'source'), { cluster: 'c1', lane: 't-1' }).draft();
+    writeFileSync(join(draft.path, 'state'), 'lost');
+    await draft.publish({ height, hash: 'ab'.repeat(32), by: 'a' });
+    const target = await saved(memoryTarget(), new Lanes(['t-1'], level), { hasChild: true, snapshotsAt: [5] });
+    expect(await damagesIn(target)).toMatchObject([{ snapshot: height }]);
+    expect((await prune(target, 40_500)).lanes).toMatchObject([{ heightFrom: 5 }]);
+  });
+
   test('age: the snapshot before it is damaged → the older one stays', async () => {
     const lanes = new Lanes(['t-1'], level);
     const target = await saved(memoryTarget(), lanes, { hasChild: true, snapshotsAt: [5, 25] });

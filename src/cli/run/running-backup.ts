@@ -131,7 +131,9 @@ export class RunningBackup {
     const [lost] = data.missing ?? [];
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
     this.lacks = lost && `${blocks} of ${laneName(lost.lane)} are gone from the target, and are not in this store`;
-    this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
+    // The target may hold the only copy of a chain that a recovery has left. This writer's age is not meant for it.
+    if (!data.failures?.some(({ code }) => code === 'BACKUP_FOREIGN'))
+      this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (failure) return;
     if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });

@@ -8,7 +8,7 @@ import { floorOf, withWindowOf, type Floor } from './chain-state.js';
 import { firstOf, hasChild, heldOf, mayHaveChild, type BackedChain } from './holdings.js';
 import { damageOfSnapshot } from './prove-snapshots.js';
 import { gapsIn } from './ranges.js';
-import { readChains } from './read.js';
+import { headersAt, readChains } from './read.js';
 import { heightsAt, keyWindows } from './search.js';
 import { BackedSnapshots } from './snapshots.js';
 
@@ -35,6 +35,7 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
     else plans.set(chain, { chain, keptFor: childOf(chain) });
   }
   const then = ends.map(({ chain, to }) => ({ chain: withWindowOf(chain, sinceMs), to }));
+  const snapshots = await soundSnapshots(catalog, ends);
   const unread: { chain: BackedChain; from: Height; to: Height }[] = [];
   for (const [at, window] of (await keyWindows(catalog, then)).entries()) {
     const { chain, to } = ends[at]!;
@@ -43,7 +44,7 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
       continue;
     }
     const keysFrom = window.from ?? floorOf(chain);
-    const expiry = await expiryOf(catalog, chain, { to, keysFrom });
+    const expiry = expiryOf(chain, { to, keysFrom, snapshot: snapshots.get(chain) });
     plans.set(chain, expiry);
     if (expiry.floor?.snapshot !== undefined)
       unread.push({ chain, from: heightOfSnapshot(expiry.floor.snapshot) + 1, to: keysFrom - 1 });
@@ -56,14 +57,10 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
 
 const childOf = (chain: BackedChain): KeptFor => (hasChild(chain) ? 'child' : 'unknown-child');
 
-async function expiryOf(
-  { target }: Catalog,
+function expiryOf(
   chain: BackedChain,
-  { to, keysFrom }: { to: Height; keysFrom: Height },
-): Promise<Expiry> {
-  const snapshot = mayHaveChild(chain)
-    ? await soundSnapshot(new BackedSnapshots(target, chain.folder), chain, to)
-    : undefined;
+  { to, keysFrom, snapshot }: { to: Height; keysFrom: Height; snapshot: string | undefined },
+): Expiry {
   if (mayHaveChild(chain) && snapshot === undefined) return { chain, keptFor: childOf(chain) };
   // The snapshot's own block stays: it proves that the snapshot belongs to this chain.
   const childFrom = snapshot === undefined ? Infinity : heightOfSnapshot(snapshot);
@@ -75,12 +72,34 @@ async function expiryOf(
   return { chain, keptFor, floor: { first, keysWholeAt: Math.max(to, chain.floor?.keysWholeAt ?? 0), snapshot } };
 }
 
-/** The newest from which a child can reach block `to`. It is read whole, because older ones go on its word. */
-async function soundSnapshot(backed: BackedSnapshots, chain: BackedChain, to: Height): Promise<string | undefined> {
-  const held = heldOf(chain);
-  for (const { id, height } of chain.snapshots.newestFirst(to)) {
-    if (gapsIn(held, height + 1, to).length > 0) break;
-    if ((await damageOfSnapshot(backed, { lane: chain.lane, id })) === undefined) return id;
+/**
+ * For each lane with a child, the newest snapshot from which it can reach block `to`. Older ones go on its word. So it
+ * is read whole, and compared with the blocks: a chain that a recovery has lost may have left it.
+ */
+async function soundSnapshots(
+  catalog: Catalog,
+  ends: readonly { chain: BackedChain; to: Height }[],
+): Promise<Map<BackedChain, string>> {
+  const sound = new Map<BackedChain, string>();
+  let open = ends
+    .filter(({ chain }) => mayHaveChild(chain))
+    .map((end) => ({ ...end, untried: end.chain.snapshots.newestFirst(end.to) }));
+  // Lanes share the files of rounds, so each pass reads the blocks for one snapshot of every lane together.
+  while (open.length > 0) {
+    const tries = open.flatMap((lane) => {
+      const { done, value: snapshot } = lane.untried.next();
+      if (done || gapsIn(heldOf(lane.chain), snapshot.height + 1, lane.to).length > 0) return [];
+      // A backup may begin right above a snapshot.
+      return { ...lane, snapshot, height: Math.min(snapshot.height + 1, lane.to) };
+    });
+    for (const [at, header] of (await headersAt(catalog, tries)).entries()) {
+      const { chain, snapshot, height } = tries[at]!;
+      const blockHash = height > snapshot.height ? header?.parent : header?.hash;
+      const backed = new BackedSnapshots(catalog.target, chain.folder);
+      const damage = await damageOfSnapshot(backed, { lane: chain.lane, id: snapshot.id, blockHash });
+      if (damage === undefined) sound.set(chain, snapshot.id);
+    }
+    open = tries.filter(({ chain }) => !sound.has(chain));
   }
-  return undefined;
+  return sound;
 }

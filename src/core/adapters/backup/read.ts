@@ -207,11 +207,13 @@ export async function* readBackup(
 export async function headersAt(
   backup: Backup,
   places: readonly { chain: Want['chain']; height: Height }[],
-): Promise<({ hash: Hash; timestamp: number } | undefined)[]> {
-  const headers: ({ hash: Hash; timestamp: number } | undefined)[] = places.map(() => undefined);
+): Promise<({ hash: Hash; parent: Hash; timestamp: number } | undefined)[]> {
+  const headers: ({ hash: Hash; parent: Hash; timestamp: number } | undefined)[] = places.map(() => undefined);
   const wants = places.map(({ chain, height }, index) => ({ chain, from: height, to: height, index }));
   for await (const piece of readChains(backup, wants))
-    if ('blocks' in piece)
-      headers[piece.want.index] = { hash: piece.blocks[0]!.hash, timestamp: piece.blocks[0]!.timestamp };
+    if ('blocks' in piece) {
+      const { hash, parent, timestamp } = piece.blocks[0]!;
+      headers[piece.want.index] = { hash, parent, timestamp };
+    }
   return headers;
 }
