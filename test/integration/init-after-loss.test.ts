@@ -46,7 +46,12 @@ test(
     const { data } = await seq(nodes, 'status');
     expect(data).toMatchObject({
       reasonCode: 'NOT_INITIALISED',
-      next: [expect.stringMatching(/^seq cluster recover --dry-run/)],
+      next: ['seq explain NOT_INITIALISED'],
+      advice: [
+        expect.stringMatching(/^if the cluster had a chain/),
+        expect.stringMatching(/^seq cluster recover --store DIR --dry-run/),
+        'only if the cluster is new: seq cluster init',
+      ],
     });
     await done(nodes, 'cluster', 'init');
   },

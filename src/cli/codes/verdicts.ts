@@ -193,7 +193,10 @@ export const VERDICTS = {
   NOT_INITIALISED: {
     meaning: 'The nodes are empty: this cluster has never been initialised, or all of its nodes have lost their data.',
     causes: ['seq cluster init was not run', 'all data was lost'],
-    todo: ['seq cluster init', 'if the cluster had a chain, instead: seq cluster recover --store DIR --dry-run'],
+    todo: [
+      'if the cluster had a chain: seq cluster recover --store DIR --dry-run',
+      'only if it is new: seq cluster init',
+    ],
   },
   ALREADY_INITIALISED: {
     meaning: 'The cluster was already initialised. A node that appears empty may have lost its data.',
