@@ -30,7 +30,7 @@ export type Replayed = ReplayEnd & {
 /** Of several lanes it is that of the last one. If that got through too, `compared` counts all of them. */
 export type ReplayOutcome = Replayed & {
   lane: string;
-  /** With `--lanes`: how many lanes got through, how many of them had nothing to compare, and how many others no item. */
+  /** With `--lanes`: how many lanes got through, and how many of them were checked only in part, for each reason. */
   passed?: { count: number; of: number; uncompared: number; onlyLoaded: number; withoutSnapshot: number };
   /** The command for the lanes that were left out. */
   forOtherLanes?: SeqStep;

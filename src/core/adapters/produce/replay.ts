@@ -47,7 +47,7 @@ class Replay {
   private readonly compared = { blocks: 0, digests: 0, results: 0 };
   /** The blocks that the child has not acknowledged, the oldest first. */
   private readonly sent: RecordedBlock[] = [];
-  /** Of the empty blocks since the last one that was sent, the first two with distinct digests: one at most can agree. */
+  /** The first two empty blocks with distinct digests since the last block that was sent. At most one can agree. */
   private skipped: { block: RecordedBlock['block']; recorded: Applied }[] = [];
   /** Of the child's present state, if it gave one. */
   private digest: string | undefined;
