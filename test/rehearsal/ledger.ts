@@ -1,6 +1,7 @@
 // The clients of a story: they submit items, take a lock, and keep what they were given. Conditions 1 and 6.
 import type { Receipt } from '../../src/core/base/ports.js';
 import { keysOf } from '../../src/core/format/items.js';
+import { parsePost } from '../../src/core/format/roster-text.js';
 import type { Block } from '../../src/core/protocol/types.js';
 import { Failure, NODE_LIMIT_MS, type Service, type Site } from './site.js';
 
@@ -92,6 +93,38 @@ export class Ledger {
       unheld.push(...kept.slice(held));
     }
     return () => unheld.forEach((one) => (one.mayBeLost = true));
+  }
+
+  /**
+   * A forgotten store that starts beside empty nodes, against the warning of `cluster recover`, cannot wait for a store
+   * that it has never known. Returns what to call before each start of a boot: it notes that such a recovery has given
+   * that store up while it was away.
+   */
+  watchForgotten(): (starting: Service) => Promise<void> {
+    const forgotten = this.site.services.filter(({ dir }) => this.givenUp.has(dir));
+    const rounds = new Map(forgotten.map((service) => [service, this.postOf(service)?.round ?? Infinity]));
+    return async (starting) => {
+      const id = forgotten.length > 0 && !starting.running ? this.postOf(starting)?.id : undefined;
+      const hasGoneOn = (service: Service) => {
+        const post = this.postOf(service);
+        return post !== undefined && post.round > rounds.get(service)! && !post.roster.stores.has(id!);
+      };
+      if (id === undefined || this.givenUp.has(starting.dir) || !forgotten.some(hasGoneOn)) return;
+      this.site.note(`#   a forgotten store has recovered the cluster, and has never known that of ${starting.id}`);
+      this.site.hasForgottenLed = true;
+      starting.state = 'away';
+      this.givenUp.add(starting.dir);
+      this.rivals.add(starting.dir);
+      (await this.review())();
+      if (this.site.wereClocksBack) this.forgetFences();
+    };
+  }
+
+  private postOf({ dir }: Service) {
+    const folder = this.site.stage.readStore(dir);
+    const said = parsePost(folder?.roster ?? '');
+    void folder?.close();
+    return said === 'newer' ? undefined : said?.post;
   }
 
   private async send(lane: string, key: string, patienceMs: number) {

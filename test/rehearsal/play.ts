@@ -329,10 +329,12 @@ export class Play {
     await Promise.all(names.map((name) => site.startServer(name)));
     (await this.ledger.review())();
     const lateStart = late && site.stage.sleep(lateNodeMs).then(() => site.startServer(late));
+    const beforeStart = this.ledger.watchForgotten();
     const mounted = unmounted?.dir;
     if (unmounted) unmounted.dir = site.newDir('unmounted');
     for (const service of site.services) {
       if (service.state !== 'enabled' && !(service.state === 'away' && bootsAll && service !== casualty)) continue;
+      await beforeStart(service);
       site.start(service);
       await site.stage.sleep(apartMs);
     }
@@ -347,6 +349,7 @@ export class Play {
       site.stage.removeStore(unmounted.dir);
     }
     unmounted.dir = mounted!;
+    await beforeStart(unmounted);
     site.start(unmounted);
   }
 

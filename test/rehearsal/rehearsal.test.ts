@@ -52,6 +52,7 @@ const MENDED = [
   ['a fleet is recovered before the store of a lane of cluster init --lane is read', 1012],
   ['the stores of a fleet on empty nodes come back one by one', 1300],
   ['only the post of a store names a lane whose own store is away', 2536],
+  ['a forgotten store recovers before a store starts that it has never known', 7711],
 ] as const;
 
 describe('rehearsal', () => {

@@ -24,6 +24,7 @@ interface Outcome {
   failure: Failure | undefined;
   transcript: string[];
   endsEarly: boolean;
+  hasForgottenLed?: boolean;
 }
 
 type Tell = ((line: string) => void) | undefined;
@@ -52,7 +53,7 @@ async function perform(story: Story, stageOf: StageOf, traces = false): Promise<
     else if (error instanceof Failure) outcome.failure = error;
     else outcome.failure = new Failure(0, `a process throws ${String(error)}`, (error as Error).stack);
   }
-  return outcome;
+  return { ...outcome, hasForgottenLed: site.hasForgottenLed };
 }
 
 function optionsOf(args: string[]) {
@@ -110,6 +111,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     counts[failure ? 'failed' : 'passed'] += 1;
     counts.early += Number(outcome.endsEarly);
     if ((counts.passed + counts.failed) % PROGRESS_EVERY === 0) say(`up to seed ${seed}: ${counts.failed} failed`);
+    if (outcome.hasForgottenLed) say(`seed ${seed} meets a known limit: a forgotten store recovers its own chain`);
     if (failure === undefined) continue;
     const kind = `${failure.condition}: ${failure.kind}`;
     kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);

@@ -59,6 +59,8 @@ export class Site {
   wereClocksBack = false;
   /** A sequencer was given an empty store, and its former one does not run any more. */
   hasStoreAside = false;
+  /** A forgotten store has recovered its own chain, without a store that it has never known. */
+  hasForgottenLed = false;
   /** A sequencer ended with this bug. */
   bug: Answer | undefined;
   /** When a sequencer was last killed. */
