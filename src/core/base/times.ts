@@ -1,4 +1,4 @@
-// Every time that a lane or its host waits for, in one place (docs/PROTOCOL.md section 10). All are in ms. They say who
+// The times that the parts of a lane and its host share (docs/PROTOCOL.md section 10). All are in ms. They say who
 // tries what and when. The safety of the chain depends on none of them (I9).
 import type { Backoff } from '../protocol/backoff.js';
 import { usableLeaseMs, type Timing } from './config.js';

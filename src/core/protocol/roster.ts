@@ -1,4 +1,4 @@
-// The roster: the stores of all sequencers that may have led (docs/PROTOCOL.md section 8, "Recovery without a person").
+// The roster: the stores of all sequencers that may have led (docs/PROTOCOL.md section 8, "Automatic recovery").
 // Nothing is acknowledged before one of them has it. So when every store of the roster has given up a generation and
 // then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two rosters
 // are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
