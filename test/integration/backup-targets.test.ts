@@ -107,6 +107,18 @@ test.each([
   expect([read, asked.length]).toEqual([outcome, requests]);
 });
 
+test('bucket: an object is archived → it is named, and the advice is about the archive', async () => {
+  configure(OWN);
+  faults = [refuse(403, 'InvalidObjectState')];
+  const target = await openBucket();
+  await expect(target.read('old.gz')).rejects.toMatchObject({
+    code: 'BACKUP_UNREACHABLE',
+    why: expect.stringContaining('old.gz'),
+    next: [expect.stringContaining('back from the archive'), expect.anything()],
+  });
+  target.close();
+});
+
 const asHtml = (body: string) => (response: ServerResponse) =>
   void response.writeHead(200, { 'content-type': 'text/html' }).end(body);
 const page = asHtml('<html><body>maintenance</body></html>');

@@ -57,6 +57,8 @@ function unwrapped(error: SeqError): SeqError {
 export function toSeqError(thrown: unknown, progress: Progress): SeqError {
   if (thrown instanceof SeqError || looksLikeSeqError(thrown)) return unwrapped(thrown);
   const doing = progress.step || 'starting';
+  // The backup commands have no cluster to look at.
+  const look = progress.command.split(' ')[0] === 'backup' ? [] : [seq('status')];
   if (thrown instanceof Interrupted) {
     return new SeqError({
       code: 'INTERRUPTED',
@@ -68,7 +70,7 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
       next:
         progress.changed === 'nothing'
           ? [advice(`run seq ${progress.command} again`)]
-          : [seq('status'), advice(`run seq ${progress.command} again: it finishes what was begun`)],
+          : [...look, advice(`run seq ${progress.command} again: it finishes what was begun`)],
       retryable: true,
     });
   }
@@ -80,7 +82,7 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
       why: 'the command reached its --timeout',
       changed: progress.changed,
       changedNodes: progress.changedNodes,
-      next: [seq('status'), advice(`run it again with a --timeout above ${thrown.limitMs}ms`)],
+      next: [...look, advice(`run it again with a --timeout above ${thrown.limitMs}ms`)],
       retryable: true,
     });
   }

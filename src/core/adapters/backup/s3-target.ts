@@ -5,16 +5,18 @@ import { setMaxListeners } from 'node:events';
 import {
   DeleteObjectCommand,
   GetObjectCommand,
+  InvalidObjectState,
   ListObjectsV2Command,
   NoSuchKey,
   PutObjectCommand,
   S3Client,
   type ListObjectsV2Output,
 } from '@aws-sdk/client-s3';
+import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import { sleep } from '../../nodes/pause.js';
 import { CONNECTIONS, s3Settings } from './s3-settings.js';
-import { targetFailed, type BackupTarget, type Doing } from './target.js';
+import { fileArchived, targetFailed, type BackupTarget, type Doing } from './target.js';
 
 /** The SDK gives up after three attempts within a second. These pauses follow, about a minute together. */
 const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 15_000, 15_000, 15_000];
@@ -71,6 +73,7 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
         return answer;
       } catch (error) {
         abortSignal.throwIfAborted();
+        if (error instanceof SeqError) throw error;
         const failure = error as Failure;
         // The SDK's attempts end with the headers of an answer, so they do not cover a body that is cut.
         const isUsedUp = settings.hasAttempts && failure.$metadata !== undefined;
@@ -93,7 +96,7 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
       return bytes;
     } catch (error) {
       if (error instanceof NoSuchKey) return undefined;
-      throw error;
+      throw error instanceof InvalidObjectState ? fileArchived(name, file, error) : error;
     }
   }
 

@@ -35,6 +35,21 @@ export async function holdsAny(target: BackupTarget, prefix: string): Promise<bo
   return false;
 }
 
+export function fileArchived(target: string, file: string, cause: unknown): SeqError {
+  return new SeqError({
+    code: 'BACKUP_UNREACHABLE',
+    message: `the backup in ${target} could not be read`,
+    why: `${file} is in an archive class that cannot be read at once`,
+    changed: 'nothing',
+    cause,
+    retryable: true,
+    next: [
+      advice("bring the backup's objects back from the archive, and end the bucket's rule that moves them there"),
+      advice('then run the same command again'),
+    ],
+  });
+}
+
 /** Every method of a target fails with this. */
 export function targetFailed(target: string, doing: Doing, cause: unknown): SeqError {
   const why =
