@@ -143,7 +143,7 @@ export const DOORS = {
   'core/adapters/backup': `
     ahead backed-blocks catalog chain-state current errors expire files folder-target holdings listed-lanes
     lost-notes peer-source prove-snapshots prune prune-schedule ranges read read-history restore-plan
-    restore-refusal s3-target save snapshots source target verify`,
+    restore-refusal s3-target save segments snapshots source surplus target verify`,
 };
 
 /** Package → rooms that may import it. */

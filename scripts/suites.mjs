@@ -66,6 +66,7 @@ export const LONG = {
   'test/integration/backup-run.test.ts': LEASES,
   'test/integration/backup-prune.test.ts': COMBINATIONS,
   'test/integration/backup-rounds.test.ts': COMBINATIONS,
+  'test/integration/backup-timelines.test.ts': COMBINATIONS,
   'test/integration/keep-run.test.ts': LEASES,
   'test/integration/snapshots.test.ts': LEASES,
   'test/integration/disk-runbooks.test.ts': COMMANDS,

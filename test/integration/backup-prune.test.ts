@@ -175,6 +175,44 @@ describe.each([
     },
   );
 
+  test('mirror: it never deletes → pruned blocks are restored, and only an age removes them', async () => {
+    const origin = await saved(memoryTarget(), new Lanes(['t-1'], level), { snapshotsAt: [5, 25, 45] });
+    const before = [...origin.files];
+    await prune(origin, 50_500);
+    const target = memoryTarget(new Map([...before, ...origin.files]));
+    const restore = (end: object) => restoreBackup({ target, dir: mkdtempSync(join(base, 'new')), ...end, ...watcher });
+    const { warnings } = presentVerified('memory', await requireCatalog(target), []);
+    expect(warnings).toEqual([expect.stringContaining('still has 44 pruned blocks')]);
+    expect(await restore({ toHeight: 23 })).toMatchObject([{ first: 1, height: 23, snapshot: { height: 5 } }]);
+    expect((await prune(target)).lanes).toMatchObject([{ heightFrom: 1, expiredBlocks: 0 }]);
+    expect(await restore({ toTimeMs: 23_500 })).toMatchObject([{ first: 1, height: 23, snapshot: { height: 5 } }]);
+    expect((await prune(target, 30_500)).lanes).toMatchObject([{ expiredBlocks: 24, expiredSnapshots: 1 }]);
+    expect(await restore({ toHeight: 30 })).toMatchObject([{ first: 25, snapshot: { height: 25 } }]);
+    await expect(restore({ toHeight: 23 })).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+    expect(await damagesIn(target)).toEqual([]);
+  });
+
+  test('age: the backup begins right above its snapshot → no gap is reported', async () => {
+    const target = await saved(memoryTarget(), new Lanes(['t-1'], level), { first: 6, snapshotsAt: [5] });
+    await prune(target, 40_500);
+    expect(presentVerified('memory', await requireCatalog(target), []).warnings).toEqual([]);
+  });
+
+  test('age: lost blocks are put back from a store that has only its window → the rest is given up', async () => {
+    const lanes = new Lanes(['t-1'], level);
+    lanes.settings = { dedupItems: 100, dedupMs: 4000 };
+    const target = await saved(memoryTarget(), lanes, { snapshotsAt: [55] });
+    await prune(target);
+    await newWriter().save(target, lanes.source(), watcher);
+    for (const name of target.names(SEGMENT)) target.files.delete(name);
+    await newWriter().save(target, lanes.source({ first: 56 }), watcher);
+    expect(await damagesIn(target)).toMatchObject([{ range: { from: 1, to: 55 } }]);
+    const restored = await restoreBackup({ target, dir: join(base, 'new'), fromHeight: Infinity, ...watcher });
+    expect(restored).toMatchObject([{ first: 56, height: 60 }]);
+    await prune(target, 70_000);
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['56-60']]);
+  });
+
   test('prune: the target forbids deleting → it says so, and the backup is as before', async () => {
     const lanes = new Lanes(['t-1'], level);
     const { files } = await saved(memoryTarget(), lanes, { snapshotsAt: [25] });
@@ -330,6 +368,30 @@ test('half copy: any mix of the files from before and after a prune → verify, 
   }
   // Those that have all the old rounds, or all the new files.
   expect(whole).toEqual([0, 1, 2, 3, 4, 8, 12]);
+});
+
+test('half copy: snapshots lie above its last round → they are named, and only their chain goes on', async () => {
+  const lanes = new Lanes(['t-1']);
+  const target = await saved(memoryTarget(), lanes, { snapshotsAt: [25, 55] });
+  const third = target.names(/^seq-backup-2.*-1-\w+\.gz$/)[2]!;
+  for (const name of target.names(/^seq-backup-2/)) if (name >= third) target.files.delete(name);
+  expect(await damagesIn(target)).toMatchObject([{ snapshot: 55 }, { snapshot: 25 }]);
+  const warnings: string[] = [];
+  await restoreBackup({ target, dir: join(base, 'new'), warn: (text) => warnings.push(text), ...watcher });
+  expect(warnings).toEqual([expect.stringContaining('the newest rounds are missing')]);
+  const other = new Lanes(['t-1']).grow(30);
+  for (const block of other.blocks.get('t-1')!.slice(20)) block.hash = 'f'.repeat(64);
+  await expect(newWriter().save(target, other.source(), watcher)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+  await newWriter().save(target, lanes.source(), watcher);
+  expect(await damagesIn(target)).toEqual([]);
+});
+
+test('restore from the head: a child has no snapshot → every block, unless their loss is accepted', async () => {
+  const target = await saved(memoryTarget(), new Lanes(['t-1']), { hasChild: true });
+  const restore = (more = {}) =>
+    restoreBackup({ target, dir: mkdtempSync(join(base, 'new')), fromHeight: Infinity, ...more, ...watcher });
+  expect(await restore()).toMatchObject([{ first: 1 }]);
+  expect(await restore({ acceptsMissingSnapshots: true })).toMatchObject([{ first: 56 }]);
 });
 
 test('age: only a standby has the child → it says so, and every block stays', async () => {

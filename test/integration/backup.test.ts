@@ -19,6 +19,9 @@ import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { openTarget, storeSource } from '../../src/cli/compose/backups.js';
 import { RunningBackup } from '../../src/cli/run/running-backup.js';
+import { toSeqError } from '../../src/cli/support/failure.js';
+import { DeadlinePassed } from '../../src/cli/support/interrupt.js';
+import { PruneSchedule } from '../../src/core/adapters/backup/prune-schedule.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
@@ -312,16 +315,58 @@ test('backup: a running writer gains lanes that the backup has → it adds only 
   await grow('b', { same: 8, forked: 8 });
   await save('b');
   await grow('a', { same: 10 });
+  expect(await round('a', { writer })).toMatchObject({ lanes: [{ lane: '' }, { lane: 'same', addedBlocks: 2 }] });
   await grow('a', { forked: 10 }, { forksAt: 7 });
-  expect(await round('a', { writer })).toMatchObject({
-    lanes: [{ lane: '' }, { lane: 'same', addedBlocks: 2 }],
-    failures: [{ lane: 'forked', error: { code: 'BACKUP_FOREIGN' } }],
-  });
+  await expect(round('a', { writer })).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
 });
 
-test('backup: one lane is foreign and one is damaged → the others are saved, and the command names both', async () => {
+/** Lane `forked` of the backup is not that of store `a`. It is so many generations ahead of it. */
+async function saveFork(generations: number): Promise<void> {
   await grow('b', { forked: 8 }, { forksAt: 7 });
-  await save('b');
+  const bend = (source: BackupSource): BackupSource => {
+    for (const { note } of source.chains) note.generation += generations;
+    return source;
+  };
+  await save('b', { bend });
+}
+
+test.each([
+  ['is foreign', 0, 0, expect.stringContaining('it needs a new target')],
+  ['has missed a recovery', 1, 10, undefined],
+])('run --backup-keep: one lane %s → the round leads to no prune', async (_name, generations, savedTo, behind) => {
+  await saveFork(generations);
+  await grow('a', { forked: 10, sound: 10 });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const scheduled = vi.spyOn(PruneSchedule.prototype, 'after');
+  onTestFinished(() => scheduled.mockRestore());
+  const facts = {} as HostFacts;
+  const backup = await new Promise<RunningBackup>((logged) => {
+    const running: RunningBackup = new RunningBackup(
+      { target: at('backup'), everyMs: 60_000, keepMs: 1 },
+      { dir: at('a'), facts, log: { line: () => logged(running) }, openTarget },
+    );
+    onTestFinished(() => running.stop());
+    vi.advanceTimersByTime(2000);
+  });
+  vi.advanceTimersByTime(1000);
+  expect(scheduled).not.toHaveBeenCalled();
+  expect([backup.blocksOf({ cluster: 'c1.2', lane: 'sound' }).savedTo(), facts.backupBehind]).toEqual([
+    savedTo,
+    behind,
+  ]);
+});
+
+test.each([
+  ['backup verify', false],
+  ['node admit', true],
+])('%s reaches its --timeout → seq status is named only where there is a cluster', (command, isNamed) => {
+  const { next } = toSeqError(new DeadlinePassed(1), { command, step: '', changed: 'nothing', changedNodes: [] });
+  expect(next.includes('seq status')).toBe(isNamed);
+});
+
+test('backup: one lane is outdated and one is damaged → the others are saved, and both are named', async () => {
+  await saveFork(1);
   await grow('a', { damaged: 10, forked: 10, sound: 10 });
   await loseRecord('a', 'damaged', 'blocks', 4);
   const { code, stdout } = await runSeq(['backup', 'create', at('backup'), '--store', at('a'), '-o', 'json']);

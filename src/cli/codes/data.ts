@@ -76,7 +76,7 @@ export const DATA = {
   BACKUP_BEHIND: {
     meaning:
       'A sequencer with --backup has not completed a round for three times --backup-every, or the backup has lost ' +
-      'blocks that its store no longer has. Commits continue.',
+      'blocks that its store no longer has, or it belongs to another chain. Commits continue.',
     causes: ['the target cannot be written, or belongs to another chain', 'the first backup of a long chain'],
     todo: ['remove the cause that seq status and the log name: the backup then continues by itself'],
   },

@@ -10,6 +10,7 @@ import { readHistory } from '../../core/adapters/backup/read-history.js';
 import { headersAt, readChains } from '../../core/adapters/backup/read.js';
 import { lacksKeys, planRestore, registryAt, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
 import { keysRefused, restoreRefused, type AskedRestore } from '../../core/adapters/backup/restore-refusal.js';
+import { hashIn } from '../../core/adapters/backup/segments.js';
 import { BackedSnapshots, snapshotsAtOnce } from '../../core/adapters/backup/snapshots.js';
 import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
@@ -134,8 +135,8 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
         if ('damage' in piece) damages.push(piece.damage);
         else {
           const { chain, snapshot } = piece.want;
-          const atSnapshot = piece.blocks.find(({ height }) => height === snapshot?.height);
-          if (atSnapshot) hashes.set(chain.lane, atSnapshot.hash);
+          const hash = snapshot && hashIn(piece.blocks, snapshot.height);
+          if (hash !== undefined) hashes.set(chain.lane, hash);
           yield { lane: chain.lane, blocks: piece.blocks };
           request.progress((done += piece.blocks.length), total);
         }
@@ -153,9 +154,14 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
     },
     async snapshots(store) {
       const chosen = lanes.flatMap(({ chain, snapshot }) => (snapshot ? [{ chain, ...snapshot }] : []));
-      const unread = chosen.filter(({ chain }) => !hashes.has(chain.lane));
-      for (const [at, header] of (await headersAt(catalog, unread)).entries())
-        hashes.set(unread[at]!.chain.lane, header?.hash);
+      // A lane may begin right above its snapshot.
+      const unread = lanes.flatMap(({ chain, first, snapshot }) =>
+        snapshot && !hashes.has(chain.lane) ? [{ chain, snapshot, height: Math.max(first, snapshot.height) }] : [],
+      );
+      for (const [at, header] of (await headersAt(catalog, unread)).entries()) {
+        const { chain, snapshot, height } = unread[at]!;
+        hashes.set(chain.lane, height > snapshot.height ? header?.parent : header?.hash);
+      }
       const damages: Damage[] = [];
       await eachAhead(chosen, snapshotsAtOnce(target, chosen), async ({ chain, id }) => {
         signal.throwIfAborted();

@@ -10,6 +10,7 @@ import { historyOf } from '../../core/adapters/backup/read-history.js';
 import { readBackup } from '../../core/adapters/backup/read.js';
 import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
 import type { BackupSource, SourceChain } from '../../core/adapters/backup/source.js';
+import { withSurplus } from '../../core/adapters/backup/surplus.js';
 import type { BackupTarget } from '../../core/adapters/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { SeqError } from '../../core/base/errors.js';
@@ -82,7 +83,7 @@ export interface BackupChain {
 /** One lane of a backup, as a reader of blocks needs it. Its memory does not grow with the chain. */
 export async function backupChain(target: BackupTarget, lane: string): Promise<BackupChain> {
   const catalog = await withFoundNotes(await requireCatalog(target, { lane }));
-  const [chain] = await currentChains(catalog);
+  const [chain] = (await currentChains(catalog)).map(withSurplus);
   const damages = catalog.damages.filter(
     (one) => !one.isHarmless && (one.of === 'round' || one.lane === (chain?.lane ?? lane)),
   );

@@ -16,6 +16,7 @@ import {
 import { sizeOf } from '../../core/adapters/backup/ranges.js';
 import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
 import type { SavedRound } from '../../core/adapters/backup/save.js';
+import { surplusOf } from '../../core/adapters/backup/surplus.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import { formatSize } from '../../core/base/units.js';
@@ -107,6 +108,17 @@ function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } 
 const heldRows = ({ chains }: Catalog) =>
   chains.map((chain) => named({ ...summaryOf(chain), snapshotHeight: chain.snapshots.newest?.height }));
 
+function describeSurplus({ chains }: Catalog): string[] {
+  const [chain, ...others] = chains.filter((one) => surplusOf(one).length > 0);
+  if (chain === undefined) return [];
+  const ranges = surplusOf(chain);
+  const more = others.length === 0 ? '' : `; the same holds for ${count(others.length, 'other lane')}`;
+  return [
+    `${laneName(chain.lane)} still has ${count(sizeOf(ranges), 'pruned block')}, from block ${ranges[0]!.from} on: ` +
+      `--to-height and --to-time restore them, and only a prune with --keep removes them${more}`,
+  ];
+}
+
 function warningsOf(catalog: Catalog): string[] {
   const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
@@ -117,6 +129,7 @@ function warningsOf(catalog: Catalog): string[] {
     ...gaps,
     ...rounds,
     ...children,
+    ...describeSurplus(catalog),
     ...doubtsOf(catalog, { isWanted: (lane) => lane === (catalog.lane ?? lane) }),
   ];
 }

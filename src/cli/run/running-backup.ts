@@ -51,6 +51,8 @@ export class RunningBackup {
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
   private failure = '';
+  /** The last round was refused as a whole. No later one will mend that, so it is reported at once. */
+  private isForeign = false;
   /** What the backup has lost, and this store cannot put back. */
   private lacks: string | undefined;
   private pruner: ChildProcess | undefined;
@@ -122,6 +124,9 @@ export class RunningBackup {
   }
 
   private take({ data, error, warnings = [] }: Round): void {
+    this.isForeign = error?.code === 'BACKUP_FOREIGN';
+    if (error && this.isForeign)
+      return this.failed(error.code, `it needs a new target: ${error.message}: ${error.why}`);
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
@@ -153,7 +158,7 @@ export class RunningBackup {
     const { facts } = this.host;
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
-    if (lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
+    if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const why = this.failure.slice(0, MOST_REASON_CHARACTERS) || 'a round has not ended yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;

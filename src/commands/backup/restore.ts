@@ -29,7 +29,7 @@ export default class BackupRestore extends BackupCommand {
     }),
     'from-height': Flags.string({
       helpValue: 'HEIGHT|head',
-      description: 'leave out the blocks below this height, except those that the remembered keys need',
+      description: 'leave out the blocks below this height, except those that the remembered keys or a child need',
     }),
     'to-height': heightFlag({ description: 'the last block to restore (of one lane)' }),
     'to-time': Flags.string({

@@ -91,7 +91,7 @@ export async function readCatalog(target: BackupTarget, survey: Survey = {}): Pr
     const catalog = await surveyOnce(target, { ...survey, cache });
     const lacks = JSON.stringify([...catalog.damages, ...catalog.chains.flatMap(absencesOf)]);
     if (lacks === '[]' || lacks === lackedBefore || surveys === MOST_SURVEYS) {
-      if (catalog.log) await countLeftOver(catalog.log, catalog.chains);
+      if (catalog.log) await countLeftOver(catalog.log, catalog.chains, { findsSurplus: !survey.isWriter });
       // A writer surveys again and again, and loses nothing by writing such blocks once more.
       if (catalog.log && survey.isWriter !== true) await countOvertaken(catalog.log, catalog.chains);
       return catalog;
@@ -183,6 +183,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
     const height = chain.snapshots.newest?.height ?? 0;
     if (!recorded.has(chain.folder) && height > headOf(chain)) chain.blocks = { last: height, filedTo: height };
   }
+  for (const log of logs.values()) await findStrays(log, [...chains.values()]);
   const clusters = clustersOf([...chains.values()]);
   const isClaimOnly = (id: string): boolean =>
     id !== clusters[0]?.id && !clusters.find((one) => one.id === id)!.hasBlocks;
@@ -230,6 +231,18 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   for (const [lost, why] of lostLanes(catalog, { expectsListed: !namesSaved && survey.isWriter !== true }))
     catalog.damages.push({ lane: lost, range: null, of: 'lane', file: null, why, isHarmless: false });
   return catalog;
+}
+
+/** A writer may have added blocks and their snapshot since the rounds were listed, so those are looked at again. */
+async function findStrays({ target, folder, top, record }: RoundLog, chains: readonly BackedChain[]): Promise<void> {
+  const newestOf = ({ snapshots }: BackedChain): number => snapshots.newest?.height ?? 0;
+  const ahead = chains.filter((chain) => record.chains.has(chain.folder) && newestOf(chain) > headOf(chain));
+  if (ahead.length === 0) return;
+  const later = new RoundLog(target, folder);
+  later.top = top;
+  await later.refresh();
+  for (const chain of ahead)
+    if (newestOf(chain) > headOf(later.record.chains.get(chain.folder) ?? chain)) chain.strayAt = newestOf(chain);
 }
 
 function withSpare(chain: BackedChain, spare: ChainState): BackedChain {

@@ -92,10 +92,14 @@ function higher<Value>(a: Value | undefined, b: Value | undefined, rank: (one: V
   return (order.find(Boolean) ?? 0) >= 0 ? a : b;
 }
 
+export function higherFloor(older: Floor | undefined, newer: Floor | undefined): Floor | undefined {
+  return higher(older, newer, ({ first, keysWholeAt }) => [first, keysWholeAt]);
+}
+
 export function mergeStates(older: ChainState, newer: ChainState): ChainState {
   const tip = higher(older.blocks, newer.blocks, ({ last, ends, lastMs }) => [last, ends ? 1 : 0, lastMs ?? 0])!;
   const filedTo = Math.max(older.blocks.filedTo, newer.blocks.filedTo);
-  const floor = higher(older.floor, newer.floor, ({ first, keysWholeAt }) => [first, keysWholeAt]);
+  const floor = higherFloor(older.floor, newer.floor);
   const begins = new Map([...older.begins, ...newer.begins].map((one) => [`${one.first} ${one.keysWholeAt}`, one]));
   return {
     note: newer.note && isNewerNote(newer.note, older.note) ? newer.note : older.note,

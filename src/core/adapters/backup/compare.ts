@@ -1,17 +1,18 @@
 // Is the chain in a backup the one that a writer has? A hash covers the blocks below it, but none beyond a gap. So the
 // highest block that both have is compared, and the block below each gap that the writer is going to fill.
-// Without a common block, generations and block times decide.
+// A snapshot above the saved blocks stands for its block. Above the common blocks, generations and block times decide.
 import type { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
-import { losslessSince } from '../../format/generation.js';
-import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { backupForeign, laneName } from './errors.js';
 import { shortHash } from './files.js';
-import { firstOf, headOf, heldOf, missingOf, type BackedChain } from './holdings.js';
+import { firstOf, headOf, heldOf, missingOf, reachOf, type BackedChain } from './holdings.js';
+import { hashOfSnapshot } from './prove-snapshots.js';
 import { gapsIn, within } from './ranges.js';
 import { headersAt, type Backup } from './read.js';
+import { mayHaveLost, predates, takenOverTo } from './recoveries.js';
+import { BackedSnapshots } from './snapshots.js';
 import type { SourceChain } from './source.js';
 
 /** A chain of the source, and the same one in the backup. */
@@ -37,7 +38,9 @@ export async function compareChains(
     if (ends !== undefined && last >= source.first && last <= source.head && !heights.includes(last))
       heights.push(last);
     const doubt = heights.length === 0 ? doubtOf(pair) : undefined;
-    if (doubt !== undefined) failed(pair, unproven(backup.target.name, doubt));
+    const parting = partingOf(pair, Math.max(heights.at(-1) ?? 0, snapshotToCompare(pair)?.height ?? 0));
+    if (parting !== undefined) failed(pair, backupForeign(backup.target.name, parting));
+    else if (doubt !== undefined) failed(pair, unproven(backup.target.name, doubt));
     else if (heights.length === 0) apart.push(pair);
     return heights.map((height) => ({ pair, chain, height, ends: height === last ? ends : undefined }));
   });
@@ -52,6 +55,63 @@ export async function compareChains(
       failed(pair, error);
     }
   await compareTimes(backup, apart, failed);
+  for (const pair of pairs) await compareSnapshot(backup, pair).catch((error: unknown) => failed(pair, error));
+}
+
+/** The store has missed a recovery that the backup has seen, so a difference says nothing against the backup. */
+export const isOutdated = ({ source, chain }: Pair): boolean => source.note.generation < (chain.note?.generation ?? 0);
+
+/**
+ * Throws BACKUP_FOREIGN (76). A store learns of a recovery lane by lane, and until then a lane that has lost blocks
+ * looks like one that lags. So no such lane may be left when the first lane brings the recovery into the backup.
+ */
+export function mustRecoverTogether({ target }: Backup, pairs: readonly Pair[]): void {
+  const known = new Set(pairs.map(({ chain }) => chain.note?.generation));
+  const [recovered] = pairs
+    .filter(({ source: { note }, chain }) => !known.has(note.generation) && mayHaveLost(note, chain.note))
+    .map(({ source }) => source.note)
+    .sort((a, b) => b.generation - a.generation);
+  if (recovered === undefined) return;
+  for (const { source, chain } of pairs) {
+    if (source.head >= reachOf(chain) || !mayHaveLost(recovered, source.note) || !predates(chain, recovered)) continue;
+    const ends = `up to block ${reachOf(chain)}, this sequencer ends at ${source.head}`;
+    throw unproven(target.name, `it has ${laneName(chain.lane)} ${ends}`);
+  }
+}
+
+/** Why the side of the older generation has blocks that the other has left. Hashes decide up to `comparedTo`. */
+function partingOf(pair: Pair, comparedTo: Height): string | undefined {
+  const { source, chain } = pair;
+  if (chain.note === undefined || chain.note.generation === source.note.generation) return undefined;
+  // A store that has not recorded its generation gives 0.
+  if (chain.note.generation === 0 || source.note.generation === 0) return undefined;
+  const kept = takenOverTo(isOutdated(pair) ? chain.note : source.note);
+  const older = isOutdated(pair) ? { who: 'this store', to: source.head } : { who: 'it', to: reachOf(chain) };
+  if (older.to <= kept || comparedTo > kept) return undefined;
+  return `${older.who} reaches block ${older.to} of ${laneName(chain.lane)}, and a recovery went on from block ${kept}`;
+}
+
+function snapshotToCompare({ source, chain }: Pair): { id: string; height: Height } | undefined {
+  const [snapshot] = chain.snapshots.newestFirst(source.head);
+  const heldTo = within(heldOf(chain), 1, source.head).at(-1)?.to ?? 0;
+  return snapshot && snapshot.height > heldTo && snapshot.height + 1 >= source.first ? snapshot : undefined;
+}
+
+async function compareSnapshot({ target }: Backup, pair: Pair): Promise<void> {
+  const snapshot = snapshotToCompare(pair);
+  if (snapshot && (await contradicts(pair.source, new BackedSnapshots(target, pair.chain.folder), snapshot)))
+    throw forked(target.name, pair, snapshot.height);
+}
+
+/** The source has another block than the one after which this snapshot was taken. */
+export async function contradicts(
+  source: SourceChain,
+  backed: BackedSnapshots,
+  { id, height }: { id: string; height: Height },
+): Promise<boolean> {
+  if (height + 1 < source.first || height > source.head) return false;
+  const saved = await hashOfSnapshot(backed, id);
+  return saved !== undefined && saved !== ((await hashAt(source, height)) ?? saved);
 }
 
 /**
@@ -88,8 +148,7 @@ function doubtOf({ source, chain }: Pair): string | undefined {
   if (within(missingOf(chain), first, head).length > 0) return `it has lost its blocks of ${lane}`;
   // Pruned heights count as saved, so --keep would remove the new blocks that the source has made at them.
   const endsBelow = first <= head && head < headOf(chain);
-  const lossless = parseConfiguration(note.config ?? '')?.settings.lossless;
-  if (endsBelow && losslessSince(note.generation, lossless) > savedGeneration)
+  if (endsBelow && mayHaveLost(note, chain.note))
     return `it has ${lane} from block ${firstOf(chain)} on, this sequencer ends at ${head}`;
   return undefined;
 }

@@ -1,7 +1,7 @@
 // Adds a lane's newest snapshot to a backup, unless the backup has one as new, and puts back the one that an age keeps.
 import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
-import type { Pair } from './compare.js';
+import { contradicts, type Pair } from './compare.js';
 import type { Copying } from './copy.js';
 import { headOf, missingSnapshots } from './holdings.js';
 import { BackedSnapshots } from './snapshots.js';
@@ -48,8 +48,9 @@ export async function copySnapshot(
   const enough = onlyGaps ? heightOfSnapshot(earlier ?? '0') : height;
   if (recorded && !isLost && heightOfSnapshot(recorded.id) >= enough) return undefined;
   const backed = new BackedSnapshots(draft.catalog.target, chain.folder);
-  let newest = await backed.newestFrom(enough);
-  const isNeeded = newest === undefined || !(await backed.isWhole(newest.id));
+  let newest = await backed.newestIn({ from: enough, to: headOf(chain) });
+  const isNeeded =
+    newest === undefined || !(await backed.isWhole(newest.id)) || (await contradicts(source, backed, newest));
   if (isNeeded) newest = { id, height, bytes: await backed.save(source.snapshots!, id, progress) };
   const { id: held, bytes } = newest!;
   draft.update(chain, { snapshot: { id: held, bytes, turn: (recorded?.turn ?? 0) + 1 } });

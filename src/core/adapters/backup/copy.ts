@@ -10,7 +10,7 @@ import type { Draft } from './draft.js';
 import { sourceEnded } from './errors.js';
 import { SEGMENT_BYTES, shortHash } from './files.js';
 import { encodeEntries, historyFile, inSpans, type HistoryEntry } from './history.js';
-import { headOf, heldOf, missingHistoryOf, neverSaved } from './holdings.js';
+import { headOf, heldOf, missingHistoryOf, missingOf, neverSaved } from './holdings.js';
 import { addRange, gapsIn, rangeAt, within, type Range } from './ranges.js';
 import { BlockRun } from './segments.js';
 
@@ -37,6 +37,7 @@ export function lackingOf({ source, chain }: Pair, { onlyGaps }: Pick<Copying, '
 export async function copyBlocks(pair: Pair, copying: Copying, onceSavedTo: Height): Promise<void> {
   const { source, chain } = pair;
   const lacking = lackingOf(pair, copying);
+  await noteKeysAboveLoss(pair, copying.draft);
   if (lacking.length === 0) return;
   await noteBeginning(pair, copying.draft, onceSavedTo);
   const last = headOf(chain);
@@ -59,6 +60,13 @@ async function noteBeginning({ source, chain }: Pair, draft: Draft, onceSavedTo:
   const unsaved = rangeAt(neverSaved(chain), first - 1);
   const after = unsaved ? unsaved.from - 1 : last;
   if (after !== undefined) draft.begin(chain, { first, after, keysWholeAt: await source.keysWholeAt(first) });
+}
+
+/** The loss stays damage. But only a store that begins right above it can say that it holds no remembered key. */
+async function noteKeysAboveLoss({ source, chain }: Pair, draft: Draft): Promise<void> {
+  const { first, head } = source;
+  if (first > head || !rangeAt(missingOf(chain), first - 1) || chain.begins.some((one) => one.first === first)) return;
+  draft.begin(chain, { first, after: first - 1, keysWholeAt: await source.keysWholeAt(first) });
 }
 
 /** One segment is compressed and written while the next is read. They appear in order, so that no gap is left. */

@@ -5,9 +5,9 @@ import { heightOfSnapshot } from '../../format/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import type { Catalog } from './catalog.js';
 import { floorOf, withWindowOf, type Floor } from './chain-state.js';
-import { firstOf, hasChild, heldOf, mayHaveChild, type BackedChain } from './holdings.js';
+import { firstOf, hasChild, heldOf, keysWholeAt, mayHaveChild, type BackedChain } from './holdings.js';
 import { damageOfSnapshot } from './prove-snapshots.js';
-import { gapsIn } from './ranges.js';
+import { gapsIn, rangeAt } from './ranges.js';
 import { headersAt, readChains } from './read.js';
 import { heightsAt, keyWindows } from './search.js';
 import { BackedSnapshots } from './snapshots.js';
@@ -39,11 +39,12 @@ export async function planExpiry(catalog: Catalog, sinceMs: number): Promise<Exp
   const unread: { chain: BackedChain; from: Height; to: Height }[] = [];
   for (const [at, window] of (await keyWindows(catalog, then)).entries()) {
     const { chain, to } = ends[at]!;
-    if (window.from === undefined && window.lowest > firstOf(chain, to)) {
+    const isAboveDamage = window.lowest > firstOf(chain, to);
+    if (window.from === undefined && isAboveDamage && to < keysWholeAt(chain, window.lowest)) {
       plans.set(chain, { chain, keptFor: 'damage' });
       continue;
     }
-    const keysFrom = window.from ?? floorOf(chain);
+    const keysFrom = window.from ?? (isAboveDamage ? window.lowest : floorOf(chain));
     const expiry = expiryOf(chain, { to, keysFrom, snapshot: snapshots.get(chain) });
     plans.set(chain, expiry);
     if (expiry.floor?.snapshot !== undefined)
@@ -62,11 +63,12 @@ function expiryOf(
   { to, keysFrom, snapshot }: { to: Height; keysFrom: Height; snapshot: string | undefined },
 ): Expiry {
   if (mayHaveChild(chain) && snapshot === undefined) return { chain, keptFor: childOf(chain) };
-  // The snapshot's own block stays: it proves that the snapshot belongs to this chain.
-  const childFrom = snapshot === undefined ? Infinity : heightOfSnapshot(snapshot);
+  const taken = snapshot === undefined ? Infinity : heightOfSnapshot(snapshot);
+  // The snapshot's own block stays, if it is there: it proves that the snapshot belongs to this chain.
+  const childFrom = rangeAt(heldOf(chain), taken) ? taken : taken + 1;
   const first = Math.max(floorOf(chain), Math.min(keysFrom, childFrom));
   const keptFor = childFrom < keysFrom ? 'snapshot' : keysFrom < to ? 'keys' : 'age';
-  const freesSnapshots = chain.snapshots.countBelow(childFrom) > 0 && snapshot !== chain.floor?.snapshot;
+  const freesSnapshots = chain.snapshots.countBelow(taken) > 0 && snapshot !== chain.floor?.snapshot;
   if (first === floorOf(chain) && !freesSnapshots) return { chain, keptFor };
   // A longer age than an earlier prune had brings back none of the keys that this one gave up.
   return { chain, keptFor, floor: { first, keysWholeAt: Math.max(to, chain.floor?.keysWholeAt ?? 0), snapshot } };
@@ -93,8 +95,9 @@ async function soundSnapshots(
       return { ...lane, snapshot, height: Math.min(snapshot.height + 1, lane.to) };
     });
     for (const [at, header] of (await headersAt(catalog, tries)).entries()) {
+      if (header === undefined) continue;
       const { chain, snapshot, height } = tries[at]!;
-      const blockHash = height > snapshot.height ? header?.parent : header?.hash;
+      const blockHash = height > snapshot.height ? header.parent : header.hash;
       const backed = new BackedSnapshots(catalog.target, chain.folder);
       const damage = await damageOfSnapshot(backed, { lane: chain.lane, id: snapshot.id, blockHash });
       if (damage === undefined) sound.set(chain, snapshot.id);

@@ -1,8 +1,8 @@
 // The first step of a prune in layout 2: the parts of the rounds move into the lanes' own files, and two rounds without
 // parts take their place.
 import type { CommittedBlock } from '../../base/ports.js';
+import type { Height } from '../../protocol/types.js';
 import { eachAhead, fewAtOnce } from './ahead.js';
-import { floorOf } from './chain-state.js';
 import type { Draft } from './draft.js';
 import { SEGMENT_BYTES, type NewFile } from './files.js';
 import { historyFile, spanOf } from './history.js';
@@ -97,8 +97,14 @@ class LaneFiles {
   }
 }
 
+interface Folding {
+  pruning: Pruning;
+  /** By folder: the parts below this height are dropped. */
+  floors: ReadonlyMap<string, Height>;
+}
+
 /** Takes the rounds up to the catalog's newest. Writers may add others meanwhile. */
-export async function foldRounds(draft: Draft, log: RoundLog, pruning: Pruning): Promise<void> {
+export async function foldRounds(draft: Draft, log: RoundLog, folding: Folding): Promise<void> {
   const { top } = log;
   for (let from = 0; from <= top;) {
     const files: RoundFile[] = [];
@@ -108,14 +114,14 @@ export async function foldRounds(draft: Draft, log: RoundLog, pruning: Pruning):
     }
     if (files.length === 0) return;
     from = files.at(-1)!.number + 1;
-    await foldSome(draft, log, { files, pruning });
+    await foldSome(draft, log, { ...folding, files });
   }
 }
 
 async function foldSome(
   draft: Draft,
   log: RoundLog,
-  { files, pruning }: { files: RoundFile[]; pruning: Pruning },
+  { files, pruning, floors }: Folding & { files: RoundFile[] },
 ): Promise<void> {
   const lanes = new LaneFiles(pruning);
   const folded: RoundFile[] = [];
@@ -123,7 +129,7 @@ async function foldSome(
   let latest: { file: RoundFile; round: Round } | undefined;
   for await (const { file, round } of log.read(files)) {
     pruning.step();
-    const why = typeof round === 'string' ? round : addParts(draft, lanes, round);
+    const why = typeof round === 'string' ? round : addParts(floors, lanes, round);
     if (why !== undefined && why !== GONE)
       pruning.damages.push({ lane: '', range: null, of: 'round', file: file.name, why });
     if (typeof round === 'string' || why !== undefined) continue;
@@ -153,9 +159,9 @@ async function foldSome(
 }
 
 /** What is wrong with the round, if anything. */
-function addParts(draft: Draft, lanes: LaneFiles, { parts }: Round): string | undefined {
+function addParts(floors: Folding['floors'], lanes: LaneFiles, { parts }: Round): string | undefined {
   for (const part of parts) {
-    if (part.to < floorOf(draft.chain(part.folder))) continue;
+    if (part.to < (floors.get(part.folder) ?? 1)) continue;
     if (part.track === 'history') lanes.addHistory(part);
     else {
       const blocks = decodeBlocks(part, part.plain);

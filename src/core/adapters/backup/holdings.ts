@@ -28,6 +28,8 @@ export interface ListedChain {
   bytes: number;
   /** Those that have an index. */
   snapshots: SnapshotList;
+  /** The height of a snapshot above all that the rounds record: the newest of them are missing. */
+  strayAt?: Height;
   /** What missing rounds held. */
   lost: Record<Track, Range[]>;
 }
@@ -36,6 +38,9 @@ export type BackedChain = ChainState & ListedChain;
 export type NotedChain = BackedChain & { note: ChainNote };
 
 export const headOf = ({ blocks }: Pick<ChainState, 'blocks'>): Height => blocks.last;
+
+/** A snapshot is saved only after its block, so the chain once went this far. */
+export const reachOf = (chain: BackedChain): Height => Math.max(headOf(chain), chain.strayAt ?? 0);
 
 /** Its first backup was interrupted, or is under way. */
 export const isUnfinished = (chain: ChainState): boolean => headOf(chain) < (chain.firstHead ?? 0);
@@ -59,7 +64,7 @@ export function neverSaved(chain: BackedChain, held: readonly Range[] = heldOf(c
 /** A warning for each gap above `height`. A backup that begins above block 1 has no gap. */
 export function trimmedGaps(chain: BackedChain, height: Height = 1): string[] {
   return neverSaved(chain)
-    .filter(({ from }) => from > height)
+    .filter(({ from }) => from > Math.max(height, floorOf(chain)))
     .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`);
 }
 
@@ -124,6 +129,18 @@ export function snapshotMissing(lane: string, id: string): Damage {
   return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing or cut short' };
 }
 
+/** They are named by their folders. */
+export function straySnapshots(chain: BackedChain): Damage[] {
+  const { lane, folder, snapshots } = chain;
+  const why = `the blocks end below it, at ${headOf(chain)}: the newest rounds are missing, as in a half copy`;
+  const strays: Damage[] = [];
+  for (const { id, height } of snapshots.newestFirst(reachOf(chain))) {
+    if (height <= headOf(chain)) break;
+    strays.push({ lane, range: null, snapshot: height, file: `${folder}/snapshots/${id}`, why });
+  }
+  return strays;
+}
+
 /** All that a listing shows to be missing. */
 export function absencesOf(chain: BackedChain): Damage[] {
   const { lane } = chain;
@@ -132,5 +149,6 @@ export function absencesOf(chain: BackedChain): Damage[] {
     ...missingOf(chain).map((range) => notHeld(lane, range)),
     ...missingHistoryOf(chain).map((range): Damage => ({ ...notHeld(lane, range), of: 'history' })),
     ...missingSnapshots(chain).map((id) => snapshotMissing(lane, id)),
+    ...straySnapshots(chain),
   ];
 }

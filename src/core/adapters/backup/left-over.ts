@@ -1,13 +1,20 @@
 // A copy that was taken beside a prune may have the rounds from before it and the record from after it, without the
 // files into which those rounds were merged. Their blocks are there all the same, and the next prune merges them again.
+import { floorOf } from './chain-state.js';
 import { missingHistoryOf, missingOf, type BackedChain } from './holdings.js';
 import { addRange, within } from './ranges.js';
 import type { RoundLog } from './round-log.js';
 import type { RoundFile } from './rounds.js';
 
-/** Counts the parts of such rounds as filed. They are read only where a chain lacks something. */
-export async function countLeftOver(log: RoundLog, chains: readonly BackedChain[]): Promise<void> {
-  const lacking = chains.filter((chain) => missingOf(chain).length + missingHistoryOf(chain).length > 0);
+/** Counts the parts of such rounds as filed. They are read only if a chain lacks something or may have a surplus. */
+export async function countLeftOver(
+  log: RoundLog,
+  chains: readonly BackedChain[],
+  { findsSurplus }: { findsSurplus: boolean },
+): Promise<void> {
+  const lacking = chains.filter(
+    (chain) => (findsSurplus && floorOf(chain) > 1) || missingOf(chain).length + missingHistoryOf(chain).length > 0,
+  );
   if (lacking.length === 0 || !log.surveyed.hasLeftOver) return;
   const byFolder = new Map(lacking.map((chain) => [chain.folder, chain]));
   async function* files(): AsyncGenerator<RoundFile> {

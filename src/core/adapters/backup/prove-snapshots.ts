@@ -18,6 +18,14 @@ export async function manifestIn(
   return manifest;
 }
 
+/** Of the block after which it was taken. Undefined: its manifest cannot be read. */
+export function hashOfSnapshot(backed: BackedSnapshots, id: string): Promise<Hash | undefined> {
+  return manifestIn(backed, id, undefined).then(
+    ({ hash }) => hash,
+    (error: SeqError) => (error.code === 'SNAPSHOT_DAMAGED' ? undefined : Promise.reject(error)),
+  );
+}
+
 /** Reads all of it. Undefined: it is sound. */
 export async function damageOfSnapshot(
   backed: BackedSnapshots,

@@ -26,13 +26,16 @@ import {
   noteMissing,
   notHeld,
   snapshotMissing,
+  straySnapshots,
   type BackedChain,
   type NotedChain,
 } from './holdings.js';
 import { rangeAt, within, type Range } from './ranges.js';
 import { headersAt } from './read.js';
+import { lanesLeftBehind } from './recoveries.js';
 import { heightsAt, keyWindows, timeOfLatest, type AtTime, type KeyWindow } from './search.js';
 import type { BackedSnapshot } from './snapshot-list.js';
+import { withSurplus } from './surplus.js';
 
 export interface RestoreWish {
   isWanted(lane: string): boolean;
@@ -51,6 +54,8 @@ export interface PlannedLane {
   /** Above `height`: the store may lack remembered keys. Infinity: the blocks that have them were lost. */
   keysWholeAt: Height;
   snapshot?: BackedSnapshot | undefined;
+  /** It begins lower than was asked, because its child must replay every block. */
+  isWholeForChild?: boolean;
 }
 
 export const lacksKeys = ({ height, keysWholeAt }: PlannedLane): boolean => height < keysWholeAt;
@@ -68,9 +73,11 @@ export async function planRestore(
   wish: RestoreWish,
   spoilt: readonly Damage[] = [],
 ): Promise<RestorePlan> {
-  const catalog = { ...whole, chains: whole.chains.filter(({ lane }) => wish.isWanted(lane)) };
-  mustHaveBegun(catalog);
   const { toHeight, toTimeMs, fromHeight = 1 } = wish;
+  const recorded = new Map(whole.chains.filter(({ lane }) => wish.isWanted(lane)).map((one) => [one.folder, one]));
+  const chains = [...recorded.values()];
+  const catalog = { ...whole, chains: (toHeight ?? toTimeMs) === undefined ? chains : chains.map(withSurplus) };
+  mustHaveBegun(catalog);
   const atTime = toTimeMs === undefined ? undefined : await heightsAt(catalog, catalog.chains, toTimeMs);
   const timesMs = atTime && new Map([...atTime].map(([chain, { timestamp }]) => [chain, timestamp]));
   const concerned = catalog.damages.filter(({ of, lane }) => of === 'round' || wish.isWanted(lane));
@@ -94,8 +101,10 @@ export async function planRestore(
     if (chain.note === undefined) plan.damages.push(noteMissing(chain));
     else if (typeof to !== 'number') plan.damages.push(to);
     else {
-      const then = withWindowOf(chain as NotedChain, toTimeMs ?? (await timeOfEnd(catalog, chain, toHeight)));
-      if (then !== chain) widened.push(then);
+      // A prune may be removing the surplus, so only an end from before its age relies on that.
+      const read = to < (chain.floor?.keysWholeAt ?? 0) ? chain : recorded.get(chain.folder)!;
+      const then = withWindowOf(read as NotedChain, toTimeMs ?? (await timeOfEnd(catalog, chain, toHeight)));
+      if (then !== read) widened.push(then);
       ends.push({ chain: then, to });
     }
   }
@@ -198,7 +207,9 @@ function planLane(
   const isUsable = ({ id, height }: BackedSnapshot): boolean =>
     !missing.includes(id) && !spoilt.some((damage) => damage.snapshot === height);
   const snapshot = newestUsable(chain, { from: lowest - 1, to }, isUsable);
-  const first = Math.max(lowest, Math.min(fromHeight, window?.from ?? lowest, (snapshot?.height ?? to) + 1));
+  const wished = Math.max(lowest, Math.min(fromHeight, window?.from ?? lowest, (snapshot?.height ?? to) + 1));
+  const isWholeForChild = wished > 1 && lowest === 1 && !snapshot && hasChild(chain) && !asked.acceptsMissingSnapshots;
+  const first = isWholeForChild ? 1 : wished;
   const gaps = within(missingOf(chain), first, to).map((range) => notHeld(lane, range));
   const lost = lacking.filter((damage) => damage.snapshot! <= to && damage.snapshot! >= (snapshot?.height ?? 0));
   const isStateLost = snapshot === undefined && first > 1;
@@ -207,13 +218,14 @@ function planLane(
   if (refused.length > 0) return;
   const history = within(missingHistoryOf(chain), first, to);
   plan.warnings.push(
-    ...lost.map(describeDamage),
+    ...[...lost, ...straySnapshots(chain).slice(0, 1)].map(describeDamage),
     ...history.map((range) => `${describeDamage({ ...notHeld(lane, range), of: 'history' })}, so it is left out`),
   );
   if (isStateLost && (hasChild(chain) || lost.length > 0))
     plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot: its child cannot replay it`);
+  if (isWholeForChild) plan.warnings.push(`${laneName(lane)} begins at block 1, because its child has no snapshot`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
-  plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole });
+  plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole, isWholeForChild });
 }
 
 function newestUsable(
@@ -248,6 +260,12 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     .map(({ lane }) => laneName(lane));
   if (empty.length > 0 && catalog.log === undefined && catalog.savedLanes.size === 0)
     doubts.push(`the backup has no block of ${someOf(empty)}: none was saved, or their files were removed`);
+  const behind = lanesLeftBehind(catalog).filter(isWanted);
+  if (behind.length > 0)
+    doubts.push(
+      `the backup goes on after a recovery that may have lost blocks, and has only the time before it of ` +
+        `${someOf(behind.map(laneName))}: there it may hold blocks that the cluster has left`,
+    );
   if (catalog.clusters.length > 1)
     doubts.push(
       `${catalog.clusters.length} clusters were given this target: ${catalog.clusters.map(({ id }) => id).join(', ')}`,

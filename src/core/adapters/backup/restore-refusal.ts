@@ -60,6 +60,14 @@ export function restoreRefused(
       advice('the next command takes an older snapshot; where there is none, the child needs a state of its own'),
       again({ 'accept-missing-snapshots': true }),
     );
+  else if (
+    above === undefined &&
+    planned.some(({ chain, isWholeForChild }) => isWholeForChild && damaged.has(chain.lane))
+  )
+    next.push(
+      advice('the next command leaves out blocks that a child without a snapshot needs: it needs a state of its own'),
+      again({ 'accept-missing-snapshots': true }),
+    );
   const firsts = new Map(catalog.chains.map((chain) => [chain.lane, firstOf(chain)]));
   if (damages.some(({ lane, range }) => range !== null && range.from > (firsts.get(lane) ?? 1)))
     next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));

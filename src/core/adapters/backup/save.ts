@@ -4,12 +4,13 @@ import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { eachAhead } from './ahead.js';
-import { compareChains, type Pair } from './compare.js';
+import { isNewerNote } from './chain-state.js';
+import { compareChains, isOutdated, mustRecoverTogether, type Pair } from './compare.js';
 import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
-import { chainFolder } from './files.js';
+import { chainFolder, type ChainNote } from './files.js';
 import { absencesOf, childUnserved, headOf, missingOf, trimmedGaps } from './holdings.js';
 import { Lookout } from './lookout.js';
 import { sizeOf, within } from './ranges.js';
@@ -57,6 +58,8 @@ interface Left {
   agreed: Height;
   /** In the backup. */
   last: Height;
+  /** The source's. */
+  note: ChainNote;
 }
 
 export class BackupWriter {
@@ -75,7 +78,7 @@ export class BackupWriter {
 
   /**
    * Progress is counted in blocks. Throws BACKUP_FOREIGN (76) or FORMAT_NEWER (78) before it writes a block, and
-   * BACKUP_UNREACHABLE (74). A foreign or damaged chain stops no other one: its error is thrown only if none is saved.
+   * BACKUP_UNREACHABLE (74). A damaged or outdated chain stops no other: its error is thrown only if none is saved.
    */
   async save(
     target: BackupTarget,
@@ -122,7 +125,7 @@ export class BackupWriter {
 
 function leftOf({ source, chain }: Pair): Left {
   const agreed = Math.min(source.head, source.history?.mark().agreed ?? 0);
-  return { head: source.head, agreed, last: headOf(chain) };
+  return { head: source.head, agreed, last: headOf(chain), note: source.note };
 }
 
 class Round {
@@ -148,10 +151,14 @@ class Round {
   /** A chain that is as an earlier round left it, and has no gap to fill, was compared then. */
   async compare(left: ReadonlyMap<string, Left>): Promise<void> {
     const changed = this.sound().filter((pair) => {
-      const { head, last } = left.get(pair.chain.folder) ?? { head: -1, last: -1 };
+      const { head = -1, last = -1, note } = left.get(pair.chain.folder) ?? {};
+      if (isNewerNote(pair.source.note, note)) return true;
       return pair.source.head !== head || last < head || lackingOf(pair, { onlyGaps: false }).length > 0;
     });
     await compareChains(this.draft.catalog, changed, (pair, error) => this.fail(pair, error));
+    // The other lanes would go on beside a chain that was left, and a restore would give a state that never was.
+    for (const [pair, error] of this.failures) if (error.code === 'BACKUP_FOREIGN' && !isOutdated(pair)) throw error;
+    mustRecoverTogether(this.draft.catalog, this.sound());
     this.mustSaveOne();
   }
 

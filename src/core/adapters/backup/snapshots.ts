@@ -24,6 +24,7 @@ import {
   pack,
   unpack,
 } from './files.js';
+import type { Range } from './ranges.js';
 import type { BackedSnapshot } from './snapshot-list.js';
 import type { BackupTarget, ListedFile } from './target.js';
 
@@ -68,10 +69,10 @@ export class BackedSnapshots implements SnapshotSource {
     return newestFirst(ids);
   }
 
-  /** The newest that has an index, if it is at this height or above. */
-  async newestFrom(height: Height): Promise<BackedSnapshot | undefined> {
+  /** The newest at these heights that has an index. */
+  async newestIn({ from, to }: Range): Promise<BackedSnapshot | undefined> {
     let newest: BackedSnapshot | undefined;
-    for await (const snapshot of this.indexed(height)) newest = snapshot;
+    for await (const snapshot of this.indexed(from)) if (snapshot.height <= to) newest = snapshot;
     return newest;
   }
 

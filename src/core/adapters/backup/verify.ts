@@ -5,7 +5,6 @@ import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { eachAhead, readAhead } from './ahead.js';
 import { readCatalog, type Catalog } from './catalog.js';
-import { floorOf } from './chain-state.js';
 import type { Damage } from './errors.js';
 import { ROOT, fileOf, lanePrefix, unpack, type HistoryFile, type SegmentFile } from './files.js';
 import { absencesOf, headOf, missingOf, notHeld, type BackedChain } from './holdings.js';
@@ -51,7 +50,7 @@ class ChainCheck {
     if (met.length === 0) this.ends.set(from - 1, blocks[0]!.parent);
     this.ends.set(to, hash);
     const { snapshots } = this.chain;
-    for (let index = snapshots.countBelow(from), end = snapshots.countBelow(to + 1); index < end; index++)
+    for (let index = snapshots.countBelow(from - 1), end = snapshots.countBelow(to + 1); index < end; index++)
       this.atSnapshots.write(hashIn(blocks, snapshots.at(index).height)!, index * HASH_BYTES, 'hex');
     addRange(this.sound, { from, to });
     return true;
@@ -104,8 +103,7 @@ async function* checkOwnFiles(
     for await (const listed of target.list(lane === undefined ? `${ROOT}/` : lanePrefix(lane))) {
       const file = fileOf(listed);
       if (file?.kind !== 'segment' && file?.kind !== 'history') continue;
-      const check = checks.get(file.folder);
-      if (check && file.to >= floorOf(check.chain)) yield file;
+      if (checks.has(file.folder)) yield file;
     }
   }
   /** The segment that reaches highest. One that lies inside it meets none of the ends. */

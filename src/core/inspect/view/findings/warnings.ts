@@ -62,13 +62,14 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[]
     const damaged = `its store is damaged at height ${s.storeDamaged}; no node and no peer had the block yet`;
     found.push(warning('STORE_DAMAGED', `${s.id}: ${damaged}`, [], doctor));
   }
-  if (s.overBound !== undefined)
-    found.push(
-      warning('STORE_OVER_BOUND', `the store of ${s.id} holds ${s.overBound}`, [], seq('explain', 'STORE_OVER_BOUND')),
-    );
+  // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined)
     found.push(
       warning('BACKUP_BEHIND', `${s.id} has written no backup ${s.backupBehind}`, [], seq('explain', 'BACKUP_BEHIND')),
+    );
+  if (s.overBound !== undefined)
+    found.push(
+      warning('STORE_OVER_BOUND', `the store of ${s.id} holds ${s.overBound}`, [], seq('explain', 'STORE_OVER_BOUND')),
     );
   if (s.margin === 'falling') {
     found.push(warning('RETENTION_CLOSING', `${behind} and about to fall below what the nodes retain`, [], watch));
