@@ -270,6 +270,17 @@ describe.each([
     },
   );
 
+  test('a trimmed store writes its lost rounds again → the backup begins where that store does', async () => {
+    const fleet = new Fleet(level).grow(0, 1).grow(1, 10);
+    fleet.lanes[1]!.first = 5;
+    const target = memoryTarget();
+    for (const _ of [1, 2]) {
+      for (const name of target.names(/^seq-backup-2/)) target.files.delete(name);
+      await new BackupWriter({ wall: Date.now }, { repeats: true }).save(target, fleet.source(), watcher);
+    }
+    expect(await restored(await readCatalog(target), 't-2')).toMatchObject({ height: 10, canLead: true });
+  });
+
   /** The recovery loses blocks 6 to 10 of t-2, and none of t-1. */
   async function recovered() {
     const fleet = new Fleet(level).grow(0, 5).grow(1, 10);

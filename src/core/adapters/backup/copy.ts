@@ -41,6 +41,9 @@ export async function copyBlocks(pair: Pair, copying: Copying, onceSavedTo: Heig
   if (lacking.length === 0) return;
   await noteBeginning(pair, copying.draft, onceSavedTo);
   const last = headOf(chain);
+  // Also where the beginning is known already: a spare record keeps that, and not what the lost rounds left out.
+  if (lacking[0]!.from > last + 1)
+    copying.draft.update(chain, { skipped: [{ from: last + 1, to: lacking[0]!.from - 1 }] });
   try {
     for (const range of within(lacking, 1, last)) await copyRange(pair, range, copying, { isNew: false });
     for (const range of within(lacking, last + 1, Infinity)) await copyRange(pair, range, copying, { isNew: true });
