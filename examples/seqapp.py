@@ -52,7 +52,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
 
     def digest_now(state):
         """Of a state of any size, so that seq can compare what is loaded with what was saved."""
-        return digest(state) if digest else _Digests().at(0, state)
+        return digest(state) if digest else _Digests().now(state)
 
     def open_lane(lane, snapshot):
         lanes.pop(lane, None)
@@ -71,7 +71,8 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
                 tick(state, block)
             # Each is written at once: a result may be a part of the state, which the next item changes.
             results = ",".join(_json_of(apply(state, _item_of(item), block)) for item in message["items"])
-            hashed = digest(state) if digest else digests.at(block.height, state)
+            is_due = message.get("digest") or block.height % digests.every_blocks == 0
+            hashed = digest(state) if digest else digests.now(state) if is_due else None
             _say("ack", f'{wish(state)},"results":[{results}]', lane=lane, state=hashed)
         elif kind == "query":
             _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
@@ -83,12 +84,14 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             if save and not digest and hashed and digest_now(_read_snapshot(written, load)) != hashed:
                 raise ValueError("load does not give back the state that save was given")
             _say("snapshotted", lane=lane, state=hashed)
+        elif kind == "digest":
+            _say("digested", lane=lane, state=digests.now(state))
         elif kind == "close":
             del lanes[lane]
         elif kind in ("committed", "produce"):
             raise RuntimeError(NEEDS_APPLY)
 
-    features = {"snapshot": True, "query": query, "empty-blocks": tick or wake_at}
+    features = {"snapshot": True, "query": query, "empty-blocks": tick or wake_at, "digest": not digest}
     _say("hello", protocol=2, features=[name for name, has in features.items() if has], version=version)
     for message in map(json.loads, sys.stdin.buffer):
         lane = message["lane"]
@@ -176,14 +179,14 @@ def _fault_in(value):
 
 
 class _Digests:
-    """A large state is hashed only at heights that are a multiple of a power of two, so replicas meet at the same ones.
+    """Unless seq asks, a large state is hashed only at multiples of a power of two, so replicas meet at those heights.
 
     History keeps these digests, so their form can never change."""
 
     every_blocks = 1
 
-    def at(self, height, state):
-        if height % self.every_blocks:
+    def now(self, state):
+        if self.every_blocks == math.inf:
             return None
         try:
             text = json.dumps(state, sort_keys=True, default=_plain)

@@ -21,6 +21,7 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
   const features = ['snapshot'];
   if (app.query) features.push('query');
   if (app.tick || app.wakeAt) features.push('empty-blocks');
+  if (!app.digest) features.push('digest');
   writeToSeq(`${JSON.stringify({ type: 'hello', protocol: 2, features, version: app.version })}\n`);
   void converse(new Lanes(app));
 }

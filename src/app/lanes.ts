@@ -17,11 +17,12 @@ interface Snapshot {
 
 interface Committed extends Block {
   type: 'committed';
+  digest?: boolean;
   items?: { key?: string; data: string }[];
 }
 
 export type Message = { lane: string } & (
-  Open | Committed | { type: 'query'; id: number; query: unknown } | Snapshot | { type: 'produce' | 'close' }
+  Open | Committed | { type: 'query'; id: number; query: unknown } | Snapshot | { type: 'digest' | 'produce' | 'close' }
 );
 
 interface Lane {
@@ -63,6 +64,8 @@ export class Lanes {
         return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
       case 'snapshot':
         return this.snapshot(name, lane, message);
+      case 'digest':
+        return JSON.stringify({ type: 'digested', lane: name, state: lane.digests.now(lane.state) });
       case 'produce':
         throw new Error(NEEDS_APPLY);
       case 'close':
@@ -99,7 +102,7 @@ export class Lanes {
 
   /** Of a state of any size, so that `seq` can compare what is loaded with what was saved. */
   private digestNow(state: object): string | undefined {
-    return this.app.digest ? this.app.digest(state) : new Digests().at(0, state);
+    return this.app.digest ? this.app.digest(state) : new Digests().now(state);
   }
 
   private async apply(lane: string, { state, digests }: Lane, message: Committed): Promise<string> {
@@ -115,7 +118,8 @@ export class Lanes {
       // Written at once: a result may be a part of the state, which the next item changes.
       results.push(jsonOf(result instanceof Promise ? await result : result));
     }
-    const digest = app.digest ? app.digest(state) : digests.at(height, state);
+    const isDue = message.digest === true || digests.isDue(height);
+    const digest = app.digest ? app.digest(state) : isDue ? digests.now(state) : undefined;
     return lineOf({ type: 'ack', lane, state: digest, wakeAt: this.wakeAt(state) }, 'results', `[${results.join()}]`);
   }
 

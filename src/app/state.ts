@@ -95,14 +95,18 @@ function faultIn(value: unknown): string | undefined {
 }
 
 /**
- * The digests of one lane, for an application without `digest`. A large state is hashed only at heights that are a
- * multiple of a power of two. So replicas meet at the same heights, wherever each of them began.
+ * The digests of one lane, for an application without `digest`. Unless `seq` asks, a large state is hashed only at
+ * heights that are a multiple of a power of two. So replicas meet at the same heights, wherever each of them began.
  */
 export class Digests {
   private everyBlocks = 1;
 
-  at(height: number, state: object): string | undefined {
-    if (height % this.everyBlocks !== 0) return undefined;
+  isDue(height: number): boolean {
+    return height % this.everyBlocks === 0;
+  }
+
+  now(state: object): string | undefined {
+    if (this.everyBlocks === Infinity) return undefined;
     try {
       const text = JSON.stringify(state, canonical);
       this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(text.length / HASHED_PER_BLOCK)));

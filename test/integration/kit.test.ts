@@ -91,7 +91,7 @@ for (const kit of KITS)
     test('items and a query → each result as it was then, and what the program prints is on stderr', async () => {
       const { code, replies, stderr } = await run([open(), block(1, ['a', 'é\u2028']), ask(1)]);
       expect(replies).toEqual([
-        { type: 'hello', protocol: 2, features: ['snapshot', 'query'], version: '1' },
+        { type: 'hello', protocol: 2, features: ['snapshot', 'query', 'digest'], version: '1' },
         { type: 'opened', lane: '', height: 0 },
         { type: 'ack', lane: '', state: expect.any(String), results: [['a'], ['a', 'é\u2028']] },
         { type: 'answer', lane: '', id: 1, answer: 'é\u2028' },
@@ -175,6 +175,14 @@ for (const kit of KITS)
       const later = [2, 3, 4, 5, 6, 7, 8].map((height) => block(height, ['y'.repeat(100)]));
       const { replies } = await run([open(), block(1, ['x'.repeat(100_000)]), ...later]);
       expect(replies.slice(2).flatMap(({ state }, at) => (state ? at + 1 : []))).toEqual([1, 4, 8]);
+    });
+
+    test('a state of 100 kB, and seq asks with a block or after it → the digest of that state', async () => {
+      const start = [open(), block(1, ['x'.repeat(100_000)])];
+      const next = block(2, ['y'.repeat(100)]);
+      const { replies } = await run([...start, { ...next, digest: true }, ...start, next, { type: 'digest' }]);
+      expect(replies[3]).toMatchObject({ type: 'ack', state: expect.any(String) });
+      expect(replies.at(-1)).toEqual({ type: 'digested', lane: '', state: replies[3]!['state'] });
     });
 
     test('timers → empty blocks are asked for, tick comes before the items, and wakeAt is passed on', async () => {

@@ -1,7 +1,7 @@
 // The ports through which a lane keeps, gives out and fetches snapshots of its child's state (format/snapshot.ts).
 import type { ChildReport } from './child-report.js';
 import type { CommittedBlock } from './public-types.js';
-import type { Applied } from './state-history.js';
+import type { Applied, DigestStage } from './state-history.js';
 import type { Dispute } from '../protocol/divergence.js';
 import type { Height, Hash } from '../protocol/types.js';
 
@@ -110,7 +110,9 @@ export interface ChildWatcher {
   /** The child has got nowhere with what it was offered: a snapshot, or the chain from its first block. */
   unusable(how: 'declined' | 'died'): void;
   /** Asked at each acknowledgement, before `applied`. Returns why the block's results must not be given. */
-  judge(height: Height, applied: Applied): string | undefined;
+  judge(height: Height, applied: Applied, stage?: DigestStage): string | undefined;
+  /** There is a digest of this block with which the child's should be compared. */
+  needsDigest(height: Height): boolean;
   /** `readiness`: it has caught up, or has fallen behind. */
   changed(what: 'readiness' | 'wakeAt'): void;
   /** The state includes this block. It may be told twice: first with the digest that the child gave. */

@@ -33,6 +33,9 @@ export interface Applied {
   version?: string | undefined;
 }
 
+/** `awaited`: the child may yet give the digest of this block. `late`: it has, so the block is judged a second time. */
+export type DigestStage = 'awaited' | 'late';
+
 export interface HistoryRecord extends Applied {
   height: Height;
   /** Of the block. */

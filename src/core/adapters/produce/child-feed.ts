@@ -23,6 +23,8 @@ export interface FeedOptions {
   produces: boolean;
   isOpen(): boolean;
   wantsEmptyBlocks(): boolean;
+  /** The child is asked for its digest of this block. */
+  needsDigest(height: Height): boolean;
   send(message: SeqMessage): void;
   /** The child does not get the block that was read last. */
   skipped?(): void;
@@ -135,8 +137,9 @@ export class ChildFeed {
     const data = content.format === 'exec' ? content.data : block.data;
     this.unacked.push({ height, bytes: data.length, items: items.length });
     this.unackedBytes += data.length;
-    if (options.produces) options.send({ type: 'committed', block, data });
-    else if (content.format === 'items') options.send({ type: 'committed', block, items: content.items });
+    const digest = options.needsDigest(height) || undefined;
+    if (options.produces) options.send({ type: 'committed', block, digest, data });
+    else if (content.format === 'items') options.send({ type: 'committed', block, digest, items: content.items });
     else return options.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
     if (this.unacked.length === 1) options.beginsToOwe();
   }

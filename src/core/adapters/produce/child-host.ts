@@ -8,6 +8,7 @@ import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPla
 import { Child, type ChildOptions } from './child-process.js';
 import { ChildWarnings } from './child-warnings.js';
 import { HangingLanes } from './hanging-lanes.js';
+import { LateDigests } from './late-digests.js';
 import { OwedReplies } from './owed-replies.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
@@ -82,6 +83,7 @@ export class ChildHost {
   version: string | undefined;
   readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
   readonly hanging: HangingLanes;
+  readonly digests: LateDigests;
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -90,6 +92,7 @@ export class ChildHost {
 
   constructor(private readonly options: HostOptions) {
     this.hanging = new HangingLanes(options.clock);
+    this.digests = new LateDigests(options.clock, () => this.snapshotting.size > 0);
   }
 
   /** The former session of the lane must have ended. A session whose snapshot was declined is opened once more. */
@@ -128,7 +131,7 @@ export class ChildHost {
     const { run } = this;
     if (run?.protocol == null || run.ending) return true;
     const { type } = message;
-    if (type === 'open' || type === 'committed' || type === 'produce') run.owed.asked(lane, type);
+    if (type === 'open' || type === 'committed' || type === 'produce' || type === 'digest') run.owed.asked(lane, type);
     if (type === 'query') run.owed.asked(lane, type, message.id);
     const line = lineOf(message, run.protocol, lane);
     return line === '' || run.child.send(line);
@@ -145,8 +148,8 @@ export class ChildHost {
    */
   isBehindOthers({ lane }: Session, queryId?: number): boolean {
     const owed = this.run?.owed;
-    if (queryId === undefined) return owed?.isBehind(['produce', 'query'], lane, 'produce') ?? false;
-    return owed?.isBehind(['open', 'committed', 'produce', 'query'], lane, 'query', queryId) ?? false;
+    if (queryId === undefined) return owed?.isBehind(['produce', 'query', 'digest'], lane, 'produce') ?? false;
+    return owed?.isBehind(['open', 'committed', 'produce', 'query', 'digest'], lane, 'query', queryId) ?? false;
   }
 
   /** When the child last got done with its oldest message or a snapshot, and when with a query that was the oldest. */
@@ -267,6 +270,7 @@ export class ChildHost {
     if (message.type === 'ack') run.owed.replied(lane, 'committed');
     if (message.type === 'block') run.owed.replied(lane, 'produce');
     if (message.type === 'answer') run.owed.replied(lane, 'query', message.id);
+    if (message.type === 'digested') run.owed.replied(lane, 'digest');
     if (message.type === 'snapshotted') run.owed.advancedAt = run.heardAt;
     const isReply = message.type !== 'opened' && message.type !== 'failed' && message.type !== 'garbage';
     if (opening && isReply) return;

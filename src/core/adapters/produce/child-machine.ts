@@ -4,6 +4,7 @@
 import type { ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
 import type { ChildFailure, ReplayPlan } from '../../base/child-report.js';
+import type { Applied } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import { BlockWaiters } from './block-waiters.js';
 import { ChildDeadline, FLUSH_HINT, type DeadlineTimes } from './child-deadline.js';
@@ -15,6 +16,7 @@ import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
 import { describeFailure, workOf, type Work } from './child-work.js';
+import type { DigestLane } from './late-digests.js';
 import { Queries } from './queries.js';
 
 export interface MachineOptions extends DeadlineTimes, RestartTimes {
@@ -69,6 +71,13 @@ export class ChildMachine implements StateMachine {
   private readonly restarts: ChildRestarts;
   private readonly queries: Queries;
   private readonly lag: ChildLag;
+  private readonly digestLane: DigestLane = {
+    isIdle: () => this.feed.owed === undefined,
+    ask: () => this.send({ type: 'digest' }),
+    fail: (why) => this.fail(why),
+  };
+  /** The last block that the child has acknowledged, if its digest may follow. */
+  private undigested: { height: Height; applied: Applied } | undefined;
   private failure: ChildFailure | undefined;
   /** The child has missed a deadline while it wrote a snapshot, and has said nothing of this lane since. */
   private isAbsent = false;
@@ -89,6 +98,7 @@ export class ChildMachine implements StateMachine {
       produces: maker !== null,
       isOpen: () => this.isOpen,
       wantsEmptyBlocks: () => this.has('empty-blocks'),
+      needsDigest: (height) => this.has('digest') && this.replica.needsDigest(height),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
       beginsToOwe: () => this.watchSilence(),
@@ -243,6 +253,8 @@ export class ChildMachine implements StateMachine {
   }
 
   async close(): Promise<void> {
+    const lastDigest = this.options.host.digests.beforeStop(this.digestLane);
+    if (lastDigest !== undefined) await lastDigest;
     this.state = { phase: 'closed' };
     this.restarts.cancel();
     this.endSession('the producer is closed');
@@ -384,6 +396,8 @@ export class ChildMachine implements StateMachine {
       case 'answer':
         if (!this.queries.answered(message.id, message.json)) this.fail(`it answered query ${message.id} unasked`);
         return;
+      case 'digested':
+        return this.digested(message.state);
       case 'snapshotted':
         return this.replica.snapshotted(message.state);
     }
@@ -422,7 +436,10 @@ export class ChildMachine implements StateMachine {
     if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
     const { height, items } = block;
     const applied = appliedOf(message, items);
-    const rewritten = this.replica.judge(height, applied);
+    const lacksDigest = applied.digest === undefined && this.has('digest');
+    this.undigested = lacksDigest ? { height, applied } : undefined;
+    this.options.host.digests.acknowledged(this.digestLane, lacksDigest);
+    const rewritten = this.replica.judge(height, applied, lacksDigest ? 'awaited' : undefined);
     // The verdict may be that the child begins again from another snapshot.
     if (this.isEnded) return;
     if (rewritten === undefined) this.kept.given(height, items, results);
@@ -433,6 +450,16 @@ export class ChildMachine implements StateMachine {
     this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
     this.feed.tell();
     this.maker?.applied();
+  }
+
+  /** A child keeps the order of its answers, so this is the state after its last acknowledgement. */
+  private digested(state: string | undefined): void {
+    if (!this.options.host.digests.answered(this.digestLane)) return this.fail('it said digested unasked');
+    if (this.undigested === undefined) return;
+    const { height, applied } = this.undigested;
+    this.undigested = undefined;
+    this.replica.judge(height, { ...applied, digest: state }, 'late');
+    if (state !== undefined) this.advance({ height, state });
   }
 
   /** Undefined when the state includes this block and may be used. */
@@ -475,6 +502,7 @@ export class ChildMachine implements StateMachine {
   private endSession(why: string): void {
     this.deadline.cancel();
     this.feed.stop();
+    this.options.host.digests.forget(this.digestLane);
     this.lag.stop();
     this.waiters.childIsAway();
     this.replica.ended(why);

@@ -25,7 +25,7 @@ const MOST_DIGEST_LENGTH = 140;
 const MOST_UNKNOWN_FEATURES = 8;
 
 /** What a child can name in its hello. It is never sent what it has not named. */
-export const FEATURES = ['query', 'snapshot', 'empty-blocks'] as const;
+export const FEATURES = ['query', 'snapshot', 'empty-blocks', 'digest'] as const;
 export type Feature = (typeof FEATURES)[number];
 
 /** A folder with the state as of a height. */
@@ -57,6 +57,7 @@ export type LaneMessage =
   /** `json` is null when the line was too long to be read. */
   | { type: 'answer'; id: number; json: string | null }
   | { type: 'snapshotted'; state?: string }
+  | { type: 'digested'; state?: string }
   | { type: 'failed'; reason: string }
   | { type: 'garbage'; why: string };
 
@@ -79,9 +80,11 @@ export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
 /** What `seq` says about one lane. */
 export type SeqMessage =
   | { type: 'open'; cluster: string; id: string; snapshot?: SnapshotPlace }
-  | { type: 'committed'; block: CommittedBlock; data: Uint8Array }
+  /** `digest`: the acknowledgement should have one. */
+  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; data: Uint8Array }
   /** To a child of `--apply`. */
-  | { type: 'committed'; block: CommittedBlock; items: readonly Item[] }
+  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; items: readonly Item[] }
+  | { type: 'digest' }
   /** `json` is one line. */
   | { type: 'query'; id: number; json: string }
   | ({ type: 'snapshot' } & SnapshotPlace)
@@ -109,8 +112,9 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
   switch (message.type) {
     case 'committed': {
       const { height, hash, parent, epoch, timestamp } = message.block;
-      if ('items' in message) return { height, hash, parent, timestamp, items: message.items.map(itemFields) };
-      return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp }), data: base64(message.data) };
+      const { digest } = message;
+      if ('items' in message) return { height, hash, parent, timestamp, digest, items: message.items.map(itemFields) };
+      return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp, digest }), data: base64(message.data) };
     }
     case 'produce': {
       const { height, parent, epoch, fence, deadlineMs } = message.request;
@@ -184,7 +188,8 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
-      return { type: 'snapshotted', ...digestOf(message.state) };
+    case 'digested':
+      return { type: message.type, ...digestOf(message.state) };
     case 'block': {
       if (!isCount(message.height)) return garbage('block without a height');
       if (!isCount(message.taken)) return garbage('block without a number of taken items');

@@ -3,7 +3,7 @@
 import type { Clock } from '../../base/ports.js';
 import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../../base/snapshots.js';
 import type { ChildFailure, ChildReport } from '../../base/child-report.js';
-import type { Applied } from '../../base/state-history.js';
+import type { Applied, DigestStage } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';
@@ -148,8 +148,12 @@ export class ChildReplica implements ChildState {
   }
 
   /** Returns why the block's results must not be given. */
-  judge(height: Height, applied: Applied): string | undefined {
-    return this.watcher?.judge(height, { ...applied, version: this.version });
+  judge(height: Height, applied: Applied, stage?: DigestStage): string | undefined {
+    return this.watcher?.judge(height, { ...applied, version: this.version }, stage);
+  }
+
+  needsDigest(height: Height): boolean {
+    return this.watcher?.needsDigest(height) ?? false;
   }
 
   applied(height: Height, digest: string | undefined): void {

@@ -3,7 +3,7 @@
 // when the child's time for a message counts.
 import type { Clock } from '../../base/ports.js';
 
-export type Request = 'open' | 'committed' | 'produce' | 'query';
+export type Request = 'open' | 'committed' | 'produce' | 'query' | 'digest';
 
 interface Owed {
   lane: string;

@@ -36,6 +36,13 @@ export class ReadAhead implements FeedChain {
     return this.given?.block;
   }
 
+  /** A digest may cost a child seconds. So it is asked for the last one of each reading, and for those near the end. */
+  get needsDigest(): boolean {
+    const { given, ready, source } = this;
+    if (given?.record?.digest === undefined) return false;
+    return source.to - given.block.height < BLOCKS_AT_ONCE || ready.every(({ record }) => record?.digest === undefined);
+  }
+
   fetch(from: Height): Promise<void> {
     return (this.reading ??= this.read(from)
       .catch(this.failed)

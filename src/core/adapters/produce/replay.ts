@@ -84,6 +84,7 @@ class Replay {
       produces,
       isOpen: () => this.openedAt !== undefined && !this.isOver,
       wantsEmptyBlocks: () => this.host.has('empty-blocks'),
+      needsDigest: () => this.host.has('digest') && this.blocks.needsDigest,
       send: (message) => this.send(message),
       skipped: () => this.noteSkipped(this.blocks.given!),
       fail: (why) => this.fail(why),
@@ -215,6 +216,7 @@ class Replay {
       const hasDigests = record.digest !== undefined && replayed.digest !== undefined;
       const hasResults = record.results !== undefined && replayed.results !== undefined;
       if (hasDigests) {
+        if (record.digest !== replayed.digest) this.warnOfEarlierCause(block.height);
         this.compared.digests++;
         this.uncheckedFrom = undefined;
       }
@@ -227,6 +229,12 @@ class Replay {
     this.feed.acknowledged();
     this.awaitAck();
     this.feed.tell();
+  }
+
+  private warnOfEarlierCause(height: Height): void {
+    const { uncheckedFrom = height } = this;
+    if (uncheckedFrom < height)
+      this.options.warn(`the state may differ from block ${uncheckedFrom} on: no digest was compared until ${height}`);
   }
 
   /** A timer that is dropped changes no block of the past. In a resting lane it would fire late, or never. */

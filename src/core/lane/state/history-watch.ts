@@ -2,7 +2,7 @@
 // what is new (docs/EXEC.md, "History"). A record is written at once: a deploy may follow a result within a moment.
 // It is this replica's own word until the replicas have agreed, and it is withdrawn when this replica is outvoted.
 import type { OpenedState, SnapshotOffer } from '../../base/snapshots.js';
-import type { StateHistory, Applied, HistoryMark, Rewrite } from '../../base/state-history.js';
+import type { StateHistory, Applied, DigestStage, HistoryMark, Rewrite } from '../../base/state-history.js';
 import { writeCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
 import { describeRewrite } from '../../format/child-report.js';
 import { differences } from '../../format/state-history.js';
@@ -11,6 +11,9 @@ import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { OthersRecords, type Shown } from './others-records.js';
 import { NewestRecords } from './newest-records.js';
+
+/** A child that applies blocks again is asked for the last recorded digest among so many. Each may cost it seconds. */
+const BLOCKS_PER_DIGEST = 64;
 
 export type HistoryOptions = Pick<SequencerOptions, 'store' | 'clock' | 'emit' | 'trustsState'>;
 
@@ -29,6 +32,8 @@ export class HistoryWatch {
   /** The last child differed at this block. If this one does too, it must have left no records below it. */
   private suspectBelow: Height = 0;
   private givesDigests = false;
+  /** The record of this block may yet get a digest, so nobody can have agreed on it. */
+  private incompleteAt: Height = Infinity;
   private openedAt: Height = 0;
   /** The records were replaced before the first child said where it begins. */
   private isTrustPending: boolean;
@@ -144,6 +149,7 @@ export class HistoryWatch {
     this.reachedUpTo = height;
     if (this.landmark) this.landmark.isDue = height < this.landmark.height;
     this.givesDigests = false;
+    this.incompleteAt = Infinity;
     this.openedAt = height;
     if (this.isTrustPending) this.note({ trustedFrom: height });
     this.isTrustPending = false;
@@ -164,15 +170,28 @@ export class HistoryWatch {
     this.keep(height, { ...loaded, results: own?.results });
   }
 
+  needsDigest(height: Height): boolean {
+    const isRecorded = (at: Height): boolean => this.history.get(at)?.digest !== undefined;
+    if (this.others.hasDigestOf(height)) return true;
+    if (!isRecorded(height)) return false;
+    // The records are replaced from the first difference on, so none may be passed over.
+    if (height <= this.trustedUpTo) return true;
+    for (let later = height + 1; later % BLOCKS_PER_DIGEST !== 1; later++) if (isRecorded(later)) return false;
+    return true;
+  }
+
   /** Returns why the results of this block must not be given. Undefined: they may. */
-  judge(height: Height, applied: Applied): string | undefined {
+  judge(height: Height, applied: Applied, stage?: DigestStage): string | undefined {
     const isTrusted = height > this.appliedUpTo && height <= this.trustedUpTo;
+    this.incompleteAt = stage === 'awaited' ? height : Infinity;
     this.appliedUpTo = Math.max(this.appliedUpTo, height);
     this.givesDigests ||= applied.digest !== undefined;
     this.last = { height, applied };
     if (this.obstacle !== undefined) return this.obstacle;
     if (applied.digest === undefined && applied.results === undefined) return undefined;
-    const recorded = this.history.get(height);
+    const own = this.history.get(height);
+    const completes = stage === 'late' && own?.digest === undefined && differences(own ?? {}, applied).length === 0;
+    const recorded = completes ? undefined : own;
     const rewrite = recorded ? this.rewriteOf(height, recorded, applied) : this.sharedRewrite(height, applied);
     if (rewrite !== undefined && !isTrusted) {
       if (recorded === undefined) this.adopt(rewrite);
@@ -191,7 +210,8 @@ export class HistoryWatch {
   }
 
   /** Every replica that counts has the same state after this block. */
-  agree(height: Height): void {
+  agree(upTo: Height): void {
+    const height = Math.min(upTo, this.incompleteAt - 1);
     const { agreed, disputed } = this.mark;
     if (height > agreed && !disputed && this.obstacle === undefined) this.note({ agreed: height });
   }

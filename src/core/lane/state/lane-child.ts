@@ -49,7 +49,8 @@ export class LaneChild {
         states.opened(state);
       },
       unusable: (how) => snapshots?.choice.passOver(how),
-      judge: (height, applied) => states.history?.judge(height, applied),
+      judge: (height, applied, stage) => states.history?.judge(height, applied, stage),
+      needsDigest: (height) => states.needsDigest(height),
       changed: (what) => {
         if (what === 'wakeAt') parts.blockBuilder.wishChanged();
         else this.readinessChanged(replica.behind);

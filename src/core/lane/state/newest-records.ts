@@ -34,6 +34,8 @@ export class NewestRecords {
     if (digest !== undefined) this.withDigest = record;
     if (results === undefined) return;
     const { withResults } = this;
+    // Its digest has come late.
+    if (withResults.at(-1)?.height === height) withResults.pop();
     withResults.push(record);
     const isOld = withResults.length > WITH_RESULTS.least && withResults[0]!.at < at - RECENT_MS;
     if (isOld || withResults.length > WITH_RESULTS.most) withResults.shift();

@@ -35,6 +35,10 @@ export class OthersRecords {
     return this.carried?.records.map(({ height }) => height) ?? [];
   }
 
+  hasDigestOf(height: Height): boolean {
+    return this.carried?.records.some((one) => one.height === height && one.digest !== undefined) === true;
+  }
+
   /** The later blocks of which a leader of another version has shown a record. */
   liveHeights(version: string | undefined): Height[] {
     return this.live === undefined || this.live.version === version

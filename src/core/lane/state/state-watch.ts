@@ -44,6 +44,8 @@ export class StateWatch {
   private sparesUntil = 0;
   /** The head of the store when its child last applied a block under another leader, or was opened. */
   private ledAbove: Height = 0;
+  /** The blocks on which the other replicas want a vote. */
+  private disputedElsewhere: Height[] = [];
   private lastNews: string;
   /** Readings in a row that showed nothing new. */
   private calmReadings = Infinity;
@@ -131,6 +133,11 @@ export class StateWatch {
     this.readWithin(timing.pollMs);
   }
 
+  needsDigest(height: Height): boolean {
+    const isDisputed = height === this.current?.height || this.disputedElsewhere.includes(height);
+    return isDisputed || this.history?.needsDigest(height) === true;
+  }
+
   /** For the presence record. Undefined while the child has given no digest, and while it must not vote. */
   record(): StateRecord | undefined {
     if (!this.isActive || this.history?.obstacle !== undefined) return undefined;
@@ -170,6 +177,7 @@ export class StateWatch {
     if (views.length < membership.quorum) return;
     const { comparison, history } = this;
     const others = othersOf(seen, id);
+    this.disputedElsewhere = [...others.records.values()].flatMap(({ dispute }) => dispute?.height ?? []);
     const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
     const head = Math.max(...views.map((view) => view.head));
     const carried = views.flatMap((view) => view.history ?? []);
