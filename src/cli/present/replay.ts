@@ -55,6 +55,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const recorded = fieldsOf(replayed.recorded);
     const now = fieldsOf({ ...replayed.replayed, version });
     const ofBlock = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
+    if (replayed.hasLaterSnapshot === true) ofBlock.splice(1, 0, IF_DEPLOYED);
     const hints = block
       ? ofBlock
       : [
@@ -130,6 +131,8 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
 }
 
 const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
+const IF_DEPLOYED =
+  'if this build leads already, it may have begun from a snapshot of older logic: check it with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const ONLY_LOADED = 'no item follows the snapshot, so how this build applies items is unchecked';

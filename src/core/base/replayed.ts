@@ -32,6 +32,8 @@ export type ReplayOutcome = Replayed & {
   lane: string;
   /** With `--lanes`: how many lanes got through, and how many of them were checked only in part, for each reason. */
   passed?: { count: number; of: number; uncompared: number; onlyLoaded: number; withoutSnapshot: number };
+  /** The child differs, and a sequencer would have given it a later snapshot to begin from. */
+  hasLaterSnapshot?: boolean;
   /** The command for the lanes that were left out. */
   forOtherLanes?: SeqStep;
 };

@@ -30,7 +30,7 @@ export interface SnapshotDraft {
   /** The empty folder for the child. */
   readonly path: string;
   /** Computes the digests, and syncs every file. */
-  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version' | 'state'>): Promise<SnapshotInfo>;
+  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version' | 'state' | 'trustedFrom'>): Promise<SnapshotInfo>;
   /** Does nothing after `publish`. */
   discard(): Promise<void>;
 }
@@ -88,6 +88,7 @@ export interface SnapshotOffer {
   bytes: number;
   version?: string | undefined;
   state?: string | undefined;
+  trustedFrom?: Height | undefined;
 }
 
 /** The state with which a child has opened a lane. */
@@ -96,7 +97,7 @@ export interface OpenedState {
   /** What the child says about it. */
   loaded: Applied;
   /** What the writer of the offered snapshot said. Undefined: the child did not begin from that snapshot. */
-  snapshot: Applied | undefined;
+  snapshot: (Applied & Pick<SnapshotManifest, 'trustedFrom'>) | undefined;
 }
 
 /** The blocks from this one up to the store's first, from a peer. Undefined: they are for the backup to give. */
@@ -168,6 +169,8 @@ export interface SnapshotManifest {
   version?: string | undefined;
   /** The child's digest of that state, if it gave one. */
   state?: string | undefined;
+  /** See `HistoryMark`. With the snapshot it reaches backups and other stores. */
+  trustedFrom?: Height | undefined;
   folders: string[];
   files: SnapshotFile[];
 }

@@ -50,7 +50,7 @@ export interface HistoryMark {
   disputed: boolean;
   /** Rises whenever agreed records are replaced or withdrawn. A copy of them is outdated then. */
   revision: number;
-  /** `--trust-state` has replaced records for a child that began at this height. Those below are of the old logic. */
+  /** `--trust-state` has let another build begin at this height. The records below may be of other logic. */
   trustedFrom?: Height | undefined;
   /** The child's state goes back to this. It is kept, because a child with a state of its own replays nothing. */
   rewrite?: Rewrite | undefined;
@@ -65,4 +65,6 @@ export interface Rewrite {
   wasAgreed: boolean;
   /** The child has not replayed the block, but has loaded the snapshot at its height. */
   isOfLoad?: boolean | undefined;
+  /** The child had no snapshot, while the last leader ran the same version from one. Only a report has this. */
+  lacksSnapshot?: boolean | undefined;
 }

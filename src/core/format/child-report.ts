@@ -70,7 +70,7 @@ export const NOT_DETERMINISTIC =
   'if the code has not changed, the child is not deterministic: look for a clock, randomness, outside input, ' +
   'or a query that changes the state';
 
-export function describeRewrite({ height, recorded, replayed, isOfLoad }: Rewrite): string {
+export function describeRewrite({ height, recorded, replayed, isOfLoad, lacksSnapshot }: Rewrite): string {
   const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
   const what =
@@ -78,7 +78,15 @@ export function describeRewrite({ height, recorded, replayed, isOfLoad }: Rewrit
       ? 'the child differs from the recorded history'
       : `${buildOf(replayed)} differs from the history that ${buildOf(recorded)} has made`;
   const where = isOfLoad === true ? `after loading the snapshot at height ${height}` : `at height ${height}`;
-  return `${where}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}`;
+  const cause = lacksSnapshot === true ? '; the last leader began from a snapshot, and this child had none' : '';
+  return `${where}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}${cause}`;
+}
+
+export function describeTakeOver(height: number, writer: Applied): string {
+  return (
+    `its child began from the snapshot that ${buildOf(writer)} wrote at height ${height}, and keeps that state: ` +
+    '--trust-state applies only the later blocks anew'
+  );
 }
 
 function buildOf({ version }: Applied): string {

@@ -52,6 +52,7 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
     [cluster, lane, hash, by].every((text) => typeof text === 'string') &&
     [manifest.version, manifest.state].every((text) => text === undefined || typeof text === 'string') &&
     height === heightOfSnapshot(id) &&
+    Number.isSafeInteger(manifest.trustedFrom ?? 0) &&
     Array.isArray(folders) &&
     Array.isArray(files) &&
     files.every(isFile);

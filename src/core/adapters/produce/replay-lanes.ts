@@ -33,7 +33,7 @@ export interface Source {
   chain: { cluster: string; lane: string; generation: number };
   first: Height;
   head: Height;
-  /** See `HistoryMark`. A backup does not say. */
+  /** See `HistoryMark`. In a backup or a restored store, only the snapshots say it. */
   trustedFrom?: Height | undefined;
   snapshots: SnapshotSource;
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
@@ -101,7 +101,9 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
         return undefined;
       },
     });
-    return { ...replayed, lane };
+    const mayNeedSnapshot = replayed.end === 'different' && !request.fromSnapshot && replayed.whyNoSnapshot === 'none-fits';
+    const held = mayNeedSnapshot ? await source.snapshots.list().catch(() => []) : [];
+    return { ...replayed, lane, hasLaterSnapshot: held.some((id) => heightOfSnapshot(id) > (replayed.openedAt ?? 0)) };
   } finally {
     await snapshots.return();
   }
@@ -125,7 +127,10 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
   // The block that `--to` names is to be replayed, so it must not be in the snapshot.
   const highest = request.to === undefined ? to : to - 1;
   const { cluster, lane } = source.chain;
-  for (const id of await snapshotIds(source, highest, request)) {
+  const ids = await snapshotIds(source, highest, request);
+  const tried = new Set<string>();
+  for (let id = ids.shift(); id !== undefined; id = ids.shift()) {
+    tried.add(id);
     const height = heightOfSnapshot(id);
     if (height > highest || height + 1 < source.first) continue;
     const scratch = await mkdtemp(join(tmpdir(), 'seq-replay-'));
@@ -144,7 +149,10 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
       };
     } catch (error) {
       if (!(error instanceof SeqError) || error.code !== 'SNAPSHOT_DAMAGED') throw error;
-      request.warn(`the snapshot at block ${height} is damaged: ${error.why}`);
+      const held = await snapshotIds(source, highest, { ...request, warn() {} });
+      if (held.includes(id)) request.warn(`the snapshot at block ${height} is damaged: ${error.why}`);
+      // A running sequencer has removed it, and has newer ones.
+      else ids.splice(0, ids.length, ...held.filter((one) => !tried.has(one)));
     } finally {
       await rm(scratch, { recursive: true, force: true });
     }
@@ -153,17 +161,28 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
 
 /** No build passes both the records that `--trust-state` has written and those below. So it begins at that seam. */
 async function snapshotIds(
-  { snapshots, trustedFrom = 0 }: Source,
+  source: Source,
   highest: Height,
   request: ReplayRequest,
 ): Promise<string[]> {
+  const { snapshots } = source;
   if (request.fromSnapshot) return snapshots.list();
+  const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
   if (trustedFrom === 0 || trustedFrom > highest) return [];
   request.warn(
-    `--trust-state has replaced the history after block ${trustedFrom}, so the child is offered the oldest snapshot ` +
+    `--trust-state has let a build begin after block ${trustedFrom}, so the child is offered the oldest snapshot ` +
       'from there on, and older blocks are not compared',
   );
   return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
+}
+
+/** What the newest readable snapshot says. A replay of the chain needs no snapshot, so it does not fail for one. */
+async function trustedFromOf(snapshots: SnapshotSource): Promise<Height> {
+  for (const id of await snapshots.list().catch(() => [])) {
+    const manifest = await snapshots.manifest(id).then((bytes) => decodeManifest(id, bytes)).catch(() => undefined);
+    if (manifest !== undefined) return manifest.trustedFrom ?? 0;
+  }
+  return 0;
 }
 
 function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {

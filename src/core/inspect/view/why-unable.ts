@@ -49,7 +49,8 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
       );
 }
 
-function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): NextStep {
+function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapshot }: Rewrite): NextStep {
+  if (lacksSnapshot === true) return advice(withoutSnapshot(ids).join('; '));
   if (isOfLoad === true) return advice(afterWrongSnapshot(ids).join('; '));
   const isNamed = recorded.version !== undefined && recorded.version !== replayed.version;
   const version = isNamed ? ` (version ${JSON.stringify(recorded.version)})` : '';
@@ -57,6 +58,14 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad }: Rewrite): 
     `restart ${ids} with the earlier build of the child${version}, ` +
     'or, if the change is meant, once with --trust-state';
   return advice(recorded.version === replayed.version ? `${restart}; ${NOT_DETERMINISTIC}` : restart);
+}
+
+export function withoutSnapshot(ids: string): string[] {
+  return [
+    `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one: it is fetched within seconds`,
+    `only if every snapshot is lost, restart ${ids} once with --trust-state: the state is then made anew from ` +
+      'block 1, and differs from the one that callers have seen',
+  ];
 }
 
 /** A child stays on a wrong snapshot only when it has found nothing else to begin from. */

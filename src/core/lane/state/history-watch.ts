@@ -4,7 +4,7 @@
 import type { OpenedState, SnapshotOffer } from '../../base/snapshots.js';
 import type { StateHistory, Applied, DigestStage, HistoryMark, Rewrite } from '../../base/state-history.js';
 import { writeCarriedHistory, type CarriedHistory } from '../../format/carried-history.js';
-import { describeRewrite } from '../../format/child-report.js';
+import { describeRewrite, describeTakeOver } from '../../format/child-report.js';
 import { differences } from '../../format/state-history.js';
 import { isOpen, type Dispute } from '../../protocol/divergence.js';
 import type { Height } from '../../protocol/types.js';
@@ -18,6 +18,10 @@ const BLOCKS_PER_DIGEST = 64;
 export type HistoryOptions = Pick<SequencerOptions, 'store' | 'clock' | 'emit' | 'trustsState'>;
 
 export class HistoryWatch {
+  /** What `--trust-state` has kept of another build's state. */
+  remark: string | undefined;
+  /** At the start. */
+  private readonly wasDisputed: boolean;
   /** With `--trust-state`: the head of the store at the start. Otherwise 0. */
   private readonly trustedUpTo: Height;
   /** The operator's word is for the first child that applies a block, and not for a later build. */
@@ -55,7 +59,8 @@ export class HistoryWatch {
     private readonly changed: () => void,
   ) {
     const { height } = options.store.head();
-    this.others = new OthersRecords(options.store);
+    this.others = new OthersRecords(options.store, options.trustsState === true);
+    this.wasDisputed = this.mark.disputed;
     this.trustedUpTo = options.trustsState === true ? height : 0;
     if (this.mark.agreed > height) this.withdrawFrom(height + 1);
     this.isTrustPending = this.rewrite !== undefined && this.trustedUpTo > 0;
@@ -68,9 +73,24 @@ export class HistoryWatch {
     return this.mark.rewrite;
   }
 
+  get reported(): Rewrite | undefined {
+    return this.lacksSnapshot ? { ...this.rewrite!, lacksSnapshot: true } : this.rewrite;
+  }
+
+  /** Older logic may have made the state in the leader's snapshot. Then no build gets there from the chain alone. */
+  get lacksSnapshot(): boolean {
+    const version = this.rewrite?.replayed.version;
+    const isFromChain = this.landmark === undefined && this.openedAt === 0 && this.appliedUpTo > 0;
+    return version !== undefined && isFromChain && this.others.newest?.loaded?.version === version;
+  }
+
+  get trustedFrom(): Height | undefined {
+    return this.mark.trustedFrom;
+  }
+
   /** Why this state neither leads, answers nor votes. Children of earlier releases name no version, and go on. */
   get obstacle(): string | undefined {
-    const { rewrite } = this;
+    const rewrite = this.reported;
     return rewrite?.replayed.version === undefined
       ? undefined
       : `its state is not trusted: ${describeRewrite(rewrite)}`;
@@ -114,12 +134,17 @@ export class HistoryWatch {
     const { store, clock } = this.options;
     const { agreed, disputed } = this.mark;
     const all = this.newest.toCarry(clock.now(), isMixed);
-    if (all.length === 0 || this.obstacle !== undefined) return undefined;
+    if (this.obstacle !== undefined) return undefined;
+    const loaded = this.load === 'none' ? undefined : { version, trustedFrom: this.trustedFrom };
+    if (all.length === 0) {
+      const before = this.others.newest;
+      return loaded && before && before.version !== version ? writeCarriedHistory({ ...before, loaded }) : undefined;
+    }
     const records = all.flatMap((record) => {
       const hash = disputed && record.height > agreed ? undefined : store.header(record.height)?.hash;
       return hash === undefined ? [] : { ...record, hash };
     });
-    return writeCarriedHistory({ head: store.head().height, ledAbove, version, records });
+    return writeCarriedHistory({ head: store.head().height, ledAbove, version, records, loaded });
   }
 
   /** See `NewestRecords`. */
@@ -151,7 +176,14 @@ export class HistoryWatch {
     this.givesDigests = false;
     this.incompleteAt = Infinity;
     this.openedAt = height;
-    if (this.isTrustPending) this.note({ trustedFrom: height });
+    // With an empty store, the operator's word is for a snapshot that was fetched since.
+    const isTrusted = this.options.trustsState === true && this.appliedUpTo === 0;
+    // No record above the snapshot has to differ. Without versions, only a tie shows that the flag is for no deploy.
+    const isOtherBuild = snapshot?.version !== loaded.version || (loaded.version === undefined && !this.wasDisputed);
+    const takesOver = isTrusted && snapshot !== undefined && isOtherBuild;
+    if (takesOver) this.remark = describeTakeOver(height, snapshot);
+    if (this.isTrustPending || takesOver) this.note({ trustedFrom: height });
+    else this.inheritTrust(snapshot?.trustedFrom);
     this.isTrustPending = false;
     this.newest = new NewestRecords();
     this.forgetDisputed();
@@ -163,8 +195,6 @@ export class HistoryWatch {
     if (recorded?.digest !== undefined) this.checkedLoad();
     const rewrite = recorded && this.rewriteOf(height, recorded, loaded);
     if (rewrite === undefined) return;
-    // With an empty store, the operator's word is for a snapshot that was fetched since.
-    const isTrusted = this.options.trustsState === true && this.appliedUpTo === 0;
     if (!isTrusted) return this.found({ ...rewrite, isOfLoad: snapshot !== undefined });
     this.trust(rewrite);
     this.keep(height, { ...loaded, results: own?.results });
@@ -234,8 +264,11 @@ export class HistoryWatch {
 
   seen(shown: Shown, version: string | undefined): void {
     const { others } = this;
-    // The operator has said that this build is meant to differ from what the nodes carry.
-    others.take(this.options.trustsState === true ? { ...shown, carried: [] } : shown, this.provenUpTo);
+    const lackedSnapshot = this.lacksSnapshot;
+    others.take(shown, this.provenUpTo);
+    const loaded = others.newest?.loaded;
+    if (loaded?.version === version && this.rewrite === undefined) this.inheritTrust(loaded?.trustedFrom);
+    if (this.lacksSnapshot !== lackedSnapshot) this.changed();
     this.yieldToLeader();
     const ofRewrites = shown.rewrites.map((rewrite) => rewrite.height);
     for (const height of [...ofRewrites, ...others.carriedHeights, ...others.liveHeights(version)]) {
@@ -300,6 +333,11 @@ export class HistoryWatch {
       if (first !== undefined) return this.found(first);
     }
     this.found(ofLeader);
+  }
+
+  /** This state goes back to one that an operator has trusted on another store. */
+  private inheritTrust(trustedFrom: Height = 0): void {
+    if (trustedFrom > (this.trustedFrom ?? 0) && trustedFrom <= this.openedAt) this.note({ trustedFrom });
   }
 
   private checkedLoad(): void {

@@ -21,6 +21,8 @@ export class OthersRecords {
   /** The head of the chain when this process first saw it. */
   missedUpTo: Height = Infinity;
   rewrites: readonly Rewrite[] = [];
+  /** What the nodes carry, whole. */
+  newest: CarriedHistory | undefined;
   private hadLeader = false;
   /** What the nodes have shown of the missed blocks, and of later ones. */
   private carried: CarriedHistory | undefined;
@@ -28,7 +30,8 @@ export class OthersRecords {
   /** The records of the blocks that the last leader has led. */
   private led: CarriedHistory | undefined;
 
-  constructor(private readonly store: Pick<ChainStore, 'header'>) {}
+  /** `isTrusted`: the operator has said that this build is meant to differ from what the nodes carry. */
+  constructor(private readonly store: Pick<ChainStore, 'header'>, private readonly isTrusted: boolean) {}
 
   /** The blocks of which the nodes have shown a record. */
   get carriedHeights(): Height[] {
@@ -53,7 +56,8 @@ export class OthersRecords {
     this.rewrites = rewrites;
     const read = [...new Set(carried)].flatMap((text) => readCarriedHistory(text) ?? []);
     const [newest] = read.sort((one, other) => other.head - one.head);
-    if (newest === undefined) return;
+    this.newest = newest ?? this.newest;
+    if (newest === undefined || this.isTrusted) return;
     this.led = { ...newest, records: newest.records.filter(({ height }) => height > newest.ledAbove) };
     const records = newest.records.filter(({ height }) => height > above && height <= this.missedUpTo);
     if (records.length > 0) this.carried = { ...newest, records };

@@ -16,7 +16,7 @@ import type { StateWatch } from './state-watch.js';
 import { UnusableSnapshots } from './unusable-snapshots.js';
 import { WrongSnapshots } from './wrong-snapshots.js';
 
-/** A child that has nothing but a wrong snapshot looks this often for another start. */
+/** A child that lacks a snapshot, or has only a wrong one, looks this often for another start. */
 const SEARCH_MS = 5000;
 /** Without a leader, a snapshot waits this long for the last of its blocks. */
 const LAST_BLOCK_MS = 2000;
@@ -129,7 +129,7 @@ export class SnapshotChoice {
     const { offered, detour } = this;
     if (history?.rewrite === undefined || child.toldHeight === null) return;
     const isBarred = history.obstacle !== undefined;
-    if (detour === 'failed') {
+    if (detour === 'failed' || (history.lacksSnapshot && child.takesSnapshots)) {
       if (isBarred) this.searchLater();
     } else if (history.suspectsSnapshot && offered !== undefined) {
       this.tell(offered.id, this.wrong.add(offered.id, offered.version, history.rewrite));
@@ -159,10 +159,14 @@ export class SnapshotChoice {
     this.cancelSearch?.();
   }
 
+  private get lacksSnapshot(): boolean {
+    return this.parts.states.history?.lacksSnapshot === true;
+  }
+
   private async search(ended: AbortSignal): Promise<Choice> {
     const { store } = this.options;
     const { version } = this.parts.child;
-    if (this.fetch.isWanted) await this.fetch.newest(version, store.first(), ended);
+    if (this.fetch.isWanted || this.lacksSnapshot) await this.fetch.newest(version, store.first(), ended);
     const own = await this.newestSound(ended);
     // Without a snapshot the child needs blocks that this store no longer has.
     if (own.offer !== undefined || ended.aborted || store.first() === 1) return own;
@@ -185,7 +189,7 @@ export class SnapshotChoice {
       const isFound = await this.hasOtherStart().catch(() => false);
       if (isCancelled) return;
       if (!isFound) return this.searchLater();
-      this.detour = 'trying';
+      if (this.detour === 'failed') this.detour = 'trying';
       this.parts.child.reopen('there is another snapshot or the chain to begin from');
     };
     this.stop();
@@ -197,6 +201,7 @@ export class SnapshotChoice {
   }
 
   private async hasOtherStart(): Promise<boolean> {
+    if (this.detour !== 'failed') return this.lacksSnapshot && this.fetch.hasFrom(this.options.store.first() - 1);
     const isBad = (id: string): boolean => this.unusable.has(id) || this.wrong.has(id);
     const first = await this.lower.search(this.fetch.peers);
     const below = (await this.ports.folder.held()).filter(
@@ -233,11 +238,11 @@ export class SnapshotChoice {
     const { store } = this.options;
     const { folder, turns } = this.ports;
     const manifest = await turns.disk(() => folder.prove(id));
-    const { height, version, state } = manifest;
+    const { height, version, state, trustedFrom } = manifest;
     if (!(await this.awaitBlocks(height, ended))) return undefined;
     if (ended.aborted || height + 1 < Math.min(first, store.first())) return undefined;
     const hash = height + 1 < store.first() ? await this.lower.hashAt(height) : hashAt(store, height);
-    if (hash === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state };
+    if (hash === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state, trustedFrom };
     this.fetch.reject(id);
     throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
   }

@@ -253,7 +253,8 @@ export class Snapshots implements SnapshotApi {
         this.throwRefusal();
         const hash = hashAt(this.options.store, this.child.toldHeight!) ?? '';
         const { version } = this.child;
-        return { ...(await this.child.snapshot(draft.path)), hash, by: this.options.id, version };
+        const trustedFrom = this.parts.states.history?.trustedFrom;
+        return { ...(await this.child.snapshot(draft.path)), hash, by: this.options.id, version, trustedFrom };
       });
       // A wrong state must not reach a peer or a backup before anybody could notice it.
       await this.parts.states.compared(about.height);

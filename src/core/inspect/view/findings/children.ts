@@ -5,7 +5,7 @@ import { describeRewrite, NOT_DETERMINISTIC, replayStep, withLastWords } from '.
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import type { Finding } from '../cluster-view.js';
-import { afterWrongSnapshot } from '../why-unable.js';
+import { afterWrongSnapshot, withoutSnapshot } from '../why-unable.js';
 import { list, warning, type Facts } from './facts.js';
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
@@ -46,12 +46,14 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
 
 /** The most likely one first. */
 function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
-  const { recorded, replayed, isOfLoad } = rewrite ?? {};
+  const { recorded, replayed, isOfLoad, lacksSnapshot } = rewrite ?? {};
+  if (lacksSnapshot === true) return withoutSnapshot(ids);
+  const trust = `or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`;
   const earlier = `restart ${ids} with the earlier build of the child`;
-  if (isOfLoad === true) return afterWrongSnapshot(ids);
+  if (isOfLoad === true) return [...afterWrongSnapshot(ids), trust];
   if (recorded?.version !== replayed?.version)
-    return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`];
-  return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC];
+    return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`, trust];
+  return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
 function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
@@ -64,7 +66,6 @@ function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding
     `${what}: ${outcome}`,
     [],
     ...remedies(ids, rewrite).map((text) => advice(text)),
-    advice(`or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`),
     seq('explain', 'STATE_DIVERGED'),
   );
 }
