@@ -100,8 +100,8 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
                 open_lane(lane, message.get("snapshot"))
             elif lane in lanes:
                 handle(message, lane, *lanes[lane])
-        except Exception as error:
-            # The state may be half changed, so this lane is given up. The other lanes go on.
+        except (Exception, SystemExit) as error:
+            # The state may be half changed, so this lane is given up. The other lanes go on, also after a sys.exit.
             traceback.print_exc()
             lanes.pop(lane, None)
             _say("failed", lane=lane, reason=repr(error))
@@ -130,7 +130,7 @@ def _answer(query, state, question):
     """Anybody may ask anything, and a query changes nothing. So its error does not cost the lane its leader."""
     try:
         return _json_of(query(state, question))
-    except Exception as error:
+    except (Exception, SystemExit) as error:
         traceback.print_exc()
         return _encode({"error": repr(error)})
 

@@ -238,6 +238,12 @@ test.each([
   },
 );
 
+test.skipIf(!PYTHON)('kit seqapp.py: sys.exit at an item → only that lane fails', async () => {
+  const program = kitProgram('py', 'import sys\nserve(initial=lambda lane: {}, apply=lambda *_: sys.exit(2))');
+  const { replies } = await talk(program, [open(), block(1, ['a']), open(undefined, 'y')]);
+  expect(replies.slice(2)).toMatchObject([{ type: 'failed', reason: 'SystemExit(2)' }, { type: 'opened' }]);
+});
+
 test.skipIf(!PYTHON)('examples/orderbook.py: a snapshot of release 0.2.0 → loads, with that digest', async () => {
   const path = newHome();
   writeFileSync(join(path, 'book.json'), '{"orders": 1, "buy": [{"id": 1, "price": 9, "size": 2}], "sell": []}');

@@ -20,6 +20,8 @@ export interface ChildFailure {
   isOver: boolean;
   /** Absent where the blocks alone do not show it again. */
   replay?: ReplayPlan | undefined;
+  /** The child has ended or hangs at a message of that lane. */
+  otherLane?: string | undefined;
 }
 
 export interface ChildReport {

@@ -24,18 +24,24 @@ export function readChildReport(text: string): ChildReport | undefined {
 }
 
 function isFailure(value: unknown): value is ChildFailure {
-  const { why, lastWords = '', isOver, replay } = (value ?? {}) as Record<string, unknown>;
+  const { why, lastWords = '', isOver, replay, otherLane = '' } = (value ?? {}) as Record<string, unknown>;
   const { store, command = [] } = (replay ?? {}) as Record<string, unknown>;
   const canReplay = replay === undefined || (isText(store) && isTexts(command));
-  return isText(why) && isText(lastWords) && typeof isOver === 'boolean' && canReplay;
+  return isText(why) && isText(lastWords) && isText(otherLane) && typeof isOver === 'boolean' && canReplay;
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 const isTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every(isText);
 
-export function replayStep(lane: string, { store, fromSnapshot, command }: ReplayPlan): NextStep {
+function replayStep(lane: string, { store, fromSnapshot, command }: ReplayPlan): NextStep {
   const flags = { store, lane: lane || undefined, 'from-snapshot': fromSnapshot === true };
   return { ...seq('replay', flags), child: command ?? [blank('CMD')] };
+}
+
+/** What shows the cause of a failure: its replay, or the status of the lane that the child was serving. */
+export function stepsAfter(lane: string, failure: ChildFailure | undefined): NextStep[] {
+  if (failure?.replay !== undefined) return [replayStep(lane, failure.replay)];
+  return failure?.otherLane === undefined ? [] : [seq('status', { lane: failure.otherLane })];
 }
 
 /** The command that shows the failure again, while the child has not got over it. */

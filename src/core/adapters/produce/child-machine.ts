@@ -350,7 +350,7 @@ export class ChildMachine implements StateMachine {
     const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
     const gotNowhere = work.at === 'open' || (this.isOpen && !isElsewhere && offered === undefined && this.acked === 0);
     if (work.at === 'load' || gotNowhere) this.replica.unusable('died');
-    return { why: describeFailure(cause, work), lastWords, isOver: false, replay: plan };
+    return { why: describeFailure(cause, work), lastWords, isOver: false, replay: plan, otherLane: elsewhere };
   }
 
   private work(): Work {

@@ -1,6 +1,6 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, seq, type NextStep } from '../../base/steps.js';
-import { lastingFailure, NOT_DETERMINISTIC, replayStep, withLastWords } from '../../format/child-report.js';
+import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import { inWords } from './lease.js';
@@ -34,8 +34,8 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 
 /** What helps sequencers that run and say that they are not ready. */
 export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
-  const [replay] = unready.flatMap(({ child }) => lastingFailure(child)?.replay ?? []);
-  if (replay !== undefined) return replayStep(lane, replay);
+  const [toCause] = unready.flatMap(({ child }) => stepsAfter(lane, lastingFailure(child)));
+  if (toCause !== undefined) return toCause;
   const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined);
   if (rewriters[0]?.child?.rewrite !== undefined)
     return helpRewriters(rewriters.map(({ id }) => id).join(', '), rewriters[0].child.rewrite);

@@ -1,7 +1,7 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { advice, seq } from '../../../base/steps.js';
-import { describeRewrite, NOT_DETERMINISTIC, replayStep, withLastWords } from '../../../format/child-report.js';
+import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import type { Finding } from '../cluster-view.js';
@@ -28,10 +28,7 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
     ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
     ...each(
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, { failure }) => {
-        const replay = failure?.replay === undefined ? [] : [replayStep(lane, failure.replay)];
-        return warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...replay);
-      },
+      (ids, why, { failure }) => warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
     ),
     ...each(
       ({ snapshots }) => snapshots,
