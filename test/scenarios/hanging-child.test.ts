@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { applyProducer } from '../../src/core/adapters/produce/apply.js';
 import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { stepsAfter } from '../../src/core/format/child-report.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -41,6 +42,8 @@ test.each([
     }
     // At once, and after pauses of 30 s and 2 minutes. The next pause is 8 minutes.
     expect(sound.failures).toEqual(Array(3).fill(expect.stringMatching(/it was serving another lane, hanging$/)));
+    const { failure } = sound.producer.machine.replica.report();
+    expect(stepsAfter('sound', failure)).toMatchObject([{ command: 'status', lane: 'hanging' }]);
     expect(new Set(hanging.failures).size).toBeLessThanOrEqual(2);
     for (const why of hanging.failures) expect(why).toContain('it was applying block 1');
     expect([sound.producer.ready(), hanging.producer.ready()]).toEqual([

@@ -2,6 +2,7 @@
 // A test mocks that file with this one, and names a build as the child's command.
 import type { ChildEvents, ChildOptions } from '../../src/core/adapters/produce/child-process.js';
 import { atOnce } from '../../src/core/base/interruptible.js';
+import { readSaved, saved } from './memory-snapshots.js';
 
 /** A sum. An item `timer MS` sets a timer, and the item `hang` is an endless loop. */
 export interface Build {
@@ -15,6 +16,10 @@ export interface Build {
   /** What a timer adds when it fires. */
   timerAdds?: number;
   features?: string[];
+  /** The version whose snapshots it declines. */
+  declines?: string;
+  /** Called when it is asked for a digest between blocks. Returns how long that takes. */
+  hashMs?: () => number;
 }
 
 export const builds = new Map<string, Build>();
@@ -38,9 +43,14 @@ export class Child {
   }
 
   send(line: string): boolean {
-    const { type, lane, id, items, timestamp } = JSON.parse(line);
+    const { type, lane, id, items, timestamp, snapshot, path, digest } = JSON.parse(line);
     const { digests = true, adds = (item) => item, says = (total) => total, blockMs = 0 } = this.build;
-    if (type === 'open') this.say(0, { type: 'opened', lane, height: 0 });
+    if (type === 'open') this.say(0, { type: 'opened', lane, ...this.load(snapshot) });
+    if (type === 'digest') this.say(this.build.hashMs?.() ?? 0, { type: 'digested', lane, state: String(this.total) });
+    if (type === 'snapshot') {
+      saved.set(path, String(this.total));
+      this.say(0, { type: 'snapshotted', lane, state: String(this.total) });
+    }
     if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
     if (type !== 'committed') return true;
     this.hangs ||= items.some(({ data }: { data: string }) => atob(data) === 'hang');
@@ -53,7 +63,7 @@ export class Child {
       if (text.startsWith('timer ')) return (this.due = timestamp + Number(text.slice(6)));
       return says((this.total += adds(Number(text))));
     });
-    const state = digests ? String(this.total) : undefined;
+    const state = digests || digest ? String(this.total) : undefined;
     this.say(items.length > 0 ? blockMs : 0, { type: 'ack', lane, state, wakeAt: this.due, results });
     return true;
   }
@@ -67,6 +77,13 @@ export class Child {
     this.isGone = true;
     await Promise.resolve();
     this.events.ended('ended by SIGTERM');
+  }
+
+  private load(snapshot: { height: number; path: string; version?: string } | undefined): object {
+    if (snapshot === undefined) return { height: 0 };
+    if ((snapshot.version ?? '') === this.build.declines) return { height: 0, declined: true };
+    this.total = Number(readSaved(snapshot.path));
+    return { height: snapshot.height, state: String(this.total) };
   }
 
   private say(afterMs: number, message: object): void {

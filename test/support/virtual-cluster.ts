@@ -1,6 +1,7 @@
 // A whole cluster in virtual time: in-memory nodes, sequencers with the real engine, and a clock that a test moves.
 import { quorumOf, type Limits, type Timing } from '../../src/core/base/config.js';
 import type { SeqEvent } from '../../src/core/base/events.js';
+import type { SnapshotPorts } from '../../src/core/base/snapshots.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
 import { loneSchedule } from '../../src/core/lane/lone-schedule.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
@@ -189,6 +190,8 @@ export class VirtualCluster {
       chosen: ChosenSettings;
       adoptNodes: boolean;
       trustsState: boolean;
+      url: string;
+      snapshots: SnapshotPorts;
     }> = {},
   ): VirtualSequencer {
     const { timing, limits } = this;
@@ -227,6 +230,7 @@ export class VirtualCluster {
         clock,
         random: seededRandom(this.sequencers.length + 7),
         makeProducer: () => this.options.producer?.(id) ?? batchProducer(limits),
+        ...(overrides.snapshots && { snapshots: () => overrides.snapshots! }),
       }),
       seat: {
         identity: IDENTITY,
@@ -246,7 +250,7 @@ export class VirtualCluster {
     });
     const made = { id, sequencer: lane.sequencer, store, events, nodes, refusals };
     this.sequencers.push(made);
-    lane.start('');
+    lane.start(overrides.url ?? '');
     return made;
   }
 

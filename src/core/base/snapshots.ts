@@ -30,7 +30,9 @@ export interface SnapshotDraft {
   /** The empty folder for the child. */
   readonly path: string;
   /** Computes the digests, and syncs every file. */
-  publish(about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version' | 'state' | 'trustedFrom'>): Promise<SnapshotInfo>;
+  publish(
+    about: Pick<SnapshotManifest, 'height' | 'hash' | 'by' | 'version' | 'state' | 'trustedFrom'>,
+  ): Promise<SnapshotInfo>;
   /** Does nothing after `publish`. */
   discard(): Promise<void>;
 }

@@ -53,7 +53,13 @@ export function readCarriedHistory(text: string): CarriedHistory | undefined {
     if (!isHeight(height) || typeof hash !== 'string' || hash.length !== HASH_LENGTH) return [];
     return [{ height, hash, digest: textOf(digest), results: textOf(results) }];
   });
-  return { head, ledAbove: isHeight(ledAbove) ? ledAbove : head, version: textOf(version), records, loaded: loadedOf(loaded) };
+  return {
+    head,
+    ledAbove: isHeight(ledAbove) ? ledAbove : head,
+    version: textOf(version),
+    records,
+    loaded: loadedOf(loaded),
+  };
 }
 
 function loadedOf(value: unknown): Loaded | undefined {

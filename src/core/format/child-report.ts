@@ -2,7 +2,7 @@
 // `/readyz` and the findings tell it (docs/EXEC.md). Pure.
 import { parseObject } from '../base/http-answer.js';
 import { stepLine } from '../base/step-lines.js';
-import { blank, seq, type NextStep } from '../base/steps.js';
+import { blank, inLane, seq, type NextStep } from '../base/steps.js';
 import { differences, isRewrite } from './state-history.js';
 import type { Applied, Rewrite } from '../base/state-history.js';
 import type { ChildFailure, ChildReport, ReplayPlan } from '../base/child-report.js';
@@ -41,7 +41,7 @@ function replayStep(lane: string, { store, fromSnapshot, command }: ReplayPlan):
 /** What shows the cause of a failure: its replay, or the status of the lane that the child was serving. */
 export function stepsAfter(lane: string, failure: ChildFailure | undefined): NextStep[] {
   if (failure?.replay !== undefined) return [replayStep(lane, failure.replay)];
-  return failure?.otherLane === undefined ? [] : [seq('status', { lane: failure.otherLane })];
+  return failure?.otherLane === undefined ? [] : inLane(failure.otherLane, [seq('status')]);
 }
 
 /** The command that shows the failure again, while the child has not got over it. */

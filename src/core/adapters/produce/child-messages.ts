@@ -114,7 +114,12 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
       const { height, hash, parent, epoch, timestamp } = message.block;
       const { digest } = message;
       if ('items' in message) return { height, hash, parent, timestamp, digest, items: message.items.map(itemFields) };
-      return { height, hash, ...(protocol === 1 ? {} : { parent, epoch, timestamp, digest }), data: base64(message.data) };
+      return {
+        height,
+        hash,
+        ...(protocol === 1 ? {} : { parent, epoch, timestamp, digest }),
+        data: base64(message.data),
+      };
     }
     case 'produce': {
       const { height, parent, epoch, fence, deadlineMs } = message.request;

@@ -139,7 +139,10 @@ export class ChildReplica implements ChildState {
 
   opened(height: Height, digest: string | undefined): void {
     const { offered, version } = this;
-    const snapshot = height === offered?.height ? { digest: offered.state, version: offered.version, trustedFrom: offered.trustedFrom } : undefined;
+    const snapshot =
+      height === offered?.height
+        ? { digest: offered.state, version: offered.version, trustedFrom: offered.trustedFrom }
+        : undefined;
     this.watcher?.opened({ height, loaded: { digest, version }, snapshot });
   }
 

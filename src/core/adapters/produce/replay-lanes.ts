@@ -101,7 +101,8 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
         return undefined;
       },
     });
-    const mayNeedSnapshot = replayed.end === 'different' && !request.fromSnapshot && replayed.whyNoSnapshot === 'none-fits';
+    const mayNeedSnapshot =
+      replayed.end === 'different' && !request.fromSnapshot && replayed.whyNoSnapshot === 'none-fits';
     const held = mayNeedSnapshot ? await source.snapshots.list().catch(() => []) : [];
     return { ...replayed, lane, hasLaterSnapshot: held.some((id) => heightOfSnapshot(id) > (replayed.openedAt ?? 0)) };
   } finally {
@@ -160,11 +161,7 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
 }
 
 /** No build passes both the records that `--trust-state` has written and those below. So it begins at that seam. */
-async function snapshotIds(
-  source: Source,
-  highest: Height,
-  request: ReplayRequest,
-): Promise<string[]> {
+async function snapshotIds(source: Source, highest: Height, request: ReplayRequest): Promise<string[]> {
   const { snapshots } = source;
   if (request.fromSnapshot) return snapshots.list();
   const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
@@ -179,7 +176,10 @@ async function snapshotIds(
 /** What the newest readable snapshot says. A replay of the chain needs no snapshot, so it does not fail for one. */
 async function trustedFromOf(snapshots: SnapshotSource): Promise<Height> {
   for (const id of await snapshots.list().catch(() => [])) {
-    const manifest = await snapshots.manifest(id).then((bytes) => decodeManifest(id, bytes)).catch(() => undefined);
+    const manifest = await snapshots
+      .manifest(id)
+      .then((bytes) => decodeManifest(id, bytes))
+      .catch(() => undefined);
     if (manifest !== undefined) return manifest.trustedFrom ?? 0;
   }
   return 0;

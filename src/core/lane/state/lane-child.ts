@@ -73,7 +73,11 @@ export class LaneChild {
   /** For the presence record and `/readyz`. Undefined without a child. */
   report(): ChildReport | undefined {
     const own = this.replica?.report();
-    const added = [this.options.trustsState === true ? TRUSTS_STATE : undefined, this.states?.history?.remark, this.snapshots?.choice.remark];
+    const added = [
+      this.options.trustsState === true ? TRUSTS_STATE : undefined,
+      this.states?.history?.remark,
+      this.snapshots?.choice.remark,
+    ];
     const all = [...(own?.warnings ?? []), ...added].filter((text) => text !== undefined);
     const warnings = all.length > 0 ? all : own?.warnings;
     return own && { ...own, warnings, snapshots: this.snapshots?.trouble, rewrite: this.states?.history?.reported };

@@ -31,7 +31,10 @@ export class OthersRecords {
   private led: CarriedHistory | undefined;
 
   /** `isTrusted`: the operator has said that this build is meant to differ from what the nodes carry. */
-  constructor(private readonly store: Pick<ChainStore, 'header'>, private readonly isTrusted: boolean) {}
+  constructor(
+    private readonly store: Pick<ChainStore, 'header'>,
+    private readonly isTrusted: boolean,
+  ) {}
 
   /** The blocks of which the nodes have shown a record. */
   get carriedHeights(): Height[] {

@@ -242,7 +242,8 @@ export class SnapshotChoice {
     if (!(await this.awaitBlocks(height, ended))) return undefined;
     if (ended.aborted || height + 1 < Math.min(first, store.first())) return undefined;
     const hash = height + 1 < store.first() ? await this.lower.hashAt(height) : hashAt(store, height);
-    if (hash === manifest.hash) return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state, trustedFrom };
+    if (hash === manifest.hash)
+      return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state, trustedFrom };
     this.fetch.reject(id);
     throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
   }

@@ -28,7 +28,8 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
     ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
     ...each(
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, { failure }) => warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
+      (ids, why, { failure }) =>
+        warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
     ),
     ...each(
       ({ snapshots }) => snapshots,
@@ -49,7 +50,10 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const earlier = `restart ${ids} with the earlier build of the child`;
   if (isOfLoad === true) return [...afterWrongSnapshot(ids), trust];
   if (recorded?.version !== replayed?.version)
-    return [`restart ${ids} with the build that has made that history: the earlier build, or the one that leads`, trust];
+    return [
+      `restart ${ids} with the build that has made that history: the earlier build, or the one that leads`,
+      trust,
+    ];
   return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
