@@ -29,6 +29,7 @@ const COMBINATIONS = 'the same mechanism as a file of npm test, in more combinat
 const SEARCH = 'a search: how much it finds depends on how long it runs';
 export const LONG = {
   'test/sim/broken.test.ts': SEARCH,
+  'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/integration/lock.test.ts': LEASES,

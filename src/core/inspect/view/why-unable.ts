@@ -62,7 +62,7 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapsho
 
 export function withoutSnapshot(ids: string): string[] {
   return [
-    `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one: it is fetched within seconds`,
+    `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one: it is fetched in seconds`,
     `only if every snapshot is lost, restart ${ids} once with --trust-state: the state is then made anew from ` +
       'block 1, and differs from the one that callers have seen',
   ];
