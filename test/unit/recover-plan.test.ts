@@ -215,6 +215,21 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['two are empty', ['w', 'w', 'r 5'], ['5'], true],
+    ['two are empty, and no store was read', ['w', 'w', 'r 5'], [], true],
+    ['one is empty, and one silent', ['w', '-', 'r 5'], ['5'], true],
+    ['all have lost their newest block', ['r 5', 'r 5', 'r 5'], ['6'], true],
+    ['two are empty, and both stores were read', ['w', 'w', 'r 5'], ['5', '5'], false],
+    ['one is empty', ['w', 'r 5', 'r 5'], ['5'], false],
+  ])('append-only nodes name two sequencers, %s → whether a store is missed', (_, texts, stores, isMissed) => {
+    const nodes = texts.map((text, at) => node(`r${at + 1}`, text));
+    Object.assign(nodes[2]!.view!, { absent: DUMP.absent });
+    const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
+    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-1 was read') }] : []);
+  });
+
+  test.each([
     ['on', 1, false],
     ['turned off', 2, true],
   ])('dumps, and a roster that is %s → whether the plan may miss a store', (_, switched, mayMissStores) => {

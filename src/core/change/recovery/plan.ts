@@ -300,7 +300,7 @@ function planOf(
     ...(emptyChain
       ? [doubt('gap', 'no node and no store shows a block of this lane: it begins again at height 0')]
       : []),
-    ...unseenBlocks(scene, height),
+    ...unseenBlocks(scene, height, { nodes, stores }),
     ...damagedJournals(scene),
     ...(isVouched || scene.configuration ? [] : unlistedMembers(newest, configuration)),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),

@@ -10,9 +10,16 @@ import type { Scene } from './scene.js';
 
 const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
 
+/** What the plan doubts of each node and store. */
+interface Judged {
+  nodes: readonly { plan: { id: string }; doubt?: Doubt | undefined }[];
+  stores: readonly { doubt?: Doubt | undefined }[];
+}
+
 /** `top`: the head of the chosen chain. The stores of a whole roster hold all that was acknowledged. */
-export function unseenBlocks(scene: Scene, top: Height): Doubt[] {
-  return scene.roster?.isVouched ? [] : [interrupted(scene, top) ?? afterDumps(scene, top) ?? []].flat();
+export function unseenBlocks(scene: Scene, top: Height, judged: Judged): Doubt[] {
+  if (scene.roster?.isVouched) return [];
+  return [interrupted(scene, top) ?? afterDumps(scene, top) ?? afterGaps(scene, top, judged) ?? []].flat();
 }
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
@@ -49,6 +56,25 @@ function afterDumps(scene: Scene, top: Height): Doubt | undefined {
   return doubt(hasStores && isUnread ? 'unread' : 'unknown', text, ASK_STORES);
 }
 
+/** The nodes that kept their data may have missed the newest blocks. A sequencer that is gone may have them. */
+function afterGaps(scene: Scene, top: Height, judged: Judged): Doubt | undefined {
+  // A roster names each missing store itself.
+  if (scene.roster?.others.length || !mayLackBlocks(scene, judged)) return undefined;
+  // Empty nodes name only the sequencers that they have turned away, and those cannot be started.
+  if (scene.ours.every(({ view }) => view.cluster === '')) return undefined;
+  const running = scene.ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
+  const unread = unreadSequencers(scene, top);
+  if (unread === undefined || unread.ids.every((id) => running.includes(id))) return undefined;
+  return doubt('unread', `the nodes may lack acknowledged blocks, and ${unread.text}`, ASK_STORES);
+}
+
+/** An acknowledged block was on a quorum. It is unseen only if that many nodes are silent or have lost blocks. */
+function mayLackBlocks({ ours, quorum }: Scene, { nodes, stores }: Judged): boolean {
+  const dumped = ours.filter(isFromDump).map(({ id }) => id);
+  const doubted = nodes.filter((node) => node.doubt !== undefined || dumped.includes(node.plan.id));
+  return doubted.length >= quorum || stores.some((store) => store.doubt?.kind === 'gap');
+}
+
 /** An empty store does not count: it may stand where the true one is not mounted. */
 export function hasReadNoStore({ stores }: { stores: readonly Pick<StoreEvidence, 'chain'>[] }): boolean {
   return stores.every(({ chain }) => chain === null || topOf(chain).height === 0);
@@ -64,15 +90,25 @@ export function dumpedNodes({ ours, quorum }: Scene): string[] {
   return dumped.length < quorum ? [] : dumped;
 }
 
+function storeHeads({ stores }: Scene): { id: string; height: Height }[] {
+  return stores.flatMap(({ id, seat, chain }) => (chain ? { id: seat?.name ?? id, ...topOf(chain) } : []));
+}
+
 function whatWasNotRead(scene: Scene, top: Height): string | undefined {
-  const { stores, without = [] } = scene;
-  const heads = stores.flatMap(({ id, seat, chain }) => (chain ? { id: seat?.name ?? id, ...topOf(chain) } : []));
+  const { without = [] } = scene;
+  const heads = storeHeads(scene);
   if (heads.length + without.length === 0) return 'no store was read';
   // A leader syncs each block, and only the last one may have been under way.
   if (Math.max(0, ...heads.map(({ height }) => height)) < top - 1) return `no store that was read reaches block ${top}`;
+  return unreadSequencers(scene, top)?.text;
+}
+
+/** The sequencers that the nodes name, unless a store of each was read. */
+function unreadSequencers(scene: Scene, top: Height): { ids: string[]; text: string } | undefined {
+  const { stores, without = [] } = scene;
   // An empty store may stand where the true one is not mounted.
   const read = [
-    ...heads.flatMap(({ id, height }) => (height > 0 || top === 0 ? id : [])),
+    ...storeHeads(scene).flatMap(({ id, height }) => (height > 0 || top === 0 ? id : [])),
     ...(top === 0 ? without : []),
   ];
   const known = sequencersKnown(scene);
@@ -80,5 +116,6 @@ function whatWasNotRead(scene: Scene, top: Height): string | undefined {
   // A store that was given by its directory does not say whose it is.
   const given = stores.filter(({ id, seat }) => seat === undefined && !known.has(id) && read.includes(id)).length;
   if (unread.length <= given) return undefined;
-  return `${given === 0 ? 'no store with blocks' : 'not every store'} of ${namesText(unread)} was read`;
+  const text = `${given === 0 ? 'no store with blocks' : 'not every store'} of ${namesText(unread)} was read`;
+  return { ids: unread, text };
 }
