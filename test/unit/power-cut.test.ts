@@ -5,6 +5,7 @@ import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js'
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
+import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
@@ -72,6 +73,24 @@ test.each([
     reason: expect.stringMatching(reason),
     next: [seq('wait', { for: 'leader', timeout })],
   });
+});
+
+test.each([
+  ['DOWN', 'redis://old', /do not know the members r3 \(redis:\/\/r3\)/],
+  ['DOWN', 'redis://r3', /are recovering them$/],
+  ['OUT', 'redis://old', /are recovering them$/],
+])('status after r3 was replaced: r1 is %s, and r3 is asked at %s → %s', (state, url, reason) => {
+  const member = (id: string) => ({ id, url: `redis://${id}`, incarnation: '' });
+  const kept = firstConfiguration([member('r1'), member('r2'), { ...member('r3'), since: '2.0' }], undefined, 2);
+  const roster = seenWith({ a: { lost: [''] } });
+  roster.roster.home.config = configurationText(kept);
+  const nodes = [
+    { id: 'r1', url: 'redis://r1', state },
+    { id: 'r2', url: 'redis://r2', state: 'OUT' },
+    { id: 'r3', url, state: 'OUT' },
+  ];
+  const facts = { cluster: 'c.1', lane: '', configured: 3, nodes };
+  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).reason).toMatch(reason);
 });
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {

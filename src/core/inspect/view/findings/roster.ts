@@ -76,10 +76,17 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   ]);
 }
 
-/** Dumps may be older than a resize. The sequencers then go by the members that their stores have kept. */
+/** Dumps may be older than a resize or a replacement. The sequencers go by the members that their stores have kept. */
 function laterMembers({ roster }: Posts, { nodes, lane }: Facts): readonly Member[] {
   const kept = lane === DEFAULT_LANE ? parseConfiguration(roster.home.config) : null;
-  return kept?.members.filter(({ id }) => !nodes.some((node) => node.id === id)) ?? [];
+  if (kept === null) return [];
+  const rowOf = ({ id }: Member) => nodes.find((node) => node.id === id);
+  const unseen = kept.members.filter(
+    (member) => rowOf(member) === undefined || (member.since !== undefined && rowOf(member)?.url !== member.url),
+  );
+  const answering = kept.members.filter((member) => !unseen.includes(member) && !isSilent(rowOf(member)!));
+  // Another address may lead to the same server, so it is named only when the quorum depends on it.
+  return answering.length < quorumOf(kept.members.length) ? unseen : unseen.filter((member) => !rowOf(member));
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
