@@ -1,7 +1,7 @@
 // The lanes of the registry that fit a pattern, as a set for the survey. Each lane is counted by its own configuration
 // and judged as `seq status --lane` judges it.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
+import { advice, blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
 import { bounded } from '../../nodes/ask-all.js';
@@ -52,6 +52,10 @@ const AT_ONCE = 128;
 const HAND_OVER_MS = 200;
 /** A command that waits scans the servers for unlisted lanes this often. */
 const SCAN_MS = 2000;
+/** The nodes do not know by which flag a sequencer that is gone had named its lanes. */
+const ONE_LANE = advice('a sequencer that ran with --lane NAME takes that again, in place of --lanes PATTERN');
+
+const isRestart = (step: NextStep): boolean => isSeq(step, 'run') && isBlank(step.flags['store']);
 
 export class LaneReader {
   readonly hanging: HangingServers;
@@ -152,14 +156,17 @@ export class LaneReader {
 
   /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
   stepsOf(lane: string, steps: readonly NextStep[]): NextStep[] {
-    return inLane(lane, steps).map((step) => {
+    const own = inLane(lane, steps);
+    const lastRestart = own.findLast(isRestart);
+    return own.flatMap((step): NextStep | NextStep[] => {
       if (!isSeq(step) || this.unlisted.names.includes(lane)) return step;
       // One recovery covers all listed lanes.
       if (step.command === 'cluster recover') return { ...step, lane: DEFAULT_LANE };
       if (step.command !== 'run') return step;
       // A process that has run before had a pattern of its own.
-      const lanes = isBlank(step.flags['store']) ? blank('PATTERN') : this.options.pattern;
-      return { ...step, flags: { ...step.flags, lanes } };
+      const lanes = isRestart(step) ? blank('PATTERN') : this.options.pattern;
+      const run = { ...step, flags: { ...step.flags, lanes } };
+      return step === lastRestart ? [run, ONE_LANE] : run;
     });
   }
 
