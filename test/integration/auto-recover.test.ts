@@ -178,6 +178,32 @@ test(
 );
 
 test(
+  'the only store of a lane is away → status says how to start it, and store forget warns of the lane',
+  () =>
+    withLab({ ...AUTO, sequencers: 1 }, async (lab) => {
+      await lab.waitForLeader();
+      await seq(lab, 'lane', 'add', 'lone', 'unused');
+      const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+      const args = [bin, 'run', '--id', 'seq-l', '--lane', 'lone', '--node-timeout', '1s', ...nodes];
+      const lone = spawn(process.execPath, args, { env: environment(home), stdio: 'ignore' });
+      followers.push(lone);
+      const inLone = async () => (await seq(lab, 'status', '--lane', 'lone')).data;
+      await until('a block', async () => Number((await inLone()).committed?.height) > 0 || undefined);
+      lone.kill('SIGKILL');
+      await until('the step for a lone lane', async () => {
+        const answer = JSON.stringify(await seq(lab, 'status', '--lanes', 'lone'));
+        return answer.includes('ran with --lane NAME') || undefined;
+      });
+      const { warnings } = await until('a store that is away', async () => {
+        const answer = await seq(lab, 'store', 'forget', 'seq-l', '--dry-run');
+        return answer.ok ? answer : undefined;
+      });
+      expect(JSON.stringify(warnings)).toContain('no sequencer runs lone, whose blocks');
+    }),
+  LONG_MS,
+);
+
+test(
   'turned off and on while a member is away and nobody knows of it → it returns as a newcomer, and the roster stays on',
   () =>
     withLab(AUTO, async (lab) => {

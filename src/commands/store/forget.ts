@@ -5,9 +5,12 @@ import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { namesText } from '../../core/base/names-text.js';
 import { seq } from '../../core/base/steps.js';
 import { forgetStores, readRoster, requireAbsent } from '../../core/change/edit-roster.js';
+import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
+import type { OpenCluster } from '../../core/nodes/found-cluster.js';
 import { seatText } from '../../core/nodes/roster-posts.js';
 
 export default class StoreForget extends ChangeCommand {
@@ -37,10 +40,11 @@ export default class StoreForget extends ChangeCommand {
     const at = await rosterAt(cluster);
     const seen = await readRoster(at);
     const gone = requireAbsent(seen, argv as string[]);
-    const warnings: string[] = [];
+    const warnings = gone.length > 0 ? await this.unservedLanes(cluster) : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
-      await this.confirmed({ level: 'disruptive', what, effect: ['  if it leads again, the chain can fork'] }, flags);
+      const effect = ['if it leads again, the chain can fork', ...warnings].map((line) => `  ${line}`);
+      await this.confirmed({ level: 'disruptive', what, effect }, flags);
       this.changing();
       await forgetStores(
         at,
@@ -64,5 +68,20 @@ export default class StoreForget extends ChangeCommand {
       warnings,
       next: [dryRun && ids.length > 0 ? seq('store forget', ...ids, { yes: true }) : seq('status')],
     };
+  }
+
+  /** The roster does not say which lanes a store has. It may be the only store of a lane that nobody runs. */
+  private async unservedLanes(cluster: OpenCluster): Promise<string[]> {
+    const { reader } = await Fleet.open(cluster, '*', { signal: this.signal, starts: {} });
+    const open = (await reader.list()).entries.filter(({ state }) => state === 'open');
+    const found = await reader.each(open, ({ entry, view }) =>
+      view.sequencers.length === 0 && (view.committed?.height ?? 0) > 0 ? [entry.name] : [],
+    );
+    const lanes = found.flat();
+    if (lanes.length === 0) return [];
+    return [
+      `no sequencer runs ${namesText(lanes)}, whose blocks may be in no other store: a power cut can lose them; ` +
+        'start a sequencer for each such lane, and delete no store until it leads',
+    ];
   }
 }
