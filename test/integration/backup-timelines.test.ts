@@ -181,11 +181,11 @@ class Life {
       if (error.code === 'BACKUP_FOREIGN') expect(this.fleet.timelines.length).toBeGreaterThan(1);
       return refusal(error);
     });
-    if (round === undefined && this.below(3) === 0) {
+    if (round?.failures.length !== 0 && this.below(3) === 0) {
       this.steps.push('new target');
       this.target = memoryTarget();
       this.writer = this.newWriter();
-      this.mirror.clear();
+      return this.mirror.clear();
     }
     const catalog = await readCatalog(this.target);
     for (const { lane: name, height } of round?.lanes ?? []) {
@@ -240,7 +240,7 @@ class Life {
     if (this.below(2) === 0) this.writer = this.newWriter();
   }
 
-  /** Where verify finds nothing, a restore gives all lanes as one timeline had them. */
+  /** Where verify finds nothing, a restore gives all lanes as one timeline had them, except those that it warns of. */
   private async check(): Promise<void> {
     if ((await damagesIn(this.target).catch(refusal))?.length !== 0) return;
     const catalog = await readCatalog(this.target);
@@ -248,6 +248,7 @@ class Life {
     for (const { lane } of catalog.chains.filter(({ blocks }) => blocks.last > 0)) {
       const end = await restored(catalog, lane);
       expect(end, `restore of ${lane}`).toBeDefined();
+      if (lanesLeftBehind(catalog).includes(lane)) continue;
       timelines = timelines.filter((lanes) => lanes[LANES.indexOf(lane)]!.blocks[end!.height - 1]?.hash === end!.hash);
     }
     expect(timelines.length, 'timelines that fit').toBeGreaterThan(0);
@@ -295,13 +296,17 @@ describe.each([
     ['has no new block', 0, 1],
     ['has a new block', 1, 1],
     ['is trimmed above the backup', 20, 15],
-  ])('recovery: the lane that has lost blocks %s → no lane is written', async (_, blocks, first) => {
-    const { fleet, target, save } = await recovered();
-    if (blocks !== undefined) fleet.grow(1, blocks).lanes[1]!.first = first;
-    const before = target.names(/./);
-    await expect(save()).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
-    expect(target.names(/./)).toEqual(before);
-  });
+  ])(
+    'recovery: the lane that has lost blocks %s → the other is saved, and readers are told',
+    async (_, blocks, first) => {
+      const { fleet, target, save } = await recovered();
+      if (blocks !== undefined) fleet.grow(1, blocks).lanes[1]!.first = first;
+      const { lanes, failures } = await save();
+      expect(lanes[0]).toMatchObject({ lane: 't-1', addedBlocks: 1 });
+      expect(failures.map(({ error }) => error.code)).toEqual(blocks === undefined ? [] : ['BACKUP_FOREIGN']);
+      expect(lanesLeftBehind(await readCatalog(target))).toEqual(['t-2']);
+    },
+  );
 
   test('recovery: a writer has only the lane that has lost nothing → readers are told of the other', async () => {
     const { fleet, target, save } = await recovered();

@@ -315,9 +315,11 @@ test('backup: a running writer gains lanes that the backup has → it adds only 
   await grow('b', { same: 8, forked: 8 });
   await save('b');
   await grow('a', { same: 10 });
-  expect(await round('a', { writer })).toMatchObject({ lanes: [{ lane: '' }, { lane: 'same', addedBlocks: 2 }] });
   await grow('a', { forked: 10 }, { forksAt: 7 });
-  await expect(round('a', { writer })).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+  expect(await round('a', { writer })).toMatchObject({
+    lanes: [{ lane: '' }, { lane: 'same', addedBlocks: 2 }],
+    failures: [{ lane: 'forked', error: { code: 'BACKUP_FOREIGN' } }],
+  });
 });
 
 /** Lane `forked` of the backup is not that of store `a`. It is so many generations ahead of it. */
@@ -331,9 +333,9 @@ async function saveFork(generations: number): Promise<void> {
 }
 
 test.each([
-  ['is foreign', 0, 0, expect.stringContaining('it needs a new target')],
-  ['has missed a recovery', 1, 10, undefined],
-])('run --backup-keep: one lane %s → the round leads to no prune', async (_name, generations, savedTo, behind) => {
+  ['is foreign', 0],
+  ['has missed a recovery', 1],
+])('run --backup-keep: one lane %s → the round leads to no prune', async (_name, generations) => {
   await saveFork(generations);
   await grow('a', { forked: 10, sound: 10 });
   vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'Date'] });
@@ -352,8 +354,8 @@ test.each([
   vi.advanceTimersByTime(1000);
   expect(scheduled).not.toHaveBeenCalled();
   expect([backup.blocksOf({ cluster: 'c1.2', lane: 'sound' }).savedTo(), facts.backupBehind]).toEqual([
-    savedTo,
-    behind,
+    10,
+    expect.stringContaining('it needs a new target'),
   ]);
 });
 
@@ -365,8 +367,8 @@ test.each([
   expect(next.includes('seq status')).toBe(isNamed);
 });
 
-test('backup: one lane is outdated and one is damaged → the others are saved, and both are named', async () => {
-  await saveFork(1);
+test('backup: one lane is foreign and one is damaged → the others are saved, and the command names both', async () => {
+  await saveFork(0);
   await grow('a', { damaged: 10, forked: 10, sound: 10 });
   await loseRecord('a', 'damaged', 'blocks', 4);
   const { code, stdout } = await runSeq(['backup', 'create', at('backup'), '--store', at('a'), '-o', 'json']);

@@ -51,7 +51,7 @@ export class RunningBackup {
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
   private failure = '';
-  /** The last round was refused as a whole. No later one will mend that, so it is reported at once. */
+  /** The last round found a lane foreign. No later one will mend that, so it is reported at once. */
   private isForeign = false;
   /** What the backup has lost, and this store cannot put back. */
   private lacks: string | undefined;
@@ -124,9 +124,7 @@ export class RunningBackup {
   }
 
   private take({ data, error, warnings = [] }: Round): void {
-    this.isForeign = error?.code === 'BACKUP_FOREIGN';
-    if (error && this.isForeign)
-      return this.failed(error.code, `it needs a new target: ${error.message}: ${error.why}`);
+    this.isForeign = [error, ...(data?.failures ?? [])].some((one) => one?.code === 'BACKUP_FOREIGN');
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
@@ -137,7 +135,7 @@ export class RunningBackup {
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
     this.lacks = lost && `${blocks} of ${laneName(lost.lane)} are gone from the target, and are not in this store`;
     // The target may hold the only copy of a chain that a recovery has left. This writer's age is not meant for it.
-    if (!data.failures?.some(({ code }) => code === 'BACKUP_FOREIGN'))
+    if (!this.isForeign)
       this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (failure) return;
@@ -147,7 +145,8 @@ export class RunningBackup {
     this.noteLag();
   }
 
-  private failed(code: string, why: string): void {
+  private failed(code: string, cause: string): void {
+    const why = code === 'BACKUP_FOREIGN' ? `it needs a new target, unless this store is outdated: ${cause}` : cause;
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
     // The target may have been lost, so it no longer justifies trimming any block.

@@ -11,7 +11,7 @@ import { firstOf, headOf, heldOf, missingOf, reachOf, type BackedChain } from '.
 import { hashOfSnapshot } from './prove-snapshots.js';
 import { gapsIn, within } from './ranges.js';
 import { headersAt, type Backup } from './read.js';
-import { mayHaveLost, predates, takenOverTo } from './recoveries.js';
+import { mayHaveLost, takenOverTo } from './recoveries.js';
 import { BackedSnapshots } from './snapshots.js';
 import type { SourceChain } from './source.js';
 
@@ -58,26 +58,8 @@ export async function compareChains(
   for (const pair of pairs) await compareSnapshot(backup, pair).catch((error: unknown) => failed(pair, error));
 }
 
-/** The store has missed a recovery that the backup has seen, so a difference says nothing against the backup. */
-export const isOutdated = ({ source, chain }: Pair): boolean => source.note.generation < (chain.note?.generation ?? 0);
-
-/**
- * Throws BACKUP_FOREIGN (76). A store learns of a recovery lane by lane, and until then a lane that has lost blocks
- * looks like one that lags. So no such lane may be left when the first lane brings the recovery into the backup.
- */
-export function mustRecoverTogether({ target }: Backup, pairs: readonly Pair[]): void {
-  const known = new Set(pairs.map(({ chain }) => chain.note?.generation));
-  const [recovered] = pairs
-    .filter(({ source: { note }, chain }) => !known.has(note.generation) && mayHaveLost(note, chain.note))
-    .map(({ source }) => source.note)
-    .sort((a, b) => b.generation - a.generation);
-  if (recovered === undefined) return;
-  for (const { source, chain } of pairs) {
-    if (source.head >= reachOf(chain) || !mayHaveLost(recovered, source.note) || !predates(chain, recovered)) continue;
-    const ends = `up to block ${reachOf(chain)}, this sequencer ends at ${source.head}`;
-    throw unproven(target.name, `it has ${laneName(chain.lane)} ${ends}`);
-  }
-}
+/** The store has missed a recovery that the backup has seen. */
+const isOutdated = ({ source, chain }: Pair): boolean => source.note.generation < (chain.note?.generation ?? 0);
 
 /** Why the side of the older generation has blocks that the other has left. Hashes decide up to `comparedTo`. */
 function partingOf(pair: Pair, comparedTo: Height): string | undefined {

@@ -1,5 +1,6 @@
 // What generations say where hashes cannot: a recovery that loses blocks leaves a chain before it has made a block of
 // its own, and it concerns the lanes of a fleet together. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { generationOf, losslessSince } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
@@ -23,7 +24,7 @@ export function mayHaveLost(note: ChainNote, since: ChainNote | undefined): bool
 }
 
 /** All that the backup has of the chain is from before such a recovery of another lane. */
-export function predates(chain: BackedChain, recovered: ChainNote): boolean {
+function predates(chain: BackedChain, recovered: ChainNote): boolean {
   if (!mayHaveLost(recovered, chain.note)) return false;
   return Math.max(beganAtMs(chain.note!), chain.blocks.lastMs ?? 0) < beganAtMs(recovered);
 }
@@ -31,15 +32,16 @@ export function predates(chain: BackedChain, recovered: ChainNote): boolean {
 /** The open lanes that no writer has saved since such a recovery of their fleet, although others were saved. */
 export function lanesLeftBehind({ registry, chains }: Catalog): string[] {
   if (registry === undefined) return [];
-  const [recovered] = chains
-    .flatMap(({ note }) => (note?.generation === generationOf(registry.cluster) ? [note] : []))
+  // A generation above the registry's is that of a lane which was recovered alone.
+  const latestFirst = chains
+    .flatMap(({ note }) => (note && note.generation <= generationOf(registry.cluster) ? [note] : []))
     .map((note) => ({ note, atMs: beganAtMs(note) }))
-    .sort((a, b) => a.atMs - b.atMs);
-  if (recovered === undefined) return [];
+    .sort((a, b) => b.atMs - a.atMs);
+  const recoveries = [...new Map(latestFirst.map(({ note }) => [note.generation, note])).values()];
   const entries = entriesOf(registry.entries);
   const newest = new Map(chains.map((chain) => [chain.lane, chain]));
   return [...newest.values()]
-    .filter((chain) => entries.get(chain.lane)?.state === 'open' && headOf(chain) > 0)
-    .filter((chain) => predates(chain, recovered.note))
+    .filter(({ lane }) => lane === DEFAULT_LANE || entries.get(lane)?.state === 'open')
+    .filter((chain) => headOf(chain) > 0 && recoveries.some((note) => predates(chain, note)))
     .map(({ lane }) => lane);
 }

@@ -5,7 +5,7 @@ import type { Clock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { eachAhead } from './ahead.js';
 import { isNewerNote } from './chain-state.js';
-import { compareChains, isOutdated, mustRecoverTogether, type Pair } from './compare.js';
+import { compareChains, type Pair } from './compare.js';
 import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
@@ -78,7 +78,7 @@ export class BackupWriter {
 
   /**
    * Progress is counted in blocks. Throws BACKUP_FOREIGN (76) or FORMAT_NEWER (78) before it writes a block, and
-   * BACKUP_UNREACHABLE (74). A damaged or outdated chain stops no other: its error is thrown only if none is saved.
+   * BACKUP_UNREACHABLE (74). A foreign or damaged chain stops no other one: its error is thrown only if none is saved.
    */
   async save(
     target: BackupTarget,
@@ -156,9 +156,6 @@ class Round {
       return pair.source.head !== head || last < head || lackingOf(pair, { onlyGaps: false }).length > 0;
     });
     await compareChains(this.draft.catalog, changed, (pair, error) => this.fail(pair, error));
-    // The other lanes would go on beside a chain that was left, and a restore would give a state that never was.
-    for (const [pair, error] of this.failures) if (error.code === 'BACKUP_FOREIGN' && !isOutdated(pair)) throw error;
-    mustRecoverTogether(this.draft.catalog, this.sound());
     this.mustSaveOne();
   }
 
