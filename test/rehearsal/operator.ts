@@ -76,12 +76,15 @@ export class Operator {
     }
   }
 
-  /** The nodes have the end of a chain, and every store that had its beginning is lost. */
+  /** The nodes have the end of a chain, and every store that had its beginning is lost, or is trimmed above its end. */
   private async needsBackup(): Promise<boolean> {
     const { site } = this;
     for (const lane of ['', ...site.lanes]) {
-      const floor = Math.max(...(await site.views(lane)).map((view) => view.floor));
-      if (site.services.every((service) => (site.headOf(service, lane) ?? 0) < floor)) return true;
+      const views = await site.views(lane);
+      const floor = Math.max(...views.map((view) => view.floor));
+      const head = Math.max(...views.map((view) => view.head));
+      const lacks = (one: Service) => (site.headOf(one, lane) ?? 0) < floor || site.firstOf(one, lane) > head + 1;
+      if (floor > 0 && site.services.every(lacks)) return true;
     }
     return false;
   }

@@ -53,6 +53,7 @@ const MENDED = [
   ['the stores of a fleet on empty nodes come back one by one', 1300],
   ['only the post of a store names a lane whose own store is away', 2536],
   ['a forgotten store recovers before a store starts that it has never known', 7711],
+  ['the only store of a lane is given up, and the dumps are trimmed', 9617],
 ] as const;
 
 describe('rehearsal', () => {

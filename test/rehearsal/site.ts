@@ -148,6 +148,13 @@ export class Site {
     return head;
   }
 
+  firstOf({ dir }: Service, lane: string): number {
+    const folder = this.stage.readStore(dir);
+    const first = folder?.chainOf(lane)?.first() ?? 0;
+    void folder?.close();
+    return first;
+  }
+
   newDir(id: string): string {
     return this.stage.dirOf(`${id}-${++this.stores}`);
   }

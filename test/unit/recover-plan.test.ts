@@ -230,6 +230,16 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['r 8', [], false],
+    ['r 3..8', [], true],
+    ['r 3..8', ['2'], true],
+    ['r 3..8', ['2', '3'], false],
+  ])('nodes with %s and the stores %j → whether none of those could lead', (text, stores, isBeyondStores) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, text));
+    expect(decideRecovery({ nodes, stores: stores.map(store) }, 'c.1')).toMatchObject({ plan: { isBeyondStores } });
+  });
+
+  test.each([
     ['on', 1, false],
     ['turned off', 2, true],
   ])('dumps, and a roster that is %s → whether the plan may miss a store', (_, switched, mayMissStores) => {

@@ -84,6 +84,8 @@ export interface RecoveryPlan {
   knowsSettings: boolean;
   /** Only dumps say which sequencers there are, and one may have started since. */
   mayMissStores: boolean;
+  /** The nodes have trimmed blocks that no store among the evidence reaches, so none of those could lead. */
+  isBeyondStores: boolean;
   /** Set when the lane begins at its genesis. */
   emptyChain?: Evidence['emptyChain'];
   /** The empty chain of the evidence. Its settings also count for a store's chain that has none. */
@@ -317,6 +319,7 @@ function planOf(
     knowsSettings: newest !== null,
     mayMissStores:
       dumpedNodes(scene).length > 0 && (scene.roster?.isOff === true || (scene.roster?.isEveryMemberAway ?? true)),
+    isBeyondStores: whole.floor > 0 && !scene.stores.some((one) => one.chain && topOf(one.chain).height >= whole.floor),
     emptyChain,
     assumed: scene.emptyChain,
   };

@@ -422,6 +422,7 @@ function cautions(
   const shortOfKeys = plans.filter(({ lane, top }) =>
     stores.some((store) => (store.chainOf(lane)?.keysWholeAt?.() ?? 0) > top.height),
   );
+  const leaderless = plans.filter(({ isBeyondStores, doubts }) => isBeyondStores && doubts.length > 0);
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   return [
     plans.some(({ mayMissStores }) => mayMissStores) &&
@@ -437,6 +438,9 @@ function cautions(
     unlisted.length > 0 &&
       `only stores know ${laneNamesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
         'if it is to stay removed, repeat seq lane rm before the sequencers start',
+    leaderless.length > 0 &&
+      `no store that was read reaches the blocks that the nodes retain of ${laneNamesText(leaderless)}: ` +
+        'nobody can lead there without another store or a backup that has the blocks below them',
     shortOfKeys.length > 0 &&
       `a store may lack remembered keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING): an item of a block below ` +
         'its first one would be sequenced again if its key is repeated',

@@ -85,10 +85,13 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     return withAbsent(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
       seq('status', { watch: true }),
     ]);
-  const steps = makeAble(facts, '', options);
+  const trimmed = othersAlive(facts, '') ? fetchTrimmed(facts) : [];
+  // An empty store in the place of an abandoned one would lack the same blocks.
+  const absent = facts.absent.filter((one) => trimmed.length === 0 || !holdsOtherChain(one));
+  const steps = makeAble({ ...facts, absent }, '', options);
   if (othersAlive(facts, ''))
     return withAbsent(`no sequencer can: ${unable.join('; ')}`, [
-      ...fetchTrimmed(facts),
+      ...trimmed,
       ...steps,
       // It is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
       seq('wait', { for: 'leader', timeout: '10s' }),
