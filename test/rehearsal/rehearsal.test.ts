@@ -54,6 +54,7 @@ const MENDED = [
   ['only the post of a store names a lane whose own store is away', 2536],
   ['a forgotten store recovers before a store starts that it has never known', 7711],
   ['the only store of a lane is given up, and the dumps are trimmed', 9617],
+  ['a store writes more blocks back than maxmemory allows', 9843],
 ] as const;
 
 describe('rehearsal', () => {

@@ -17,8 +17,8 @@ import type { Life } from './time.js';
 
 const DOWN = { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' } as const;
 const FULL = { outcome: 'refused', reason: 'OOM', detail: { message: "OOM used memory > 'maxmemory'" } } as const;
-/** These only read or delete, so a server that is full runs them. */
-const NEED_NO_ROOM = /^(inspect|read_|clear_|release_|forget_)/;
+/** A full server refuses only these (docs/PROTOCOL.md section 4). */
+const NEED_ROOM = ['backfill', 'note_lanes', 'raise_format', 'retire_node'];
 
 type Keys = Map<string, MemoryNodeState>;
 
@@ -212,8 +212,7 @@ export class ServerPort implements NodePort {
   }
 
   private run<C extends NodeCall>(server: Server, call: C): ReplyTo<C> {
-    const onlyReads = NEED_NO_ROOM.test(call.script) || (call.script === 'post_roster' && call.id === '');
-    if (!onlyReads && server.isFull()) return FULL as ReplyTo<C>;
+    if (NEED_ROOM.includes(call.script) && server.isFull()) return FULL as ReplyTo<C>;
     const id = call.script === 'inspect' && this.options.guessed ? '' : this.id;
     const reply = server.lane(this.lane).apply(call, this.identity, id);
     if (call.script === 'inspect' && reply.outcome === 'accepted') (reply.value as NodeView).info = server.info();
