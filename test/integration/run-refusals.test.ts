@@ -156,7 +156,7 @@ describe('run: refused, and why', () => {
       start(['--requirepass', 'sesame-open']),
       start(['--cluster-enabled', 'yes']),
     ]);
-    expectRefused(await run(emptyNodes()), 76, 'NOT_INITIALISED', /seq cluster init/);
+    expectRefused(await run(emptyNodes()), 76, 'NOT_INITIALISED', /only if the cluster is new: seq cluster init/);
     expectRefused(await run(nodes(locked.url)), 77, 'NODE_DENIED', /NOAUTH/);
     writeFileSync(join(home, 'wrong'), 'sesame-shut\n');
     expectRefused(

@@ -251,6 +251,8 @@ function silenceOf(reply: NodeReply<NodeView>): string {
 }
 
 const BOOTSTRAP = advice('or seq run --bootstrap, when all of this is new');
+/** No command: the stores that show a former chain may start a moment after this one. */
+const INITIALISE = advice('only if the cluster is new: seq cluster init');
 const RECOVER = advice('if the cluster had a chain, do not initialise it: seq cluster recover --store DIR --dry-run');
 
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
@@ -271,10 +273,11 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
     ...refusal,
     message:
       lane === DEFAULT_LANE
-        ? 'the nodes are empty: no cluster has been made of them yet'
+        ? 'the nodes are empty: no cluster has been made of them yet, or they have lost their data'
         : `the nodes hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`,
     why,
-    next: lane === DEFAULT_LANE ? [RECOVER, seq('cluster init'), BOOTSTRAP] : [...unknownLaneSteps(lane), BOOTSTRAP],
+    next:
+      lane === DEFAULT_LANE ? [RECOVER, INITIALISE, BOOTSTRAP, seq('status')] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });
 }
 
