@@ -76,6 +76,11 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   knownLanes: KnownLanes;
 }
 
+/** Of use only before the plan is carried out. */
+const MAY_MISS_STORES =
+  'the nodes came back from dumps, which know no sequencer that has started since: if the plan lacks the ' +
+  'store of one, its items are lost; start it first, or give its store by --store DIR';
+
 /** Reads only. Throws a lane's error when a lane needs a recovery and none can have one. */
 export async function planRecovery(request: RecoveryRequest): Promise<Recovery> {
   const { home, cluster, signal, step } = request;
@@ -133,7 +138,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
     !lanes.some(({ state }) => state === 'left')
   )
     warnings.push(...(await rosterAfterRecovery(options.access, request.roster)));
-  return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+  return { ...plan, lanes, warnings: [...plan.warnings.filter((one) => one !== MAY_MISS_STORES), ...warnings] };
 }
 
 function requireRecovered(
@@ -425,9 +430,7 @@ function cautions(
   const leaderless = plans.filter(({ isBeyondStores, doubts }) => isBeyondStores && doubts.length > 0);
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   return [
-    plans.some(({ mayMissStores }) => mayMissStores) &&
-      'the nodes came back from dumps, which know no sequencer that has started since: if the plan lacks the ' +
-        'store of one, its items are lost; start it first, or give its store by --store DIR',
+    plans.some(({ mayMissStores }) => mayMissStores) && MAY_MISS_STORES,
     guessed !== undefined &&
       `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
         `${settingsText(chosenIn(guessed.configuration.settings))}; seq cluster set changes them`,
