@@ -230,6 +230,32 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['one store is given', ['5'], 0, true],
+    ['the other store is empty', ['5', '0'], 0, true],
+    ['both stores are given', ['5', '4'], 0, false],
+    ['the other store has only lanes of a fleet', ['5'], 1, false],
+  ])('empty nodes refused two sequencers, %s → whether a store is missed', (_, heads, fleetStoresWithout, isMissed) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    for (const one of nodes) Object.assign(one.view!, DUMP);
+    const stores = heads.map((head, at) => ({ ...store(head, at), id: `/stores/${at}` }));
+    const decision = decideRecovery({ nodes, stores, fleetStoresWithout, oldGone: ['r1', 'r2', 'r3'] }, '');
+    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
+    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-0, seq-1') }] : []);
+  });
+
+  test.each([
+    ['seq-0', ['unread']],
+    ['seq-1', []],
+    [undefined, []],
+  ])('dumps, seq-0 was asked, and the owner of a given store is %s → the doubts are %j', (owner, kinds) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    for (const one of nodes) Object.assign(one.view!, DUMP);
+    const stores = [store('5', 0), { ...store('5', 1), id: '/store', owner }];
+    const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
+  });
+
+  test.each([
     ['r 8', [], false],
     ['r 3..8', [], true],
     ['r 3..8', ['2'], true],

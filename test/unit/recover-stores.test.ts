@@ -50,6 +50,21 @@ test.each([
   expect(stores[0]!.chain!.floor).toBe(row.floor);
 });
 
+test('a given store is that of a running sequencer → the evidence names its owner', async () => {
+  const given = ['/a', '/b'].map((url): StoreAtHand => ({
+    id: url,
+    url,
+    cluster: 'c.1',
+    head: () => BLOCKS.at(-1)!,
+    range: (from) => BLOCKS.slice(from - 1),
+  }));
+  const seat = { name: 'seq-a', host: 'here', dir: '/a', isRunning: true };
+  const known = [{ seat, url: '', folder: { lanes: [''], registry: undefined, chainOf: () => given[0] } }];
+  const asking = { nodes: [], readers: [], peers: [], limitMs: 100, clock: systemClock, signal };
+  const { stores } = await gather({ ...asking, stores: given, known });
+  expect(stores.map(({ owner }) => owner)).toEqual(['seq-a', undefined]);
+});
+
 test('a store that lags leaves in a later generation → the height of one that left before still counts', () => {
   const least = new Map([['x', { generation: 1, height: 500 }]]);
   const own = { id: 'b', joined: true, round: 2, roster: { ...EMPTY_ROSTER, least } };

@@ -56,6 +56,8 @@ export interface StoreEvidence {
   isLinked?: boolean;
   /** Where it is, if that is known, and whether its sequencer runs. */
   seat?: (Seat & { isRunning: boolean }) | undefined;
+  /** It was given by its directory, and the sequencer of this id runs on it. */
+  owner?: string | undefined;
   /** The time of its newest block. */
   timeMs?: number | undefined;
 }
@@ -94,6 +96,8 @@ export interface Evidence {
   remembered?: Configuration | undefined;
   /** Running sequencers, by id, that were asked and have no chain of this lane. */
   without?: readonly string[] | undefined;
+  /** For the default lane: how many of the given stores are a fleet's, and have blocks only of other lanes. */
+  fleetStoresWithout?: number | undefined;
   /** What the nodes may be given. Absent: no sequencer has said. */
   retention?: Retention | undefined;
   /** The operator says that fences up to this one may have been given out. */

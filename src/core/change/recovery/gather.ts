@@ -45,7 +45,8 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const ask = options.askStore ?? ((url, from, into) => storeEvidence(url, from, into, options));
   const answers = await Promise.all(urlsToAsk(options, records, known).map((url) => ask(url, lowest, blocks)));
   const asked = answers.filter((store) => store !== null);
-  const isGiven = ({ folder }: KnownStore): boolean => given.some(({ url }) => url === folder?.chainOf(lane)?.url);
+  const isSame = ({ folder }: KnownStore, { url }: StoreAtHand): boolean => url === folder?.chainOf(lane)?.url;
+  const isGiven = (one: KnownStore): boolean => given.some((store) => isSame(one, store));
   const unasked = known.filter(
     (one) => !isGiven(one) && !asked.some((store) => store.chain !== null && isAt(store, one)),
   );
@@ -62,7 +63,7 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   });
   const isOpen = (store: StoreEvidence): boolean => store.leads || !shown.some((one) => isAt(store, one.store));
   const stores = [
-    ...given.map(read),
+    ...given.map((store) => ({ ...read(store), owner: known.find((one) => isSame(one, store))?.seat.name })),
     ...(reported ? [...reported, ...asked.filter(({ leads }) => leads)] : asked.filter(isOpen)),
     ...shown.flatMap(({ store, evidence }) => (evidence === null ? [] : { ...evidence, seat: store.seat })),
   ];

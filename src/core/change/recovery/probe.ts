@@ -1,5 +1,6 @@
 // Reads the evidence for one lane's recovery, and makes its plan (docs/PROTOCOL.md section 8). Nothing is written here.
 // A lane that cannot be recovered is an error that says what is missing.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { asDryRun, withFlags } from '../../base/given-step.js';
 import { advice, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
@@ -14,6 +15,7 @@ import { giveStore, startStore } from './doubts.js';
 import type { Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
+import { headOf, type FolderAtHand } from './read-store.js';
 import { membersOf, rememberedConfiguration } from './remembered-members.js';
 import type { LaneSearch } from './known-lanes.js';
 
@@ -95,13 +97,22 @@ export async function withProbe<T>(
       members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
     const { now, evidence } = remembered === undefined ? first : await read();
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
-    const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered };
+    const fleetStoresWithout = lane === DEFAULT_LANE ? stores.filter(hasOnlyFleetLanes).length : 0;
+    const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
     const decision = decideRecovery({ ...evidence, ...told, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {
     await Promise.all(opened.map((node) => node.close()));
   }
+}
+
+function hasOnlyFleetLanes(store: FolderAtHand): boolean {
+  const hasBlocks = (lane: string): boolean => {
+    const chain = store.chainOf(lane);
+    return chain !== undefined && headOf(chain) > 0;
+  };
+  return store.registry !== undefined && !hasBlocks(DEFAULT_LANE) && store.lanes.some(hasBlocks);
 }
 
 function impossible(

@@ -60,12 +60,21 @@ function afterDumps(scene: Scene, top: Height): Doubt | undefined {
 function afterGaps(scene: Scene, top: Height, judged: Judged): Doubt | undefined {
   // A roster names each missing store itself.
   if (scene.roster?.others.length || !mayLackBlocks(scene, judged)) return undefined;
-  // Empty nodes name only the sequencers that they have turned away, and those cannot be started.
-  if (scene.ours.every(({ view }) => view.cluster === '')) return undefined;
   const running = scene.ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
+  if (scene.ours.every(({ view }) => view.cluster === '')) return turnedAway(scene, running);
   const unread = unreadSequencers(scene, top);
   if (unread === undefined || unread.ids.every((id) => running.includes(id))) return undefined;
   return doubt('unread', `the nodes may lack acknowledged blocks, and ${unread.text}`, ASK_STORES);
+}
+
+/** Empty nodes name the sequencers that came to them with a chain. Those cannot be started before the recovery. */
+function turnedAway(scene: Scene, running: readonly string[]): Doubt | undefined {
+  const ended = [...sequencersKnown(scene)].filter((id) => !running.includes(id)).sort();
+  const read = storeHeads(scene).flatMap(({ id, height }) => (height > 0 && !running.includes(id) ? id : []));
+  if (new Set(read).size + (scene.fleetStoresWithout ?? 0) >= ended.length) return undefined;
+  const names = namesText(ended);
+  const remedy = advice(`give every store of ${names} by --store DIR; copy one of another host to this one first`);
+  return doubt('unread', `the nodes are empty, and not every store of ${names} was read`, remedy);
 }
 
 /** An acknowledged block was on a quorum. It is unseen only if that many nodes are silent or have lost blocks. */
@@ -91,7 +100,9 @@ export function dumpedNodes({ ours, quorum }: Scene): string[] {
 }
 
 function storeHeads({ stores }: Scene): { id: string; height: Height }[] {
-  return stores.flatMap(({ id, seat, chain }) => (chain ? { id: seat?.name ?? id, ...topOf(chain) } : []));
+  return stores.flatMap(({ id, seat, owner, chain }) =>
+    chain ? { id: seat?.name ?? owner ?? id, ...topOf(chain) } : [],
+  );
 }
 
 function whatWasNotRead(scene: Scene, top: Height): string | undefined {
@@ -113,7 +124,7 @@ function unreadSequencers(scene: Scene, top: Height): { ids: string[]; text: str
   ];
   const known = sequencersKnown(scene);
   const unread = [...known].filter((id) => !read.includes(id)).sort();
-  // A store that was given by its directory does not say whose it is.
+  // A store that was given by its directory does not say whose it is, unless its sequencer runs.
   const given = stores.filter(({ id, seat }) => seat === undefined && !known.has(id) && read.includes(id)).length;
   if (unread.length <= given) return undefined;
   const text = `${given === 0 ? 'no store with blocks' : 'not every store'} of ${namesText(unread)} was read`;
