@@ -13,8 +13,11 @@ Block = namedtuple("Block", "height timestamp")
 
 # The state itself. What `save` returns has another name, so that a build without `load` declines it.
 STATE_FILE = "state.json"
+# The order of keys that `save` and `load` lose. Absent if they lose none.
+ORDER_FILE = "order.json"
 # On average, a block pays for hashing at most this much of the state.
 HASHED_PER_BLOCK = 32 * 1024
+LOSSY = "load does not give back the state that save was given"
 NEEDS_APPLY = "the kit applies items and makes no blocks: run it with --apply, on a lane of batches"
 
 _to_seq = os.fdopen(os.dup(1), "w")
@@ -80,9 +83,12 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             hashed = digest_now(state)
             _write_snapshot(message["path"], state, save)
             # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
-            written = {**message, "version": version}
-            if save and not digest and hashed and digest_now(_read_snapshot(written, load)) != hashed:
-                raise ValueError("load does not give back the state that save was given")
+            if save and not digest and hashed:
+                loaded = _read_snapshot({**message, "version": version}, load)
+                if digest_now(loaded) != hashed:
+                    raise ValueError(LOSSY)
+                if order := _lost_order(state, loaded, "state"):
+                    pathlib.Path(message["path"], ORDER_FILE).write_text(json.dumps(order))
             _say("snapshotted", lane=lane, state=hashed)
         elif kind == "digest":
             _say("digested", lane=lane, state=digests.now(state))
@@ -146,18 +152,56 @@ def _write_snapshot(folder, state, save):
 
 def _read_snapshot(snapshot, load):
     try:
+        folder = pathlib.Path(snapshot["path"])
         # seqctl/app may add tables.json, which matters only in JavaScript.
-        (file,) = (one for one in pathlib.Path(snapshot["path"]).iterdir() if one.name != "tables.json")
+        (file,) = (one for one in folder.iterdir() if one.name not in ("tables.json", ORDER_FILE))
         if file.name != STATE_FILE and not load:
             raise ValueError(f"its file {file.name} needs a function load")
         saved = json.loads(file.read_bytes()) if file.suffix == ".json" else file.read_bytes()
         state = load(saved, snapshot.get("version")) if load else saved
         if state is None:
             raise ValueError("it gives no state")
+        if (folder / ORDER_FILE).exists():
+            _restore_order(state, json.loads((folder / ORDER_FILE).read_bytes()))
         return state
     except Exception as error:
         print(f"the snapshot at block {snapshot['height']} is declined: {error!r}")
         return None
+
+
+def _lost_order(given, loaded, name):
+    """The digest sees neither types nor the order of keys. Another type raises, and a lost order is returned."""
+    if type(given) is not type(loaded):
+        raise ValueError(f"{LOSSY}: {name} was {type(given).__name__}, and comes back as {type(loaded).__name__}")
+    before, after = _parts_of(given), _parts_of(loaded)
+    parts = []
+    for key, part in before.items():
+        if key not in after:
+            raise ValueError(f"{LOSSY}: the key {key!r} of {name} comes back with another type")
+        if order := _lost_order(part, after[key], f"{name}[{key!r}]"):
+            parts.append([key, order])
+    if list(before) != list(after):
+        return {"keys": list(before), "parts": parts}
+    return {"parts": parts} if parts else None
+
+
+def _restore_order(loaded, order):
+    """The `load` of a later build may give another shape, so missing parts are passed over."""
+    parts = _parts_of(loaded)
+    for key, inner in order["parts"]:
+        _restore_order(parts.get(key), inner)
+    places = {key: place for place, key in enumerate(order.get("keys", []))}
+    for key in sorted((key for key in parts if key in places), key=places.get):
+        parts[key] = parts.pop(key)
+
+
+def _parts_of(value):
+    """Only the parts that the digest has read, because those are known to have no cycle."""
+    if isinstance(value, dict):
+        return value
+    if isinstance(value, (list, tuple)):
+        return dict(enumerate(value))
+    return {} if isinstance(value, (str, int, float)) else getattr(value, "__dict__", {})
 
 
 def _require_json(value, name):

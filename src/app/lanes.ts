@@ -1,6 +1,7 @@
 // The child's side of exec protocol 2 (docs/EXEC.md): one state for each lane, and the reply to each message. An error
 // of the application may have left a state half changed, so that lane is given up. The other lanes go on.
-import { Digests, readSnapshot, writeSnapshot } from './state.js';
+import { LOSSY, lostOrder } from './round-trip.js';
+import { Digests, readSnapshot, writeOrder, writeSnapshot } from './state.js';
 import { tell } from './stderr.js';
 import type { Application, Block } from './types.js';
 
@@ -31,7 +32,6 @@ interface Lane {
 }
 
 const NEEDS_APPLY = 'the kit applies items and makes no blocks: run it with --apply, on a lane of batches';
-const LOSSY = '"load" does not give back the state that "save" was given';
 /** The same words on every Node version, because results are compared with history. */
 const NOT_JSON = '{"error":"the value is not JSON"}';
 
@@ -96,6 +96,8 @@ export class Lanes {
     if (app.save && !app.digest && digest !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
       if (loaded === undefined || this.digestNow(loaded) !== digest) throw new Error(LOSSY);
+      const order = lostOrder(state, loaded);
+      if (order) writeOrder(order, path);
     }
     return JSON.stringify({ type: 'snapshotted', lane, state: digest });
   }

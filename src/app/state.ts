@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Order, restoreOrder } from './round-trip.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
 
@@ -12,6 +13,8 @@ type App = Application<object, unknown>;
 const STATE_FILE = 'state.json';
 /** Which of the saved objects have no prototype, by their places in `visitObjects`. Absent if all have one. */
 const TABLES_FILE = 'tables.json';
+/** The order of keys that `save` and `load` lose. Absent if they lose none. */
+const ORDER_FILE = 'order.json';
 /** On average, a block pays for hashing at most this much of the state. */
 const HASHED_PER_BLOCK = 32 * 1024;
 
@@ -27,6 +30,10 @@ export async function writeSnapshot(app: App, state: object, folder: string): Pr
   if (tables.length > 0) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
 }
 
+export function writeOrder(order: Order, folder: string): void {
+  writeFileSync(join(folder, ORDER_FILE), JSON.stringify(order));
+}
+
 /** Undefined: the snapshot is declined, and stderr says why. */
 export async function readSnapshot(
   app: App,
@@ -35,7 +42,7 @@ export async function readSnapshot(
 ): Promise<object | undefined> {
   try {
     const files = readdirSync(path);
-    const [file, ...others] = files.filter((name) => name !== TABLES_FILE);
+    const [file, ...others] = files.filter((name) => name !== TABLES_FILE && name !== ORDER_FILE);
     if (file === undefined || others.length > 0) throw new Error('it is not one file');
     if (file !== STATE_FILE && !app.load) throw new Error(`its file ${file} needs a function "load"`);
     const bytes = readFileSync(join(path, file));
@@ -43,6 +50,8 @@ export async function readSnapshot(
     if (files.includes(TABLES_FILE)) restoreTables(saved, join(path, TABLES_FILE));
     const state = app.load ? await app.load(saved, version) : withPrototypesOf(app.initial(lane), saved);
     if (!isObject(state)) throw new Error('it gives no state');
+    if (files.includes(ORDER_FILE))
+      restoreOrder(state, JSON.parse(readFileSync(join(path, ORDER_FILE), 'utf8')) as Order);
     return state;
   } catch (error) {
     tell(`the snapshot at block ${height} is declined: ${String(error)}`);

@@ -206,6 +206,66 @@ for (const kit of KITS)
     });
   });
 
+/** The state has one part, which `save` and `load` turn into `loaded`. An item's result shows the order of its keys. */
+function roundTrip(language: 'js' | 'py', given: string, loaded: string): string[] {
+  const sources = {
+    js: `import { inspect } from 'node:util';
+      serve({ initial: () => ({ part: ${given} }), save: () => 0, load: () => ({ part: ${loaded} }),
+        apply: (state) => inspect(state, { depth: null }) })`,
+    py: `from collections import Counter, OrderedDict
+from types import SimpleNamespace
+serve(initial=lambda _: {"part": ${given}}, save=lambda _: 0, load=lambda *_: {"part": ${loaded}},
+      apply=lambda state, *_: repr(state))`,
+  };
+  return kitProgram(language, sources[language]);
+}
+
+test.for([
+  ['js', '{ z: { y: 1, b: 2 }, a: 3 }', '{ a: 3, z: { b: 2, y: 1 } }'],
+  ['js', 'new Map([[1, [{ z: 1, a: 2 }]]])', 'new Map([[1, [{ a: 2, z: 1 }]]])'],
+  ['js', '{ z: 1, ["__proto__"]: 2 }', '{ ["__proto__"]: 2, z: 1 }'],
+  ['py', '{"z": {"y": 1, "b": 2}, "a": 3}', '{"a": 3, "z": {"b": 2, "y": 1}}'],
+  ['py', '[OrderedDict({9: 1, 2: 1})]', '[OrderedDict({2: 1, 9: 1})]'],
+  ['py', 'SimpleNamespace(jobs={"z": 1, "a": 2})', 'SimpleNamespace(jobs={"a": 2, "z": 1})'],
+] as const)(
+  'kit %s: %s is loaded as %s → the keys get their order back',
+  async ([language, given, loaded], { skip }) => {
+    if (language === 'py' && !PYTHON) skip();
+    const program = roundTrip(language, given, loaded);
+    const snapshot = { height: 1, path: newHome() };
+    const next = block(2, ['a']);
+    const { replies } = await talk(program, [open(), { type: 'snapshot', ...snapshot }, next, open(snapshot), next]);
+    expect(replies.slice(2, 5)).toMatchObject([{ type: 'snapshotted' }, { type: 'ack' }, { height: 1 }]);
+    expect(replies[5]).toEqual(replies[3]);
+    const reshaped = await talk(roundTrip(language, given, '7'), [open(snapshot)]);
+    expect(reshaped.replies[1]).toMatchObject({ type: 'opened', height: 1 });
+  },
+);
+
+test.for([
+  ['js', '5n', '"5"', 'state["part"] was bigint, and comes back as string'],
+  ['js', 'new Set([1])', '[1]', 'was Set, and comes back as Array'],
+  ['js', 'new Map([[1n, 2]])', 'new Map([["1", 2]])', 'was bigint, and comes back as string'],
+  ['js', 'new Date(0)', 'new Date(0).toJSON()', 'was Date, and comes back as string'],
+  ['js', 'Infinity', 'null', 'was Infinity, and comes back as null'],
+  ['js', 'Object.create(null)', '{}', 'was Object.create(null), and comes back as Object'],
+  ['py', '{1: 2}', '{"1": 2}', "the key 1 of state['part'] comes back with another type"],
+  ['py', '[(1, 2)]', '[[1, 2]]', "state['part'][0] was tuple, and comes back as list"],
+  ['py', 'Counter()', '{}', 'was Counter, and comes back as dict'],
+  ['py', 'b"a"', '"61"', 'was bytes, and comes back as str'],
+] as const)(
+  'kit %s: %s is loaded as %s → the snapshot fails by name',
+  async ([language, given, loaded, why], { skip }) => {
+    if (language === 'py' && !PYTHON) skip();
+    const replyWith = async (part: string) => {
+      const messages = [open(), { type: 'snapshot', height: 1, path: newHome() }];
+      return (await talk(roundTrip(language, given, part), messages)).replies[2];
+    };
+    expect(await replyWith(loaded)).toMatchObject({ type: 'failed', reason: expect.stringContaining(why) });
+    expect(await replyWith(given)).toMatchObject({ type: 'snapshotted' });
+  },
+);
+
 test('kit seqctl/app: a table without a prototype → has none after a snapshot', async () => {
   const program = kitProgram(
     'js',
