@@ -283,7 +283,10 @@ test('age rule: a resting lane has lost all its blocks, and a busy one its oldes
   await save(target, lanes.grow(10, ['t-1']).source());
   for (const name of old) target.files.delete(name);
   await expect(restore(target)).rejects.toMatchObject({
-    next: expect.arrayContaining([expect.stringContaining(`--lanes '*,!default' --from-height head`)]),
+    next: expect.arrayContaining([
+      expect.stringContaining('restores nothing of the default lane;'),
+      expect.stringContaining(`--lanes '*,!default' --from-height head`),
+    ]),
   });
   expect((await restore(target, { lanes: '*,!default', fromHeight: Infinity })).ranges).toEqual(['t-1 10-14']);
 });

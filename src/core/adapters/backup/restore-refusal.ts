@@ -2,9 +2,10 @@
 // left to mend the backup from. Nothing is left out of a store unless the operator has asked for that.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
+import { namesText } from '../../base/names-text.js';
 import { advice, blank, seq, type NextStep, type StepFlags } from '../../base/steps.js';
 import type { Catalog } from './catalog.js';
-import { backupDamaged, keysMissing, type Damage } from './errors.js';
+import { backupDamaged, keysMissing, laneName, type Damage } from './errors.js';
 import { firstOf, headOf } from './holdings.js';
 import { stepsWithoutNote } from './lost-notes.js';
 import { lacksKeys, type PlannedLane, type RestoreWish } from './restore-plan.js';
@@ -51,10 +52,7 @@ export function restoreRefused(
   if (sound.some(({ chain }) => chain.lane !== DEFAULT_LANE || (above === undefined && ofBlocks.length > 0)))
     next.push(onlySound(name, asked, { sound, leftOut: damaged }));
   if (above !== undefined)
-    next.push(
-      advice('the next command leaves out the damaged blocks and those below them, and keeps the newest'),
-      again({ ...without(asked, headless), 'from-height': above }),
-    );
+    next.push(aboveDamage(headless), again({ ...without(asked, headless), 'from-height': above }));
   if (ofBlocks.length === 0)
     next.push(
       advice('the next command takes an older snapshot; where there is none, the child needs a state of its own'),
@@ -116,6 +114,14 @@ async function laterEnd(
   const places = short.map(({ chain, keysWholeAt }) => ({ chain, height: keysWholeAt }));
   const time = await timeOfLatest(catalog, places);
   return time === undefined ? undefined : { 'to-time': time };
+}
+
+/** `headless`: the lanes that have no sound block above their damage. */
+function aboveDamage(headless: ReadonlySet<string>): NextStep {
+  const rest = 'leaves out the damaged blocks and those below them, and keeps the newest';
+  if (headless.size === 0) return advice(`the next command ${rest}`);
+  const lanes = namesText([...headless].map(laneName));
+  return advice(`the next command restores nothing of ${lanes}; in the other lanes it ${rest}`);
 }
 
 function onlySound(
