@@ -3,10 +3,12 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { presentPruned, pruneQuestion } from '../../src/cli/present/backup-prune.js';
 import { readCatalog, type Catalog } from '../../src/core/adapters/backup/catalog.js';
 import { floorOf } from '../../src/core/adapters/backup/chain-state.js';
 import { hashOfSnapshot } from '../../src/core/adapters/backup/prove-snapshots.js';
 import { readChains } from '../../src/core/adapters/backup/read.js';
+import { estimatePrune, planPrune } from '../../src/core/adapters/backup/prune.js';
 import { lanesLeftBehind } from '../../src/core/adapters/backup/recoveries.js';
 import { lacksKeys, planRestore, type RestoreWish } from '../../src/core/adapters/backup/restore-plan.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
@@ -312,6 +314,20 @@ describe.each([
     const { fleet, target, save } = await recovered();
     await save(fleet.lanes.slice(0, 1));
     expect(lanesLeftBehind(await readCatalog(target))).toEqual(['t-2']);
+  });
+
+  test.each([
+    ['t-1', 3, false],
+    ['t-2', 0, false],
+    ['t-2', 3, true],
+  ])('recovery: a prune of %s gives up %i blocks → warning: %s', async (lane, expiredBlocks, warns) => {
+    const { target, save } = await recovered();
+    await save();
+    const plan = await planPrune(await readCatalog(target), undefined);
+    plan.lanes = plan.lanes.map((one) => (one.lane === lane ? { ...one, expiredBlocks } : one));
+    const warnings = warns ? [expect.stringContaining('before a recovery of lane t-2:')] : [];
+    expect(presentPruned(plan, await estimatePrune(plan)).warnings).toEqual(warnings);
+    expect(pruneQuestion(plan).effect.slice(1)).toEqual(warnings);
   });
 
   test('recovery: a store from before it meets the new backup → its lost blocks are not added', async () => {

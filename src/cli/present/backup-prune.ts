@@ -2,6 +2,8 @@
 import { describeDamage, describeDamages, laneName } from '../../core/adapters/backup/errors.js';
 import type { KeptFor } from '../../core/adapters/backup/expire.js';
 import type { PrunePlan, Pruned } from '../../core/adapters/backup/prune.js';
+import { lanesLeftBehind } from '../../core/adapters/backup/recoveries.js';
+import { namesText } from '../../core/base/names-text.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
 import { formatSize } from '../../core/base/units.js';
 import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
@@ -24,6 +26,17 @@ function expiredText({ lanes }: Pick<PrunePlan, 'lanes'>): string | undefined {
   return blocks > 0 ? count(blocks, 'block') : undefined;
 }
 
+/** An age keeps the newest blocks, and those are the ones that a recovery loses. */
+function recoveryWarnings({ catalog, lanes }: PrunePlan): string[] {
+  const behind = new Set(lanesLeftBehind(catalog));
+  const cut = lanes.filter((one) => behind.has(one.lane) && expiredText({ lanes: [one] }));
+  if (cut.length === 0) return [];
+  return [
+    `the backup has only the time before a recovery of ${namesText(cut.map(({ lane }) => laneName(lane)))}: ` +
+      'there --keep may give up blocks of the present chain, and keep only blocks that the cluster has left',
+  ];
+}
+
 /** Merging loses nothing, so it needs no confirmation. */
 export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptive'; what: string; effect: string[] } {
   const expired = expiredText(plan);
@@ -35,6 +48,7 @@ export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptiv
         `${laneName(lane.lane)} loses ${expiredText({ lanes: [lane] })}, and begins at block ${lane.heightFrom}`,
     );
   if (lanes.length > effect.length) effect.push(`and ${lanes.length - effect.length} more lanes`);
+  effect.push(...recoveryWarnings(plan));
   const what = `remove ${expired} from the backup in ${plan.catalog.target.name} for good`;
   return { level: expired === undefined ? 'undoable' : 'disruptive', what, effect };
 }
@@ -67,6 +81,7 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
       { columns, rows: lanes.map((lane) => named({ ...lane, keptFor: lane.keptFor && KEPT_FOR[lane.keptFor] })) },
     ],
     warnings: [
+      ...recoveryWarnings(plan),
       ...damages.map((damage) => `left as it is: ${describeDamage(damage)}`),
       ...(missing.length === 0 ? [] : [`the backup is not whole: ${describeDamages(missing)}`]),
       ...held.slice(0, 1).map(({ lane, keptFor }) => {
