@@ -49,7 +49,11 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
   await replicas.kill(barred);
   expect(await total(replicas, await replicas.start('a', ['--trust-state'], changed))).toBe(10);
   await replicas.untilFinding(null);
-  const { warnings } = await ask('status', ...flagsOf(replicas.nodes));
+  // A status whose nodes answer too late shows no sequencer, and so none of its warnings.
+  const { warnings } = await until('a status that shows the sequencer', async () => {
+    const answer = await ask('status', ...flagsOf(replicas.nodes));
+    return answer.data.sequencers.some(({ alive }: { alive: boolean }) => alive) ? answer : undefined;
+  });
   expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state: remove that flag'));
 });
 
