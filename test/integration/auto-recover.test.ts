@@ -345,3 +345,30 @@ test(
     }),
   LONG_MS,
 );
+
+test(
+  'all is lost, and one lane is left out of the restore → the other one commits, and the lost one does not begin anew',
+  () =>
+    withLab({ ...AUTO, lanes: 2, sequencers: 1 }, async (lab) => {
+      const [kept, lost] = laneNames(2) as [string, string];
+      const before = new LaneLoad(lab, kept);
+      await Promise.all([allOnRoster(lab), before.goesOn()]);
+      const count = await before.stopAndCheck();
+      await cutPower(lab);
+      const dir = lab.dataDirectory('seq-a');
+      await runSeq(home, ['backup', 'create', `${dir}-backup`, '--store', dir]);
+      rmSync(dir, { recursive: true });
+      await runSeq(home, ['backup', 'restore', `${dir}-backup`, '--store', dir, '--lanes', kept]);
+      await powerOn(lab, ['seq-a']);
+      const recover = ['cluster', 'recover', '--store', dir, '--old-server-is-gone', 'r1,r2,r3'];
+      const { digest } = (await seq(lab, ...recover, '--dry-run')).data;
+      const { error } = await seq(lab, ...recover, '--accept-possible-loss', '--confirm', digest);
+      expect(error).toMatchObject({ code: 'PARTIAL' });
+      await lab.startProcess('seq-a');
+      await lab.waitForLog('seq-a', new RegExp(`recovery of ${lost} waits`), { timeoutMs: 120_000 });
+      const after = new LaneLoad(lab, kept);
+      await until('a new item', async () => after.count > count || undefined);
+      await after.stopAndCheck();
+    }),
+  LONG_MS,
+);

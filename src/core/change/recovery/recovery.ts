@@ -130,7 +130,10 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
       { writer: request.random.hex(8), by: request.operator.by },
       options.access.limitMs,
     );
-  requireRecovered(lanes, request, plan.knownLanes);
+  // A store that is away may have a lane that is still lost, so it is not forgotten yet. Without a roster there is
+  // none to forget, and the recovered lanes need one before anybody leads them.
+  const beginsRoster = request.roster === undefined && home.state === 'changed';
+  if (!beginsRoster) requireRecovered(lanes, request, plan.knownLanes);
   if (
     !request.vouched &&
     request.home === DEFAULT_LANE &&
@@ -138,6 +141,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
     !lanes.some(({ state }) => state === 'left')
   )
     warnings.push(...(await rosterAfterRecovery(options.access, request.roster)));
+  requireRecovered(lanes, request, plan.knownLanes);
   return { ...plan, lanes, warnings: [...plan.warnings.filter((one) => one !== MAY_MISS_STORES), ...warnings] };
 }
 
