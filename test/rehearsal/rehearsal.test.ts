@@ -55,6 +55,7 @@ const MENDED = [
   ['a forgotten store recovers before a store starts that it has never known', 7711],
   ['the only store of a lane is given up, and the dumps are trimmed', 9617],
   ['a store writes more blocks back than maxmemory allows', 9843],
+  ['an abandoned store returns when the nodes have trimmed its head', 14452],
 ] as const;
 
 describe('rehearsal', () => {

@@ -84,10 +84,15 @@ test('the floor of the nodes is below the first block of every store → an empt
   };
   const store = { head: () => taken.at(-1) ?? { height: 0, hash: GENESIS } };
   const options = { store, backup, producer: {}, emit() {}, url: '', peers: [], catchUp: catchUpFromPeers };
-  const bringUp = new BringUp(options as unknown as BringUpOptions, signal, {
-    begin: take,
-    follow: (block, epoch) => take({ ...block, epoch }),
-  });
+  const bringUp = new BringUp(
+    options as unknown as BringUpOptions,
+    signal,
+    {
+      begin: take,
+      follow: (block, epoch) => take({ ...block, epoch }),
+    },
+    expect.unreachable,
+  );
   const value = {
     admission: 'admitted',
     sequencers: [],

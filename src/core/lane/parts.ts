@@ -101,7 +101,10 @@ export class Parts {
     this.contradictions = new Contradictions(options, this.failure);
     this.review = new ProbeReview(options, this);
     this.election = new ElectionDriver(options, this);
-    this.eligibility = makeEligibility(options, new BringUp(options, this.role.stopping, this.commits), this);
+    const bringUp = new BringUp(options, this.role.stopping, this.commits, (why) =>
+      this.failure.fail('CHAIN_MISMATCH', why),
+    );
+    this.eligibility = makeEligibility(options, bringUp, this);
     this.follower = makeFollower(options, this.membership, this);
 
     this.leader = new Leader(options, this);

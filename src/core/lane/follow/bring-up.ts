@@ -8,7 +8,7 @@ import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
 import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
 import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
-import { catchUpFromPeers, type BeginAnew, type CatchUpOptions } from './catch-up.js';
+import { catchUpFromPeers, OtherChain, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
 export interface BringUpOptions {
@@ -54,6 +54,7 @@ export class BringUp {
     private readonly options: BringUpOptions,
     private readonly signal: AbortSignal,
     private readonly taker: Taker,
+    private readonly onOtherChain: (why: string) => void,
   ) {}
 
   /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
@@ -97,6 +98,10 @@ export class BringUp {
       this.stranded = '';
       return store.head().height > height;
     } catch (error) {
+      if (error instanceof OtherChain) {
+        this.onOtherChain(error.message);
+        return false;
+      }
       const couldBegin = this.mayBeginAnew();
       const trimmed = error instanceof SeqError && error.cause instanceof BlockTrimmed ? error.cause : undefined;
       this.isOvertaken = trimmed !== undefined;

@@ -43,7 +43,10 @@ interface Source {
   begins(): Promise<{ stored: Height; needed: Height }>;
 }
 
-/** Resolves when the store has reached `to`. Throws SeqError NO_PEER when nobody has the blocks. */
+/** The blocks that lead to the nodes' hash do not continue the store, so no other source can help. */
+export class OtherChain extends Error {}
+
+/** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody has the blocks. */
 export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
   const { head, to, anew } = options;
   const sources = sourcesOf(options);
@@ -52,6 +55,7 @@ export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
     try {
       await fetchFrom(source, await start(), options);
     } catch (error) {
+      if (error instanceof OtherChain) throw error;
       failures.set(source, error);
     }
     return head().height >= to.height || options.signal.aborted;
@@ -76,13 +80,19 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
   const { to, apply, signal } = options;
   const head = options.head();
   for await (const block of provenRange(read, {
-    after: start <= head.height + 1 ? head : { height: start - 1, hash: null },
+    // The link to the head is checked after the proof: before it, either side may be the one with another chain.
+    after: { height: Math.max(head.height, start - 1), hash: null },
     to: to.height,
     anchor: to.hash,
     maySkipTo: (first) => mayBeginAt(first, options),
     mismatch: (what, why) => new Error(`${what}: ${why}`),
   })) {
     if (signal.aborted) return;
+    if (block.height === head.height + 1 && block.parent !== head.hash)
+      throw new OtherChain(
+        `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, and the chain that the nodes prove ` +
+          `has ${block.parent.slice(0, 8)}`,
+      );
     const waiting = apply(block);
     if (waiting) await waiting;
   }
