@@ -26,6 +26,8 @@ import type { HostFacts } from '../../src/core/format/presence.js';
 import { BackupReader } from '../../src/core/adapters/backup/backed-blocks.js';
 import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
+import { registryAt } from '../../src/core/adapters/backup/restore-plan.js';
+import { LIST_WAS_LOST } from '../../src/core/format/process-lane.js';
 import { BackupWriter } from '../../src/core/adapters/backup/save.js';
 import type { BackupSource } from '../../src/core/adapters/backup/source.js';
 import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
@@ -444,11 +446,33 @@ const OPEN = entry('x', '1 open');
 const REMOVED = entry('x', '2 removed');
 const ANEW = entry('x', '1 open', 2);
 const OTHER = entry('y', '1 open');
+const MINUTES_LATER = 1.125;
+const BACK = entry('x', '0 open', MINUTES_LATER);
+const SOON = entry('x', '1 open', MINUTES_LATER);
+const LOST = entry(LIST_WAS_LOST, '1 removed', MINUTES_LATER);
+const LOST_BEFORE = entry(LIST_WAS_LOST, '1 removed', 0.5);
+const REMOVED_AGAIN = entry('x', '2 removed', 1.25);
+
+test.each([
+  ['3 removed', 0.5, false],
+  ['2 closed', 0.5, false],
+  ['1 open', 0.5, true],
+  ['3 removed', 2, true],
+  ['2 closed', 2, true],
+])('restore: the entry "%s" is of hour 1, the time is hour %d → the store has it: %s', (change, hour, isKept) => {
+  const entries = [entry('x', change)];
+  expect(registryAt({ cluster: 'c1.1', entries }, hour * 3_600_000)?.entries).toEqual(isKept ? entries : []);
+});
 
 test.each([
   ['a removal', [REMOVED], [OPEN, OTHER], [REMOVED, OTHER]],
   ['a new lane', [OTHER, OPEN], [REMOVED], [OTHER, REMOVED]],
   ['a lane that was made anew after the list was lost', [ANEW], [REMOVED], [ANEW]],
+  ['a lane that came back minutes after its removal', [BACK], [REMOVED], [BACK]],
+  ['a lane that came back minutes after it was closed', [BACK], [entry('x', '2 closed')], [BACK]],
+  ['a lane that was made anew minutes after its removal', [SOON, LOST], [REMOVED], [SOON, LOST]],
+  ['the removal of a lane that came back', [BACK, LOST], [REMOVED_AGAIN, LOST], [REMOVED_AGAIN, LOST]],
+  ['a removal by a slow clock', [SOON, LOST_BEFORE], [REMOVED, LOST_BEFORE], [REMOVED, LOST_BEFORE]],
 ])('backup: one store has missed %s → the newest entries count, in any order', async (_name, one, other, newest) => {
   await grow('a', { '': 1 });
   for (const [into, lists] of Object.entries({ forth: [one, other], back: [other, one] })) {

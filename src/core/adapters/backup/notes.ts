@@ -2,8 +2,9 @@
 // and passes over the fields that it does not know.
 import { parseObject } from '../../base/http-answer.js';
 import type { RegistryCopy } from '../../base/ports.js';
-import { entriesOf, missingFrom, type LaneEntry } from '../../fleet/entries.js';
+import { entriesOf, hasEnded, missingFrom, type LaneEntry } from '../../fleet/entries.js';
 import { generationOf } from '../../format/generation.js';
+import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { NO_CHAIN, type Beginning, type ChainState, type Floor } from './chain-state.js';
 import { chainFolder, digestOf, digits, type ChainNote, type NewFile, type NoteFile } from './files.js';
 
@@ -65,6 +66,15 @@ export function decodeRegistryNote(bytes: Buffer): RegistryNote | undefined {
 const CLOCKS_DIFFER_MS = 600_000;
 
 /**
+ * The lane was listed again after its end, by a recovery (version 0) or after a loss of the list. Versions cannot show
+ * that. If the end counted, a recovery from the backup would pass over a lane that is in use.
+ */
+function cameBack(entry: LaneEntry, ended: LaneEntry, lossesMs: readonly number[]): boolean {
+  if (entry.state !== 'open' || !hasEnded(ended) || entry.atMs <= ended.atMs) return false;
+  return entry.version === 0 || lossesMs.some((atMs) => ended.atMs < atMs && atMs <= entry.atMs);
+}
+
+/**
  * A store that lags may write an older list of lanes later, so the newest entry of each lane counts. That is the one
  * with the higher version, unless it is clearly older: versions begin again after a list was lost. `held` itself is
  * returned when `other` adds nothing to it.
@@ -77,9 +87,12 @@ export function mergeRegistries(
   const before = entriesOf(held.entries);
   const after = entriesOf(other.entries);
   const higher = new Set(missingFrom(before, after));
+  const lossesMs = [before, after].flatMap((lanes) => lanes.get(LIST_WAS_LOST)?.atMs ?? []);
   const isAhead = (entry: LaneEntry): boolean => {
-    const atMs = before.get(entry.name)?.atMs;
-    const laterMs = atMs && entry.atMs ? entry.atMs - atMs : 0;
+    const known = before.get(entry.name);
+    if (known === undefined || cameBack(entry, known, lossesMs)) return true;
+    if (cameBack(known, entry, lossesMs)) return false;
+    const laterMs = known.atMs && entry.atMs ? entry.atMs - known.atMs : 0;
     return Math.abs(laterMs) > CLOCKS_DIFFER_MS ? laterMs > 0 : higher.has(entry);
   };
   const ahead = new Set([...after.values()].filter(isAhead).map(({ name }) => name));

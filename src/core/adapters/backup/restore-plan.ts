@@ -3,7 +3,7 @@
 import type { RegistryCopy } from '../../base/ports.js';
 import { advice } from '../../base/steps.js';
 import { formatDuration } from '../../base/units.js';
-import { entriesOf } from '../../fleet/entries.js';
+import { entriesOf, hasEnded } from '../../fleet/entries.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
@@ -168,7 +168,7 @@ export function registryAt(registry: RegistryCopy | undefined, timeMs = Infinity
   if (registry === undefined) return undefined;
   const entries = entriesOf(registry.entries);
   const isRemovedLater = (name: string): boolean =>
-    name !== LIST_WAS_LOST && entries.get(name)?.state === 'removed' && entries.get(name)!.atMs > timeMs;
+    name !== LIST_WAS_LOST && hasEnded(entries.get(name)) && entries.get(name)!.atMs > timeMs;
   return { ...registry, entries: registry.entries.filter(({ name }) => !isRemovedLater(name)) };
 }
 
