@@ -4,6 +4,7 @@ import { Lanes, type Message } from './lanes.js';
 import { requireJson } from './state.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
+import { watchRejections } from './unawaited.js';
 
 export type { Application, Block, Item } from './types.js';
 
@@ -23,6 +24,7 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
   if (app.tick || app.wakeAt) features.push('empty-blocks');
   if (!app.digest) features.push('digest');
   writeToSeq(`${JSON.stringify({ type: 'hello', protocol: 2, features, version: app.version })}\n`);
+  watchRejections();
   void converse(new Lanes(app));
 }
 

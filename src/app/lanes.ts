@@ -4,6 +4,7 @@ import { LOSSY, lostOrder } from './round-trip.js';
 import { Digests, readSnapshot, writeOrder, writeSnapshot } from './state.js';
 import { tell } from './stderr.js';
 import type { Application, Block } from './types.js';
+import { withUnawaited } from './unawaited.js';
 
 interface Open {
   type: 'open';
@@ -53,17 +54,17 @@ export class Lanes {
 
   private async handle(message: Message): Promise<string | undefined> {
     const { lane: name } = message;
-    if (message.type === 'open') return this.open(name, message);
+    if (message.type === 'open') return withUnawaited(() => this.open(name, message));
     const lane = this.lanes.get(name);
     // Messages that were under way when the lane failed.
     if (lane === undefined) return undefined;
     switch (message.type) {
       case 'committed':
-        return this.apply(name, lane, message);
+        return withUnawaited(() => this.apply(name, lane, message));
       case 'query':
         return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
       case 'snapshot':
-        return this.snapshot(name, lane, message);
+        return withUnawaited(() => this.snapshot(name, lane, message));
       case 'digest':
         return JSON.stringify({ type: 'digested', lane: name, state: lane.digests.now(lane.state) });
       case 'produce':
@@ -128,7 +129,7 @@ export class Lanes {
   /** Anybody may ask anything, and a query changes nothing. So its error does not cost the lane its leader. */
   private async answer({ state }: Lane, question: unknown): Promise<string> {
     try {
-      return jsonOf(await this.app.query?.(state, question));
+      return await withUnawaited(async () => jsonOf(await this.app.query?.(state, question)));
     } catch (error) {
       tell(error);
       return JSON.stringify({ error: String(error) });

@@ -298,6 +298,30 @@ test.each([
   },
 );
 
+const UNAWAITED = expect.stringContaining('without "await" was rejected: Error: boom');
+const GIVEN_UP = { type: 'failed', lane: '', reason: UNAWAITED };
+
+test.each<[string, object, object]>([
+  ['apply() { boom() }', block(1, ['a']), GIVEN_UP],
+  ['apply() { boom(); throw 7 }', block(1, ['a']), { type: 'failed', reason: '7' }],
+  ['tick() { boom() }', block(1, []), GIVEN_UP],
+  ['save: () => (boom(), {}), load: () => ({})', { type: 'snapshot' }, GIVEN_UP],
+  ['query() { boom() }', ask(1), { answer: { error: UNAWAITED } }],
+  ['apply() { boom().catch(() => {}) }', block(1, ['a']), { type: 'ack' }],
+  ['apply() { process.on("unhandledRejection", () => {}); boom() }', block(1, ['a']), { type: 'ack' }],
+])('kit seqctl/app: a forgotten await in %s → only that call can fail', async (options, message, reply) => {
+  const source = `async function boom() { await 0; await 0; throw new Error('boom'); }
+    serve({ initial: () => ({}), apply() {}, ${options} })`;
+  const messages = [open(), { ...message, path: newHome() }, open(undefined, 'y')];
+  const { code, replies } = await talk(kitProgram('js', source), messages);
+  expect([code, ...replies.slice(2)]).toMatchObject([0, reply, { type: 'opened', lane: 'y' }]);
+});
+
+test('kit seqctl/app: a rejection outside any call → ends the child', async () => {
+  const program = kitProgram('js', 'serve({ initial: () => ({}), apply() {} }); Promise.reject(new Error("boom"))');
+  expect(await talk(program, [])).toMatchObject({ code: 1, stderr: expect.stringContaining('Error: boom') });
+});
+
 test.skipIf(!PYTHON)('kit seqapp.py: sys.exit at an item → only that lane fails', async () => {
   const program = kitProgram('py', 'import sys\nserve(initial=lambda lane: {}, apply=lambda *_: sys.exit(2))');
   const { replies } = await talk(program, [open(), block(1, ['a']), open(undefined, 'y')]);
