@@ -17,9 +17,11 @@ const CHILD = `const fs = require('fs'), say = (reply) => fs.writeSync(1, JSON.s
 let total = 0;
 say({ type: 'hello', protocol: 2, version: 'new', features: ['snapshot'] });
 require('readline').createInterface({ input: process.stdin }).on('line', (line) => {
-  const { type, lane, height, snapshot, items = [0, 1] } = JSON.parse(line);
+  const { type, lane, height, snapshot, path, items = [0, 1] } = JSON.parse(line);
+  if (type === 'snapshot') fs.writeFileSync(path + '/total', String(total));
   if (type === 'open') total = snapshot ? Number(fs.readFileSync(snapshot.path + '/total')) : 0;
   let reply = type === 'open' ? { type: 'opened', lane, height: snapshot?.height ?? 0 }
+    : type === 'snapshot' ? { type: 'snapshotted', lane }
     : { type: 'ack', lane, results: items.map(() => ++total), state: String(total) };
   eval(process.argv[1]);
   if (reply) say(reply);
@@ -109,6 +111,8 @@ describe('replay', () => {
     ['a difference above --to', ['--to', '76'], 'if (height >= 77) reply.state = "x"', 0, { heightTo: '76' }],
     ['a crash', [], 'if (height === 77) process.exit(3)', 1, { failedAt: { height: '77', doing: 'block', keys } }],
     ['failed', [], 'if (height === 77) reply.type = "failed"', 1, { failedAt: { height: '77' } }],
+    ['a broken save', [], 'if (path) reply.type = "failed"', 1, { failedAt: { height: '200', doing: 'save' } }],
+    ['a crash after the last ack', [], 'if (height === 199) { say(reply); process.exit(1) }', 1, { failedAt: {} }],
     ['a stray line', [], 'if (height === 77) say("oops")', 1, { failedAt: { height: '77' } }],
     ['a state beyond the chain', [], 'reply.height = 999', 1, { failedAt: { height: '0', doing: 'start' } }],
     ['a state of its own', [], 'if (!height) { reply.height = 9; total = 18 }', 0, { heightFrom: '10' }],
@@ -121,6 +125,16 @@ describe('replay', () => {
     ['a crash at a snapshot', [snapshot], 'process.exit(1)', 1, { failedAt: { height: '151', doing: 'snapshot' } }],
   ])('replay: %s', async (_, flags, change, code, data) => {
     expect(await replay(['--store', store, ...flags], change)).toMatchObject({ code, data });
+  });
+
+  test('replay: the trial snapshot → is removed, and without a folder for it there is a warning', async () => {
+    const folder = newHome();
+    const replayIn = (TMPDIR: string) => replay(['--store', store], '', { env: { TMPDIR } });
+    expect(await replayIn(folder)).toMatchObject({ code: 0, warnings: [] });
+    expect(readdirSync(folder).filter((name) => name.startsWith('seq-replay-'))).toEqual([]);
+    writeFileSync(join(folder, 'file'), '');
+    const warnings = [expect.stringContaining('set TMPDIR')];
+    expect(await replayIn(join(folder, 'file'))).toMatchObject({ code: 0, warnings });
   });
 
   test.each([

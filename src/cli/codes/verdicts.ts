@@ -63,6 +63,7 @@ export const VERDICTS = {
     todo: [
       "read the child's own lines on stderr",
       'let the child give that item a result that names the error, or decline that snapshot, and replay again',
+      'if the trial snapshot has failed, check how the child saves and loads its state, and the space in TMPDIR',
     ],
   },
   PRODUCER_BEHIND: {

@@ -77,10 +77,12 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     };
   }
   const { height, why, block } = replayed;
-  const doing = block ? 'block' : openedAt !== undefined ? 'idle' : snapshot === undefined ? 'start' : 'snapshot';
+  const whileOpen = replayed.isSaving ? 'save' : 'idle';
+  const doing = block ? 'block' : openedAt !== undefined ? whileOpen : snapshot === undefined ? 'start' : 'snapshot';
   const where = {
     block: `at block ${height}`,
     idle: `after block ${height}`,
+    save: `after block ${height}, when it was asked for a trial snapshot`,
     start: 'at its start',
     snapshot: `while it loaded the snapshot at block ${height}`,
   }[doing];

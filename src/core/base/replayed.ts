@@ -8,8 +8,8 @@ export type ReplayEnd =
   | { end: 'through' }
   /** Without a block, the child has loaded the snapshot at that height to another state. */
   | { end: 'different'; height: Height; block?: CommittedBlock | undefined; recorded: Applied; replayed: Applied }
-  /** Without a block, the child failed at its start, or between blocks. `height` is that of its state then. */
-  | { end: 'failed'; why: string; height: Height; block?: CommittedBlock | undefined };
+  /** Without a block, the child failed at its start, between blocks or as it saved. `height` is that of its state. */
+  | { end: 'failed'; why: string; height: Height; block?: CommittedBlock | undefined; isSaving: boolean };
 
 export type Replayed = ReplayEnd & {
   version: string | undefined;

@@ -5,6 +5,7 @@ import type { Height } from '../../protocol/types.js';
 
 const HELLO_MS = 10_000;
 const ACK_MS = 10_000;
+export const SNAPSHOT_MS = 10 * 60_000;
 /** A child gets a millisecond more to open a lane for this much of its snapshot. */
 const LOADED_BYTES_PER_MS = 1000;
 
@@ -21,7 +22,7 @@ export interface DeadlineTimes {
 export interface DeadlineEvents {
   /** The child has not opened the lane in time. */
   unopened(why: string): void;
-  /** It has not acknowledged a block in time. */
+  /** It has not acknowledged a block or a snapshot in time. */
   unacknowledged(why: string): void;
 }
 
@@ -58,6 +59,10 @@ export class ChildDeadline {
       this.events.unacknowledged(`it did not acknowledge block ${height} within ${ackMs} ms${hint}`);
     };
     this.after(ackMs, check);
+  }
+
+  awaitSnapshot(): void {
+    this.after(SNAPSHOT_MS, () => this.events.unacknowledged(`it did not finish within ${SNAPSHOT_MS} ms`));
   }
 
   cancel(): void {

@@ -5,10 +5,9 @@ import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../../
 import type { ChildFailure, ChildReport } from '../../base/child-report.js';
 import type { Applied, DigestStage } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
+import { SNAPSHOT_MS } from './child-deadline.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';
-
-const SNAPSHOT_MS = 10 * 60_000;
 
 export interface ReplicaOptions {
   host: ChildHost;

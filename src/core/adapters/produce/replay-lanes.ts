@@ -84,6 +84,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
   const { to = source.head } = request;
   if (to > source.head) throw beyondHead(source, request);
   const snapshots = snapshotCopies(source, to, request);
+  const trialFolder = await mkdtemp(join(tmpdir(), 'seq-replay-')).catch(() => undefined);
   try {
     const replayed = await replay({
       ...request,
@@ -91,6 +92,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
       produces: await isOfProducer(source),
       head: source.head,
       to,
+      trialFolder,
       read(from) {
         if (from < source.first) throw trimmed(source, from, request);
         return source.read(from, to);
@@ -107,6 +109,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
     return { ...replayed, lane, hasLaterSnapshot: held.some((id) => heightOfSnapshot(id) > (replayed.openedAt ?? 0)) };
   } finally {
     await snapshots.return();
+    if (trialFolder !== undefined) await rm(trialFolder, { recursive: true, force: true });
   }
 }
 

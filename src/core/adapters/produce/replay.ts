@@ -1,6 +1,6 @@
 // `seq replay`: gives a lane's blocks to a child as a sequencer does, and holds each acknowledgement against history
 // (docs/APPLICATIONS.md). It stops at the first block that differs or that the child does not get through. The child is
-// never started again, and is asked for no block and no snapshot.
+// never started again, and is asked for no block. At the end it writes one snapshot, which is thrown away.
 import type { Clock, ClusterIdentity } from '../../base/ports.js';
 import type { Replayed, ReplayEnd } from '../../base/replayed.js';
 import type { SnapshotOffer } from '../../base/snapshots.js';
@@ -25,6 +25,8 @@ export interface ReplayOptions {
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
   /** Each call gives an older one. Undefined: the child begins without a snapshot. */
   nextSnapshot(): Promise<SnapshotOffer | undefined>;
+  /** An empty folder for the snapshot at the end. Undefined: none could be made. */
+  trialFolder: string | undefined;
   /** The record of the block at which the child begins. */
   recordAt(height: Height): Promise<Applied | undefined>;
   clock: Clock;
@@ -62,6 +64,7 @@ class Replay {
   /** The first block with items after the last digest that was compared. */
   private uncheckedFrom: Height | undefined;
   private hasDroppedWish = false;
+  private isSaving = false;
   private isOver = false;
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
 
@@ -176,6 +179,7 @@ class Replay {
     if (this.isOver) return;
     if (message.type === 'ack') this.compare(message);
     else if (message.type === 'opened') this.opened(message);
+    else if (message.type === 'snapshotted' && this.isSaving) this.finish({ end: 'through' });
     else if (message.type === 'failed') this.fail(`it gave the lane up: ${message.reason}`);
     else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} unasked`}`);
   }
@@ -250,10 +254,27 @@ class Replay {
 
   private advance(): void {
     const { to, progress } = this.options;
-    if (this.isOver || this.openedAt === undefined) return;
+    if (this.isOver || this.isSaving || this.openedAt === undefined) return;
     this.applied = this.feed.applied;
-    if (this.applied >= to) this.finish(this.compareSkipped());
+    if (this.applied >= to) this.conclude();
     else progress(this.applied - this.openedAt, to - this.openedAt);
+  }
+
+  /**
+   * The state is now of this build's making. As the kits save it, they check that it loads again with the same types,
+   * which no digest shows. The reply also shows that the child has outlived its last block.
+   */
+  private conclude(): void {
+    const outcome = this.compareSkipped();
+    if (outcome.end !== 'through' || this.applied === 0 || !this.host.has('snapshot')) return this.finish(outcome);
+    const { trialFolder, warn } = this.options;
+    if (trialFolder === undefined) {
+      warn('how this build saves its state is unchecked: set TMPDIR to a folder that can be written');
+      return this.finish(outcome);
+    }
+    this.isSaving = true;
+    this.deadline.awaitSnapshot();
+    this.send({ type: 'snapshot', height: this.applied, path: trialFolder });
   }
 
   private awaitAck(): void {
@@ -263,7 +284,7 @@ class Replay {
   private fail(why: string): void {
     const block = this.sent[0]?.block;
     const ofState = this.openedAt === undefined ? (this.offered?.height ?? 0) : this.applied;
-    this.finish({ end: 'failed', why, height: block?.height ?? ofState, block });
+    this.finish({ end: 'failed', why, height: block?.height ?? ofState, block, isSaving: this.isSaving });
   }
 
   private finish(outcome: ReplayEnd | Error): void {
