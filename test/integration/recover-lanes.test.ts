@@ -80,6 +80,36 @@ test(
 );
 
 test(
+  'dumps are older than a lane, and know two processes → the plan for that lane alone asks for both stores',
+  async () => {
+    const nodes = await cluster(['t-1']);
+    const first = await run(nodes, ALL);
+    await first.submit('t-1', 'k1');
+    await first.kill();
+    const second = await run(nodes, ALL);
+    await second.submit('t-1', 'k2');
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    await done(nodes, 'lane', 'add', 'late');
+    await second.submit('late', 'k1');
+    await second.kill();
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    const servers = Object.values(nodes).map(client);
+    await until('the records of the processes to expire', async () => {
+      const records = await Promise.all(servers.map((one) => one.keys('seq:_fleet:sequencer:s*')));
+      return records.flat().length === 0 || undefined;
+    });
+
+    const plan = async (...args: string[]): Promise<string> =>
+      JSON.stringify(await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n'));
+    const doubt = `${[first.id, second.id].sort().join(', ')} may have run this lane`;
+    expect(await plan('--lane', 'late')).toContain(doubt);
+    expect(await plan('--lanes', 'late')).toContain(doubt);
+    expect(await plan('--lanes', 'late', '--store', first.store)).not.toContain('may have run this lane');
+  },
+  LONG_MS,
+);
+
+test(
   'everything is lost but a store → each lane is back with its receipts and settings, and no removed lane is',
   async () => {
     const nodes = await cluster(['t-1', 't-2', 'gone'], ['--dedup-window', '72h']);
@@ -198,8 +228,8 @@ test(
     await second.kill();
     await Promise.all(Object.values(nodes).map((server) => server.kill('SIGKILL')));
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
-    const behind = await run(nodes, ALL, first.store, [], ELSEWHERE);
-    const ahead = await run(nodes, ALL, second.store, [], ELSEWHERE);
+    const behind = await run(nodes, ALL, first.store, [], ELSEWHERE, first.id);
+    const ahead = await run(nodes, ALL, second.store, [], ELSEWHERE, second.id);
     const peers = ['--peer', behind.address, '--peer', ahead.address];
 
     const elsewhere = await until('the store that is ahead is known', async () => {

@@ -60,8 +60,8 @@ export async function run(
   store = join(newHome(), 'store'),
   more: string[] = [],
   env = {},
+  id = `s${++started}`,
 ) {
-  const id = `s${++started}`;
   const flags = ['--id', id, ...lanes, '--store', store, '--http', '127.0.0.1:0', '--eager', ...more];
   const timing = ['--ttl', '3s', '--block-time', '200ms', '--node-timeout', '500ms'];
   const running = startSequencer(newHome(), [...flags, ...timing, ...flagsOf(nodes)], { env });

@@ -244,6 +244,20 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['w', ['seq-b'], true],
+    ['w', [], false],
+    ['r 5', ['seq-b'], false],
+  ])('nodes "%s", and the unread processes are %j → whether a store is missed', (held, unreadProcesses, isMissed) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
+    const decision = decideRecovery(
+      { nodes, stores: [store('5', 0)], unreadProcesses, oldGone: ['r1', 'r2', 'r3'] },
+      '',
+    );
+    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
+    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-b') }] : []);
+  });
+
+  test.each([
     ['seq-0', ['unread']],
     ['seq-1', []],
     [undefined, []],

@@ -98,6 +98,8 @@ export interface Evidence {
   without?: readonly string[] | undefined;
   /** For the default lane: how many of the given stores are a fleet's, and have blocks only of other lanes. */
   fleetStoresWithout?: number | undefined;
+  /** For another lane of a fleet: the ids of the processes that are away, when the store of one was not given. */
+  unreadProcesses?: readonly string[] | undefined;
   /** What the nodes may be given. Absent: no sequencer has said. */
   retention?: Retention | undefined;
   /** The operator says that fences up to this one may have been given out. */

@@ -3,22 +3,24 @@
 // processes. A lane that is overlooked here could be added again, as a second chain of the same name.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
+import { isOrder } from '../../format/presence.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, hasEnded, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
-import type { LaneAccess } from '../../nodes/find-lane.js';
+import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
 import { scanNodes } from '../../fleet/lanes-held.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { parseStoredHeads } from '../../format/roster-text.js';
 import type { Head } from '../../protocol/roster.js';
+import type { NodeView } from '../../protocol/types.js';
 import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Retention, StoreEvidence } from './evidence.js';
 import type { KnownStore, ReadHere } from './known-stores.js';
-import type { FolderAtHand } from './read-store.js';
+import { hasBlocks, type FolderAtHand } from './read-store.js';
 
 export interface LaneSearch {
   stores: readonly FolderAtHand[];
@@ -54,6 +56,8 @@ export interface KnownLanes {
   stored: ReadonlyMap<string, ReadonlyMap<string, Head>>;
   /** Ids of the nodes on which a process of the fleet announces itself. */
   announcedOn: string[];
+  /** Ids of the fleet's processes that the nodes remember, and that do not run; sorted. */
+  away: string[];
   warnings: string[];
 }
 
@@ -65,6 +69,7 @@ const NO_KNOWN_LANES: KnownLanes = {
   processes: new Map(),
   stored: new Map(),
   announcedOn: [],
+  away: [],
   warnings: [],
 };
 
@@ -113,6 +118,7 @@ export async function findKnownLanes(
     processes: fleet.processes,
     stored: fleet.stored,
     announcedOn: fleet.announcedOn,
+    away: fleet.away,
     warnings: scanned.warnings,
   };
 }
@@ -135,17 +141,19 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
 async function findProcesses(
   at: LaneAccess,
   options: LaneSearch,
-): Promise<Pick<KnownLanes, 'processes' | 'stored' | 'announcedOn'>> {
+): Promise<Pick<KnownLanes, 'processes' | 'stored' | 'announcedOn' | 'away'>> {
   if (options.vouched) return NO_KNOWN_LANES;
-  const { nodes, limitMs, clock } = at;
   const shown = await Promise.all(
-    nodes.map(async (node) => {
-      const port = await at.openLaneNode({ cluster: '', lane: PROCESS_LANE }, node);
-      const reply = await bounded(port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock);
-      await port.close();
-      return { id: node.id, live: reply.outcome === 'accepted' ? liveProcesses([reply.value]) : [] };
+    at.nodes.map(async (node) => {
+      const [fleet, home] = await Promise.all([viewOf(at, node, PROCESS_LANE), viewOf(at, node, DEFAULT_LANE)]);
+      const ended = fleet?.absent?.filter((one) => !isOrder(one)) ?? [];
+      // A process that empty nodes have refused leaves its id only in the default lane.
+      const refused = home?.absent?.filter(({ lanes }) => lanes === 'many') ?? [];
+      return { id: node.id, live: fleet ? liveProcesses([fleet]) : [], absent: [...ended, ...refused] };
     }),
   );
+  const running = new Set(shown.flatMap(({ live }) => live.map(({ id }) => id)));
+  const remembered = new Set(shown.flatMap(({ absent }) => absent.map(({ id }) => id)));
   const announced = shown.flatMap(({ live }) => live.map(({ record }) => record.url));
   const urls = new Set([...options.peers, ...announced].map((url) => url.replace(/\/+$/, '')).filter(Boolean));
   const asked = await Promise.all([...urls].map(async (url) => [url, await lanesOf(url, options)] as const));
@@ -153,7 +161,34 @@ async function findProcesses(
     processes: new Map(asked.flatMap(([url, said]) => (said === null ? [] : [[url, said.running]]))),
     stored: new Map(asked.flatMap(([url, said]) => (said?.stored === undefined ? [] : [[url, said.stored]]))),
     announcedOn: shown.flatMap(({ id, live }) => (live.length > 0 ? id : [])),
+    away: [...remembered].filter((id) => !running.has(id)).sort(),
   };
+}
+
+async function viewOf(at: LaneAccess, node: NodeAt, lane: string): Promise<NodeView | undefined> {
+  const { limitMs, clock } = at;
+  const port = await at.openLaneNode({ cluster: '', lane }, node);
+  const reply = await bounded(port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock);
+  await port.close();
+  return reply.outcome === 'accepted' ? reply.value : undefined;
+}
+
+/** The processes that are away and may have run this lane, unless as many stores that do not run were given. */
+export function unreadProcesses(
+  lane: string,
+  { away, processes, stored }: Pick<KnownLanes, 'away' | 'processes' | 'stored'>,
+  { stores, known = [] }: Pick<LaneSearch, 'stores' | 'known'>,
+): string[] {
+  if (lane === DEFAULT_LANE || away.length === 0) return [];
+  const running = known.flatMap(({ folder }) => folder ?? []);
+  // An empty store may stand where the true one is not mounted.
+  const given = stores.filter((store) => !running.includes(store) && store.lanes.some((one) => hasBlocks(store, one)));
+  if (given.length >= away.length) return [];
+  // No fleet runs a lane of `cluster init --lane`.
+  const isOfFleet =
+    [...processes.values(), ...stored.values()].some((names) => names.has(lane)) ||
+    [...stores, ...running].some(({ registry }) => registry?.entries.some(({ name }) => name === lane));
+  return isOfFleet ? away : [];
 }
 
 interface ProcessLanes {

@@ -15,7 +15,7 @@ import { giveStore, startStore } from './doubts.js';
 import type { Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
-import { headOf, type FolderAtHand } from './read-store.js';
+import { hasBlocks, type FolderAtHand } from './read-store.js';
 import { membersOf, rememberedConfiguration } from './remembered-members.js';
 import type { LaneSearch } from './known-lanes.js';
 
@@ -33,7 +33,7 @@ export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 
 
 /** One lane, and where to look for it. */
 export interface LaneToProbe
-  extends Pick<Evidence, 'emptyChain' | 'announcedOn' | 'roster'>, Pick<GatherOptions, 'reported'> {
+  extends Pick<Evidence, 'emptyChain' | 'announcedOn' | 'roster' | 'unreadProcesses'>, Pick<GatherOptions, 'reported'> {
   lane: string;
   /** As the nodes or the operator name it; '' when nobody does. */
   cluster: string;
@@ -62,7 +62,7 @@ export async function withProbe<T>(
 ): Promise<T> {
   const { access, oldGone, fenceAbove, stores, known, readHere, http, signal } = options;
   const { limitMs, clock } = access;
-  const { lane, peers, emptyChain, announcedOn, roster, reported } = sought;
+  const { lane, peers, emptyChain, announcedOn, roster, reported, unreadProcesses } = sought;
   const opened: NodePort[] = [];
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
     const port = await access.openLaneNode({ cluster, lane }, node);
@@ -99,7 +99,7 @@ export async function withProbe<T>(
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
     const fleetStoresWithout = lane === DEFAULT_LANE ? stores.filter(hasOnlyFleetLanes).length : 0;
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
-    const decision = decideRecovery({ ...evidence, ...told, nowMs: clock.wall() }, now);
+    const decision = decideRecovery({ ...evidence, ...told, unreadProcesses, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {
@@ -108,11 +108,11 @@ export async function withProbe<T>(
 }
 
 function hasOnlyFleetLanes(store: FolderAtHand): boolean {
-  const hasBlocks = (lane: string): boolean => {
-    const chain = store.chainOf(lane);
-    return chain !== undefined && headOf(chain) > 0;
-  };
-  return store.registry !== undefined && !hasBlocks(DEFAULT_LANE) && store.lanes.some(hasBlocks);
+  return (
+    store.registry !== undefined &&
+    !hasBlocks(store, DEFAULT_LANE) &&
+    store.lanes.some((lane) => hasBlocks(store, lane))
+  );
 }
 
 function impossible(

@@ -63,6 +63,11 @@ export interface FolderAtHand {
   restoredAtMs?: number | undefined;
 }
 
+export function hasBlocks(store: FolderAtHand, lane: string): boolean {
+  const chain = store.chainOf(lane);
+  return chain !== undefined && headOf(chain) > 0;
+}
+
 /** Null: the sequencer at this address serves another lane. */
 export async function storeEvidence(
   url: string,

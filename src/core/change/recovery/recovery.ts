@@ -38,7 +38,7 @@ import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from '
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes } from './relist.js';
 import { evidenceOf, type KnownRoster } from './roster-evidence.js';
-import { findKnownLanes, findStoredHeads, withStoredHeads, type KnownLanes } from './known-lanes.js';
+import { findKnownLanes, findStoredHeads, unreadProcesses, withStoredHeads, type KnownLanes } from './known-lanes.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
   /** `nodes`: the members of the home lane. Unless that is the default lane, no other lane is covered. */
@@ -215,6 +215,7 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
     const { vouched } = request;
     const known = {
       reported: vouched?.reported(lane),
+      unreadProcesses: unreadProcesses(lane, knownLanes, request),
       roster:
         request.roster &&
         evidenceOf(request.roster, lane, { isVouched: !!vouched, others: request.roster.others ?? [] }),

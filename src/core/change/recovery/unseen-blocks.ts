@@ -1,7 +1,7 @@
 // Doubts about blocks that no node and no store shows, although the nodes agree with each other (docs/PROTOCOL.md
 // section 8). Pure.
 import { namesText } from '../../base/names-text.js';
-import { advice } from '../../base/steps.js';
+import { advice, type NextStep } from '../../base/steps.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
@@ -61,7 +61,7 @@ function afterGaps(scene: Scene, top: Height, judged: Judged): Doubt | undefined
   // A roster names each missing store itself.
   if (scene.roster?.others.length || !mayLackBlocks(scene, judged)) return undefined;
   const running = scene.ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
-  if (scene.ours.every(({ view }) => view.cluster === '')) return turnedAway(scene, running);
+  if (scene.ours.every(({ view }) => view.cluster === '')) return turnedAway(scene, running) ?? awayFromFleet(scene);
   const unread = unreadSequencers(scene, top);
   if (unread === undefined || unread.ids.every((id) => running.includes(id))) return undefined;
   return doubt('unread', `the nodes may lack acknowledged blocks, and ${unread.text}`, ASK_STORES);
@@ -73,8 +73,18 @@ function turnedAway(scene: Scene, running: readonly string[]): Doubt | undefined
   const read = storeHeads(scene).flatMap(({ id, height }) => (height > 0 && !running.includes(id) ? id : []));
   if (new Set(read).size + (scene.fleetStoresWithout ?? 0) >= ended.length) return undefined;
   const names = namesText(ended);
-  const remedy = advice(`give every store of ${names} by --store DIR; copy one of another host to this one first`);
-  return doubt('unread', `the nodes are empty, and not every store of ${names} was read`, remedy);
+  return doubt('unread', `the nodes are empty, and not every store of ${names} was read`, giveStoresOf(names));
+}
+
+/** Nodes that have lost a lane have forgotten who ran it, but may still know the processes of its fleet. */
+function awayFromFleet({ unreadProcesses = [] }: Scene): Doubt | undefined {
+  if (unreadProcesses.length === 0) return undefined;
+  const names = namesText(unreadProcesses);
+  return doubt('unread', `${names} may have run this lane, and not every store was read`, giveStoresOf(names));
+}
+
+function giveStoresOf(names: string): NextStep {
+  return advice(`give every store of ${names} by --store DIR; copy one of another host to this one first`);
 }
 
 /** An acknowledged block was on a quorum. It is unseen only if that many nodes are silent or have lost blocks. */
