@@ -250,6 +250,22 @@ describe('tail: below the floor', () => {
     },
   );
 
+  test.each([
+    ['it ends at the head that it saw first', {}, 20],
+    ['a follower gets past the floor', { follow: true, to: 23 }, 23],
+  ])('tail: the floor rises during each reading of an archive → %s', async (_, options, last) => {
+    const { nodes, writer } = await memory();
+    for (let i = 0; i < 19; i++) await writer.write();
+    await writer.write([], nodes, 5);
+    let readings = 0;
+    const archives = async () => {
+      await writer.write([], nodes, 5 + ++readings);
+      if (readings === 2) await writer.write();
+      return [archiveOf(writer.blocks)];
+    };
+    expect([await heights({ nodes, from: 1, archives, ...options }), readings]).toEqual([upTo(last), 2]);
+  });
+
   test('tail: from a real feed and from a real store', async () => {
     const { nodes, writer } = await memory();
     for (let i = 0; i < 12; i++) await writer.write([{ key: `k${i}`, data: text(`item ${i}`) }]);

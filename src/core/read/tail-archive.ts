@@ -27,11 +27,27 @@ export class NotReached extends Error {}
 /** A range up to this size is kept in memory and not read twice. */
 const KEEP_BYTES = 16 * 1024 * 1024;
 
+export interface Range {
+  from: Height;
+  /** The block whose hash is `anchor`. */
+  to: Height;
+  anchor: Hash;
+  /** The last block that is handed out. */
+  last: Height;
+}
+
+/** `longer` is read in the place of `range`, if one archive has all of it. */
 export async function* readArchives(
   archives: readonly Archive[],
-  range: { from: Height; to: Height; anchor: Hash; last: Height },
+  range: Range,
   signal: AbortSignal | undefined,
+  longer?: Range,
 ): AsyncGenerator<CommittedBlock> {
+  if (longer !== undefined)
+    for (const archive of archives) {
+      const chain = await verifyChain(archive, longer, signal);
+      if (chain.ok) return yield* chain.kept ?? readAgain(archive, chain.hashes, longer, signal);
+    }
   const reasons: string[] = [];
   const errors: unknown[] = [];
   const candidates = [...archives];
@@ -71,12 +87,7 @@ export function together(archives: readonly Archive[]): Archive {
 
 type Chain = { ok: true; hashes: Buffer; kept: CommittedBlock[] | null } | { ok: false; why: string; error?: unknown };
 
-/** Reads up to the anchor at `range.to`. The blocks that will be handed out end at `range.last`. */
-async function verifyChain(
-  archive: Archive,
-  range: { from: Height; to: Height; anchor: Hash; last: Height },
-  signal: AbortSignal | undefined,
-): Promise<Chain> {
+async function verifyChain(archive: Archive, range: Range, signal: AbortSignal | undefined): Promise<Chain> {
   let hashes: Buffer = Buffer.allocUnsafe(32 * Math.min(range.to - range.from + 1, 1024));
   let kept: CommittedBlock[] | null = [];
   let keptBytes = 0;

@@ -12,7 +12,7 @@ import type { ClusterView } from '../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../nodes/node-probe.js';
 import { membershipOf } from '../nodes/membership.js';
 import type { TailContext } from './tail-context.js';
-import { readArchives, type Archive } from './tail-archive.js';
+import { readArchives, type Archive, type Range } from './tail-archive.js';
 import { followHead, type Followed } from './tail-follow.js';
 import { TailNodes } from './tail-nodes.js';
 import { readRetained, type RetainedNode } from './tail-retained.js';
@@ -84,7 +84,8 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
   let { probe } = reading;
   let next = firstHeight(options, probe);
   let parent: Hash | null = null;
-  const end = options.to ?? Infinity;
+  // Each later probe shows a higher head, which a slow reader of a busy lane would never reach.
+  const end = Math.min(options.to ?? Infinity, options.follow ? Infinity : probe.committed.height);
   let fruitless = 0;
 
   while (next <= end && !signal?.aborted) {
@@ -105,9 +106,14 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
     if (next <= to && trimmed !== undefined && (holders.length === 0 || fruitless > 1)) {
       const { floor, floorHash } = trimmed.view;
       const archives = (await options.archives?.(probe.view)) ?? [];
-      const last = Math.min(to, floor);
+      const toFloor = { from: next, to: floor, anchor: floorHash, last: Math.min(to, floor) };
+      // The floor has passed this reader, and would do so again. So it reads up to the head, if an archive has that.
+      const toHead: Range | undefined =
+        parent !== null && committed.hash !== null && to > floor
+          ? { from: next, to: committed.height, anchor: committed.hash, last: to }
+          : undefined;
       fruitless = 0;
-      for await (const block of readArchives(archives, { from: next, to: floor, anchor: floorHash, last }, signal)) {
+      for await (const block of readArchives(archives, toFloor, signal, toHead)) {
         if (parent !== null && block.parent !== parent) throw broken(block.height);
         yield block;
         parent = block.hash;
@@ -141,7 +147,8 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
       const waited = await (options.follow ? probePatiently : probeOrThrow)(options, members);
       if (!('view' in waited)) return yield* goOn(waited, next, parent);
       probe = waited;
-      if (next === before) await pause(options.clock, RETRY_MS, signal);
+      const isTrimmed = probe.nodes.every(({ view }) => view.floor >= next);
+      if (next === before && !isTrimmed) await pause(options.clock, RETRY_MS, signal);
     }
   }
 }
