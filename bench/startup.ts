@@ -36,7 +36,7 @@ async function starts(on: Measuring, nodeFlags: string[]): Promise<void> {
         },
       })),
     ],
-    { rounds: on.pick(20, 8), perRound: on.pick(5, 2), warm: 1 },
+    { rounds: 20, perRound: on.pick(5, 2), warm: 1 },
   );
   on.table({
     title: 'From start to end of the process',
