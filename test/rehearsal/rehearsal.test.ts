@@ -56,6 +56,7 @@ const MENDED = [
   ['the only store of a lane is given up, and the dumps are trimmed', 9617],
   ['a store writes more blocks back than maxmemory allows', 9843],
   ['an abandoned store returns when the nodes have trimmed its head', 14452],
+  ['the store of a rival recovery is given while it runs', 16102],
 ] as const;
 
 describe('rehearsal', () => {

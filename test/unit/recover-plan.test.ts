@@ -455,6 +455,12 @@ describe('recover: chains rank by generation, then by height', () => {
     ['an older release wrote the abandoned one', ['2? 25', '2+ 5bfrom4'], '5 from seq-1', ['contradiction']],
     ['an older release wrote both', ['2? 25', '2? 5bfrom4'], '25 from seq-0', ['outdone']],
     ['a generation was given out again, later', ['5+t1 25', '2+t2 5bfrom4'], '5 from seq-1', ['contradiction']],
+    [
+      'the same, and the earlier store has also posted its head',
+      ['5+t1 25', '2+t2 5bfrom4', '5+t1! 25'],
+      '5 from seq-1',
+      ['contradiction', 'contradiction'],
+    ],
     ['a store is far behind', ['2+ 50..90', '2? 3'], '90 from seq-0', []],
     ['it is far behind a chain that is not proven', ['2? 50..90', '2? 3'], '90 from seq-0', ['unknown']],
     ['the same, and no recovery was ever made', ['1? 50..90', '1? 3'], '90 from seq-0', []],

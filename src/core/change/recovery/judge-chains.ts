@@ -125,7 +125,7 @@ export function judgeStore(
   }
   if (isGivenUp(own, yardstick))
     return { finding: `${says}, on a chain of generation ${own.provenance.generation} that a recovery has abandoned` };
-  if (store.isHeadOnly && there === undefined)
+  if (store.isHeadOnly && own.chain.links.length === 0 && there === undefined)
     return { finding: `${says}, above the chain`, doubt: doubt('outdone', `${says}, above the chain`, remedy) };
   const finding = `${says}, which is NOT on the chain`;
   const text = contradiction(own.chain, chain);

@@ -2,7 +2,7 @@
 import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
 import { newest as newestOf, type Configuration } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
-import type { AnsweringNode, Evidence, NodeEvidence, StoreEvidence } from './evidence.js';
+import { topOf, type AnsweringNode, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 
 export interface Scene extends Omit<Evidence, 'remembered'> {
   /** Its name as it is known so far: of any generation, '' when nobody knows it. */
@@ -31,7 +31,7 @@ export function sceneOf(
     .sort((a, b) => generationOf(b.cluster) - generationOf(a.cluster));
   const cluster = named || latest?.cluster || rest.emptyChain?.cluster || '';
   const stores = shown.map((store) => {
-    if (store.chain === null || familyOf(store.cluster) === familyOf(cluster)) return store;
+    if (store.chain === null || familyOf(store.cluster) === familyOf(cluster)) return withLinks(store, shown);
     const isReplaced =
       clusterIdOf(store.cluster) === clusterIdOf(cluster) && generationOf(store.cluster) < generationOf(cluster);
     return { ...store, chain: null, why: `it belongs to cluster ${store.cluster}`, isReplaced };
@@ -66,4 +66,12 @@ export function sceneOf(
     configuration,
     oldGone,
   };
+}
+
+/** A posted head is ranked with the blocks of a store that ends in it. That may be the same one, given by --store. */
+function withLinks(store: StoreEvidence, all: readonly StoreEvidence[]): StoreEvidence {
+  if (!store.isHeadOnly || store.chain === null) return store;
+  const { hash } = topOf(store.chain);
+  const read = all.find(({ isHeadOnly, chain }) => !isHeadOnly && chain !== null && topOf(chain).hash === hash);
+  return read === undefined ? store : { ...store, chain: read.chain };
 }
