@@ -142,7 +142,7 @@ export const DOORS = {
   'core/adapters/bundle': 'export file format node writer',
   'core/adapters/backup': `
     ahead backed-blocks catalog chain-state current errors expire files folder-target holdings listed-lanes
-    lost-notes peer-source prove-snapshots prune prune-schedule ranges read read-history restore-plan
+    lost-notes peer-source prove-snapshots prune prune-schedule ranges read read-history recoveries restore-plan
     restore-refusal s3-target save segments snapshots source surplus target verify`,
 };
 
