@@ -113,7 +113,10 @@ export class Leader {
       why: withLastWords(why, lastingFailure(report)),
       ...(replay !== undefined && { replay }),
     });
-    this.parts.leadership.driver?.stepdown('PRODUCER_FAILED', why);
+    const { leadership, eligibility } = this.parts;
+    // Otherwise it would count as ready from the end of its term until its next probe.
+    if (leadership.driver) eligibility.prevented(why);
+    leadership.driver?.stepdown('PRODUCER_FAILED', why);
   }
 
   /** Receipts wait for this disk. While it hangs, another leader can give them. */
