@@ -57,6 +57,7 @@ const MENDED = [
   ['a store writes more blocks back than maxmemory allows', 9843],
   ['an abandoned store returns when the nodes have trimmed its head', 14452],
   ['the store of a rival recovery is given while it runs', 16102],
+  ['a lane of its own is recovered beside a default lane that runs', 16501],
 ] as const;
 
 describe('rehearsal', () => {

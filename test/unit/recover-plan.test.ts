@@ -230,10 +230,10 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
-    ['one store is given', ['5'], 0, true],
-    ['the other store is empty', ['5', '0'], 0, true],
-    ['both stores are given', ['5', '4'], 0, false],
-    ['the other store has only lanes of a fleet', ['5'], 1, false],
+    ['one store is given', ['5'], [], true],
+    ['the other store is empty', ['5', '0'], [], true],
+    ['both stores are given', ['5', '4'], [], false],
+    ['the other store has only lanes of a fleet', ['5'], [{}], false],
   ])('empty nodes refused two sequencers, %s → whether a store is missed', (_, heads, fleetStoresWithout, isMissed) => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
     for (const one of nodes) Object.assign(one.view!, DUMP);
@@ -241,6 +241,35 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     const decision = decideRecovery({ nodes, stores, fleetStoresWithout, oldGone: ['r1', 'r2', 'r3'] }, '');
     const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
     expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-0, seq-1') }] : []);
+  });
+
+  describe.each([
+    ['empty nodes', 'w'],
+    ['dumps', 'r 5'],
+  ])('%s name two sequencers', (_, held) => {
+    test.each([
+      ['the store of each', ['seq-0', 'seq-1'], false],
+      ['one store and its copy', ['seq-0', 'seq-0'], true],
+      ['one store, and that of a third sequencer', ['seq-0', 'seq-2'], true],
+      ['one store, and one of an earlier release', ['seq-0', undefined], false],
+    ])('given: %s → whether the other store is named as missing', (_, owners, isMissed) => {
+      const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
+      for (const one of nodes) Object.assign(one.view!, DUMP);
+      const stores = owners.map((owner, at) => ({ ...store('5', at), id: `/stores/${at}`, owner }));
+      const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+      const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
+      expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('of seq-1 was read') }] : []);
+    });
+  });
+
+  test.each([
+    ['the same servers', MARKED.config, ['r1', 'r2'], 'plan'],
+    ['the same servers, of which it uses one', MARKED.config, ['r1'], 'OLD_SERVER_SILENT'],
+    ['other servers', MARKED.config.replaceAll('//r', '//other'), ['r1', 'r2', 'r3'], 'OLD_SERVER_SILENT'],
+  ])('the default lane runs, and the store of a lost lane names %s', (_, config, homeRunsOn, expected) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    const decision = decideRecovery({ nodes, stores: [{ ...store('5', 0), config }], homeRunsOn }, '');
+    expect(decision.outcome === 'impossible' ? decision.code : decision.outcome).toBe(expected);
   });
 
   test.each([
@@ -264,7 +293,10 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   ])('dumps, seq-0 was asked, and the owner of a given store is %s → the doubts are %j', (owner, kinds) => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
     for (const one of nodes) Object.assign(one.view!, DUMP);
-    const stores = [store('5', 0), { ...store('5', 1), id: '/store', owner }];
+    const stores = [
+      { ...store('5', 0), owner: 'seq-0' },
+      { ...store('5', 1), id: '/store', owner },
+    ];
     const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
   });

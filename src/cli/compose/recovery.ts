@@ -94,12 +94,12 @@ export function atHand(
   folder: Omit<StoreFolder, 'close' | 'roster'> & Partial<Pick<StoreFolder, 'roster'>>,
   { id, dir }: { id: string; dir: string },
 ): FolderAtHand {
+  const { lanes, registry, roster, owner, restoredAtMs } = folder;
   const chainOf: FolderAtHand['chainOf'] = (name) => {
     const chain = folder.chainOf(name);
-    return chain && { ...chain, id, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
+    return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
-  const { lanes, registry, roster, restoredAtMs } = folder;
-  return { lanes, registry, roster, restoredAtMs, chainOf };
+  return { lanes, registry, roster, owner, restoredAtMs, chainOf };
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan without doubts. */

@@ -73,6 +73,8 @@ export async function openRunStore(
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
     const store = await stores.lane(options);
+    // Only now, so that a start on the wrong store does not take its name.
+    await stores.noteOwner(settings.id);
     if (hasOwnChild(lane)) await stores.noteChild(lane, true);
     // Without --store, `--lane X` and `--lanes` have a directory each: two processes of one id may run side by side.
     const other = settings.storeDir(cluster, isFleet ? lane : FLEET_STORE);

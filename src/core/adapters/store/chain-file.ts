@@ -90,6 +90,8 @@ export const META = {
   history: Buffer.from('history'),
   /** In the default lane: whether a fleet used the store last (fleet-mark.ts). */
   fleet: Buffer.from('fleet'),
+  /** In the default lane: the id of the sequencer that ran on the store last (owner-record.ts). */
+  owner: Buffer.from('owner'),
   /** In the default lane, while the store has a journal (journal/checkpoint.ts). */
   journal: Buffer.from('journal'),
   /** The de-duplication windows that were lowered (chain-notes.ts). */

@@ -17,6 +17,7 @@ import { setAsideStray, settleJournal, type JournalWatcher } from './journal/set
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
+import { noteOwner } from './owner-record.js';
 import { readProof, writeProof } from './proof-record.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
@@ -202,6 +203,11 @@ export class LaneStores {
 
   markFleet(isFleet: boolean): Promise<void> {
     return markFleet(this.environment, this.dir, isFleet);
+  }
+
+  /** Throws STORE_WRITE_FAILED. */
+  noteOwner(id: string): Promise<void> {
+    return noteOwner(this.environment, this.dir, id);
   }
 
   /** A backup gives up old blocks only where it knows that no child needs them. */

@@ -29,6 +29,7 @@ import { noStore } from './journal/checkpoint.js';
 import type { JournalEntry } from './journal/entries.js';
 import { acceptLossPath } from './journal/errors.js';
 import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.js';
+import { ownerOf } from './owner-record.js';
 import { readProof } from './proof-record.js';
 import { readRecentRecords } from './recent-records.js';
 import { readRosterRecord } from './roster-record.js';
@@ -49,6 +50,7 @@ export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
   let roster: string | undefined;
+  let owner: string | undefined;
   let restoredAtMs: number | undefined;
   const closers: (() => Promise<void>)[] = [];
   const close = async (): Promise<void> => void (await Promise.all(closers.map((closer) => closer())));
@@ -66,6 +68,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       closers.push(async () => journal.close());
       registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
       roster = readRosterRecord(laneFile(environment, DEFAULT_LANE))?.text;
+      owner = ownerOf(environment);
       restoredAtMs = Number(laneFile(environment, DEFAULT_LANE).meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
         const file = laneFile(environment, lane);
@@ -83,7 +86,7 @@ export function openStoreFolder(dir: string): StoreFolder {
     const chain = chains.get(lane);
     return chain && reader(chain, dir);
   };
-  return { lanes: [...chains.keys()], registry, roster, restoredAtMs, chainOf, close };
+  return { lanes: [...chains.keys()], registry, roster, owner, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */
@@ -98,7 +101,8 @@ export function folderIn(
     return about && reader({ file, about, environment, journal }, dir);
   };
   const lanes = lanesIn(environment).filter((lane) => readAbout(laneFile(environment, lane), dir));
-  return { lanes, registry: readRegistryCopy(laneFile(environment, DEFAULT_LANE)), chainOf };
+  const registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
+  return { lanes, registry, owner: ownerOf(environment), chainOf };
 }
 
 /** A damaged copy counts as none: the chains do not depend on it. */

@@ -56,7 +56,7 @@ export interface StoreEvidence {
   isLinked?: boolean;
   /** Where it is, if that is known, and whether its sequencer runs. */
   seat?: (Seat & { isRunning: boolean }) | undefined;
-  /** It was given by its directory, and the sequencer of this id runs on it. */
+  /** The id of the sequencer that runs on it, or did so last. */
   owner?: string | undefined;
   /** The time of its newest block. */
   timeMs?: number | undefined;
@@ -90,14 +90,16 @@ export interface Evidence {
   oldGone?: readonly string[];
   /** Nodes on which a process of the cluster announces itself, outside this lane. */
   announcedOn?: readonly string[] | undefined;
+  /** Nodes on which a sequencer of the default lane announces itself, in the plan of another lane. */
+  homeRunsOn?: readonly string[] | undefined;
   /** What the roster says of this lane, in a cluster that has one. */
   roster?: RosterEvidence | undefined;
   /** The members as stores know them, where nodes that do not count have fallen back to an older configuration. */
   remembered?: Configuration | undefined;
   /** Running sequencers, by id, that were asked and have no chain of this lane. */
   without?: readonly string[] | undefined;
-  /** For the default lane: how many of the given stores are a fleet's, and have blocks only of other lanes. */
-  fleetStoresWithout?: number | undefined;
+  /** For the default lane: the given stores that are a fleet's, and have blocks only of other lanes. */
+  fleetStoresWithout?: readonly Owned[] | undefined;
   /** For another lane of a fleet: the ids of the processes that are away, when the store of one was not given. */
   unreadProcesses?: readonly string[] | undefined;
   /** What the nodes may be given. Absent: no sequencer has said. */
@@ -113,6 +115,14 @@ export interface Evidence {
 }
 
 export type AnsweringNode = NodeEvidence & { view: NodeView };
+
+type Owned = Pick<StoreEvidence, 'owner'>;
+
+/** Those of these sequencers whose store may not be among `read`. A store that names no owner counts for any one. */
+export function withoutStore(ids: readonly string[], read: readonly Owned[]): string[] {
+  const unread = ids.filter((id) => !read.some(({ owner }) => owner === id)).sort();
+  return unread.length > read.filter(({ owner }) => owner === undefined).length ? unread : [];
+}
 
 export function topOf(chain: Chain): Pick<Link, 'height' | 'hash' | 'epoch'> {
   return chain.links.at(-1) ?? { height: chain.floor, hash: chain.floorHash, epoch: 0 };

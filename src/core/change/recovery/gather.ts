@@ -63,7 +63,10 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   });
   const isOpen = (store: StoreEvidence): boolean => store.leads || !shown.some((one) => isAt(store, one.store));
   const stores = [
-    ...given.map((store) => ({ ...read(store), owner: known.find((one) => isSame(one, store))?.seat.name })),
+    ...given.map((store) => ({
+      ...read(store),
+      owner: known.find((one) => isSame(one, store))?.seat.name ?? store.owner,
+    })),
     ...(reported ? [...reported, ...asked.filter(({ leads }) => leads)] : asked.filter(isOpen)),
     ...shown.flatMap(({ store, evidence }) => (evidence === null ? [] : { ...evidence, seat: store.seat })),
   ];

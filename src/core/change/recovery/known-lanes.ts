@@ -18,7 +18,7 @@ import { parseObject } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
-import type { Retention, StoreEvidence } from './evidence.js';
+import { withoutStore, type Retention, type StoreEvidence } from './evidence.js';
 import type { KnownStore, ReadHere } from './known-stores.js';
 import { hasBlocks, type FolderAtHand } from './read-store.js';
 
@@ -56,6 +56,8 @@ export interface KnownLanes {
   stored: ReadonlyMap<string, ReadonlyMap<string, Head>>;
   /** Ids of the nodes on which a process of the fleet announces itself. */
   announcedOn: string[];
+  /** Ids of the nodes on which a sequencer of the default lane announces itself. */
+  homeRunsOn: string[];
   /** Ids of the fleet's processes that the nodes remember, and that do not run; sorted. */
   away: string[];
   warnings: string[];
@@ -69,6 +71,7 @@ const NO_KNOWN_LANES: KnownLanes = {
   processes: new Map(),
   stored: new Map(),
   announcedOn: [],
+  homeRunsOn: [],
   away: [],
   warnings: [],
 };
@@ -111,14 +114,11 @@ export async function findKnownLanes(
     ...claimed,
   ]);
   return {
+    ...fleet,
     names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
     claimed,
     ended: new Set([...trusted.values()].filter(hasEnded).map(({ name }) => name)),
     registry,
-    processes: fleet.processes,
-    stored: fleet.stored,
-    announcedOn: fleet.announcedOn,
-    away: fleet.away,
     warnings: scanned.warnings,
   };
 }
@@ -141,7 +141,7 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
 async function findProcesses(
   at: LaneAccess,
   options: LaneSearch,
-): Promise<Pick<KnownLanes, 'processes' | 'stored' | 'announcedOn' | 'away'>> {
+): Promise<Pick<KnownLanes, 'processes' | 'stored' | 'announcedOn' | 'homeRunsOn' | 'away'>> {
   if (options.vouched) return NO_KNOWN_LANES;
   const shown = await Promise.all(
     at.nodes.map(async (node) => {
@@ -149,7 +149,7 @@ async function findProcesses(
       const ended = fleet?.absent?.filter((one) => !isOrder(one)) ?? [];
       // A process that empty nodes have refused leaves its id only in the default lane.
       const refused = home?.absent?.filter(({ lanes }) => lanes === 'many') ?? [];
-      return { id: node.id, live: fleet ? liveProcesses([fleet]) : [], absent: [...ended, ...refused] };
+      return { id: node.id, home, live: fleet ? liveProcesses([fleet]) : [], absent: [...ended, ...refused] };
     }),
   );
   const running = new Set(shown.flatMap(({ live }) => live.map(({ id }) => id)));
@@ -161,6 +161,7 @@ async function findProcesses(
     processes: new Map(asked.flatMap(([url, said]) => (said === null ? [] : [[url, said.running]]))),
     stored: new Map(asked.flatMap(([url, said]) => (said?.stored === undefined ? [] : [[url, said.stored]]))),
     announcedOn: shown.flatMap(({ id, live }) => (live.length > 0 ? id : [])),
+    homeRunsOn: shown.flatMap(({ id, home }) => (home?.sequencers.length ? id : [])),
     away: [...remembered].filter((id) => !running.has(id)).sort(),
   };
 }
@@ -173,7 +174,7 @@ async function viewOf(at: LaneAccess, node: NodeAt, lane: string): Promise<NodeV
   return reply.outcome === 'accepted' ? reply.value : undefined;
 }
 
-/** The processes that are away and may have run this lane, unless as many stores that do not run were given. */
+/** The processes that are away and may have run this lane, and whose stores were not given. */
 export function unreadProcesses(
   lane: string,
   { away, processes, stored }: Pick<KnownLanes, 'away' | 'processes' | 'stored'>,
@@ -183,12 +184,11 @@ export function unreadProcesses(
   const running = known.flatMap(({ folder }) => folder ?? []);
   // An empty store may stand where the true one is not mounted.
   const given = stores.filter((store) => !running.includes(store) && store.lanes.some((one) => hasBlocks(store, one)));
-  if (given.length >= away.length) return [];
   // No fleet runs a lane of `cluster init --lane`.
   const isOfFleet =
     [...processes.values(), ...stored.values()].some((names) => names.has(lane)) ||
     [...stores, ...running].some(({ registry }) => registry?.entries.some(({ name }) => name === lane));
-  return isOfFleet ? away : [];
+  return isOfFleet ? withoutStore(away, given) : [];
 }
 
 interface ProcessLanes {

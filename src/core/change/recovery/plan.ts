@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { advice } from '../../base/steps.js';
 import { familyOf, losslessSince } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
-import { displaced, incarnationNamed, type Configuration } from '../../protocol/configuration.js';
+import { displaced, incarnationNamed, memberOf, type Configuration } from '../../protocol/configuration.js';
 import type { Seat } from '../../protocol/roster.js';
 import {
   MAX_EPOCH_LEAP,
@@ -190,11 +190,15 @@ function strayEpoch({ ours }: Scene): Impossible | null {
 }
 
 /** The marks must reach a quorum of the servers that counted. */
-function tooManyStandIns({ ours, quorum, oldGone, configuration, announcedOn = [] }: Scene): Impossible | null {
+function tooManyStandIns(scene: Scene): Impossible | null {
+  const { ours, quorum, oldGone, configuration, announcedOn = [], homeRunsOn = [] } = scene;
+  // The default lane may run on other servers than this lane did, so the stores must name the same address.
+  const hearsProcess = ({ id, url }: AnsweringNode): boolean =>
+    announcedOn.includes(id) || (homeRunsOn.includes(id) && memberOf(lastSettings(scene), id)?.url === url);
   const unsure = ours
     .map((node) => ({
       id: node.id,
-      why: whyStandIn({ ...node, hearsProcess: announcedOn.includes(node.id) }, configuration),
+      why: whyStandIn({ ...node, hearsProcess: hearsProcess(node) }, configuration),
     }))
     .filter(({ id, why }) => why !== '' && !oldGone.includes(id));
   if (ours.length - unsure.length >= quorum) return null;

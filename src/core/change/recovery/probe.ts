@@ -33,7 +33,9 @@ export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 
 
 /** One lane, and where to look for it. */
 export interface LaneToProbe
-  extends Pick<Evidence, 'emptyChain' | 'announcedOn' | 'roster' | 'unreadProcesses'>, Pick<GatherOptions, 'reported'> {
+  extends
+    Pick<Evidence, 'emptyChain' | 'announcedOn' | 'homeRunsOn' | 'roster' | 'unreadProcesses'>,
+    Pick<GatherOptions, 'reported'> {
   lane: string;
   /** As the nodes or the operator name it; '' when nobody does. */
   cluster: string;
@@ -62,7 +64,7 @@ export async function withProbe<T>(
 ): Promise<T> {
   const { access, oldGone, fenceAbove, stores, known, readHere, http, signal } = options;
   const { limitMs, clock } = access;
-  const { lane, peers, emptyChain, announcedOn, roster, reported, unreadProcesses } = sought;
+  const { lane, peers, emptyChain, announcedOn, homeRunsOn, roster, reported, unreadProcesses } = sought;
   const opened: NodePort[] = [];
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
     const port = await access.openLaneNode({ cluster, lane }, node);
@@ -97,9 +99,9 @@ export async function withProbe<T>(
       members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
     const { now, evidence } = remembered === undefined ? first : await read();
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
-    const fleetStoresWithout = lane === DEFAULT_LANE ? stores.filter(hasOnlyFleetLanes).length : 0;
+    const fleetStoresWithout = lane === DEFAULT_LANE ? stores.filter(hasOnlyFleetLanes) : [];
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
-    const decision = decideRecovery({ ...evidence, ...told, unreadProcesses, nowMs: clock.wall() }, now);
+    const decision = decideRecovery({ ...evidence, ...told, homeRunsOn, unreadProcesses, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

@@ -36,6 +36,8 @@ export type StoreBlocks = Map<string, { get(height: number): CommittedBlock | un
 /** A store that can be read without its sequencer. */
 export interface StoreAtHand {
   id: string;
+  /** See `StoreFolder.owner`. */
+  owner?: string | undefined;
   /** Where it is. */
   url: string;
   cluster: string;
@@ -60,6 +62,7 @@ export interface FolderAtHand {
   registry: RegistryCopy | undefined;
   /** Its record of the roster (format/roster-text.ts). */
   roster?: string | undefined;
+  owner?: string | undefined;
   restoredAtMs?: number | undefined;
 }
 
@@ -89,7 +92,7 @@ export async function storeEvidence(
   if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
     return { id, url, cluster, chain: null, why: 'it leads', leads: true };
   if (options.reported) return null;
-  const shown = { id, url, cluster, config, provenance: parseProvenance(answer.status.provenance) };
+  const shown = { id, owner: id, url, cluster, config, provenance: parseProvenance(answer.status.provenance) };
   if (height === 0) return { ...shown, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
   const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
   try {

@@ -236,10 +236,12 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
     }
     const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
     const isHomeNode = ({ id, url }: NodeAt): boolean => access.nodes.some((one) => one.id === id && one.url === url);
-    const announcedOn = members.flatMap((one) =>
-      isHomeNode(one) && knownLanes.announcedOn.includes(one.id) ? one.id : [],
-    );
-    return { ...known, lane, existed, peers, cluster, listed, members, announcedOn, emptyChain: vouched && emptyChain };
+    const isShared = (id: string): boolean => members.some((one) => one.id === id && isHomeNode(one));
+    const heard = {
+      announcedOn: knownLanes.announcedOn.filter(isShared),
+      homeRunsOn: knownLanes.homeRunsOn.filter(isShared),
+    };
+    return { ...known, ...heard, lane, existed, peers, cluster, listed, members, emptyChain: vouched && emptyChain };
   };
   return {
     ...request,

@@ -5,7 +5,7 @@ import { advice, type NextStep } from '../../base/steps.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
-import { topOf, type AnsweringNode, type StoreEvidence } from './evidence.js';
+import { topOf, withoutStore, type AnsweringNode, type StoreEvidence } from './evidence.js';
 import type { Scene } from './scene.js';
 
 const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
@@ -69,10 +69,11 @@ function afterGaps(scene: Scene, top: Height, judged: Judged): Doubt | undefined
 
 /** Empty nodes name the sequencers that came to them with a chain. Those cannot be started before the recovery. */
 function turnedAway(scene: Scene, running: readonly string[]): Doubt | undefined {
-  const ended = [...sequencersKnown(scene)].filter((id) => !running.includes(id)).sort();
-  const read = storeHeads(scene).flatMap(({ id, height }) => (height > 0 && !running.includes(id) ? id : []));
-  if (new Set(read).size + (scene.fleetStoresWithout ?? 0) >= ended.length) return undefined;
-  const names = namesText(ended);
+  const ended = [...sequencersKnown(scene)].filter((id) => !running.includes(id));
+  const read = storeHeads(scene).filter(({ height }) => height > 0);
+  const unread = withoutStore(ended, [...read, ...(scene.fleetStoresWithout ?? [])]);
+  if (unread.length === 0) return undefined;
+  const names = namesText(unread);
   return doubt('unread', `the nodes are empty, and not every store of ${names} was read`, giveStoresOf(names));
 }
 
@@ -109,10 +110,8 @@ export function dumpedNodes({ ours, quorum }: Scene): string[] {
   return dumped.length < quorum ? [] : dumped;
 }
 
-function storeHeads({ stores }: Scene): { id: string; height: Height }[] {
-  return stores.flatMap(({ id, seat, owner, chain }) =>
-    chain ? { id: seat?.name ?? owner ?? id, ...topOf(chain) } : [],
-  );
+function storeHeads({ stores }: Scene): { owner: string | undefined; height: Height }[] {
+  return stores.flatMap(({ seat, owner, chain }) => (chain ? { owner: seat?.name ?? owner, ...topOf(chain) } : []));
 }
 
 function whatWasNotRead(scene: Scene, top: Height): string | undefined {
@@ -126,17 +125,14 @@ function whatWasNotRead(scene: Scene, top: Height): string | undefined {
 
 /** The sequencers that the nodes name, unless a store of each was read. */
 function unreadSequencers(scene: Scene, top: Height): { ids: string[]; text: string } | undefined {
-  const { stores, without = [] } = scene;
+  const { without = [] } = scene;
   // An empty store may stand where the true one is not mounted.
   const read = [
-    ...storeHeads(scene).flatMap(({ id, height }) => (height > 0 || top === 0 ? id : [])),
-    ...(top === 0 ? without : []),
+    ...storeHeads(scene).filter(({ height }) => height > 0 || top === 0),
+    ...(top === 0 ? without.map((owner) => ({ owner })) : []),
   ];
-  const known = sequencersKnown(scene);
-  const unread = [...known].filter((id) => !read.includes(id)).sort();
-  // A store that was given by its directory does not say whose it is, unless its sequencer runs.
-  const given = stores.filter(({ id, seat }) => seat === undefined && !known.has(id) && read.includes(id)).length;
-  if (unread.length <= given) return undefined;
-  const text = `${given === 0 ? 'no store with blocks' : 'not every store'} of ${namesText(unread)} was read`;
-  return { ids: unread, text };
+  const ids = withoutStore([...sequencersKnown(scene)], read);
+  if (ids.length === 0) return undefined;
+  const areNamed = read.every(({ owner }) => owner !== undefined);
+  return { ids, text: `${areNamed ? 'no store with blocks' : 'not every store'} of ${namesText(ids)} was read` };
 }
