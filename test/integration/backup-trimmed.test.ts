@@ -92,6 +92,28 @@ test('backup: of a trimmed store → it begins there, is sound, and is restored 
   expect(await restored()).toEqual([11, 20]);
 });
 
+test.each([
+  ['alone', undefined, 11],
+  ['with its store', 'a', 11],
+  ['with a longer store', 'b', 6],
+])('backup: read %s, below its first block → no advice to read the backup', async (_, dir, first) => {
+  await hold(6, 20, { dir: 'b' });
+  await hold(11, 20);
+  await save();
+  await expect(read(3, { backup: at('backup'), ...(dir && { store: at(dir) }) })).rejects.toMatchObject({
+    why: 'it was never saved there, or it was pruned',
+    next: [`read from block ${first}, or from another store or backup that has the older blocks`],
+  });
+});
+
+test('restore: into a store that is in use → no advice to stop its writer', async () => {
+  await hold(11, 20);
+  await save();
+  // This leaves the new store open.
+  await restored();
+  await expect(restored()).rejects.toMatchObject({ code: 'STORE_LOCKED', next: ['name a new directory with --store'] });
+});
+
 test('backup: its oldest segment is removed → damage, not a later beginning', async () => {
   await hold(11, 20);
   await save();

@@ -3,14 +3,15 @@ import type { HistoryRecord } from './state-history.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
-import { advice, blank, seq } from './steps.js';
+import { advice, blank, seq, type NextStep } from './steps.js';
 
 export class BlockTrimmed extends SeqError {
   /** `where` completes "block 5 is not in …". `firstHeight`: the lowest block that can be read there. */
   constructor(
-    height: Height,
+    readonly height: Height,
     readonly firstHeight: Height,
     where: string,
+    explanation?: { why: string; next: NextStep[] },
   ) {
     super({
       code: 'BLOCK_TRIMMED',
@@ -21,6 +22,21 @@ export class BlockTrimmed extends SeqError {
         seq('stream tail', { from: height, backup: blank('TARGET') }),
         advice(`without a backup, the older blocks are gone: read from block ${firstHeight}`),
       ],
+      ...explanation,
+    });
+  }
+}
+
+/** The reader has named a backup already, so the advice for a trimmed store would lead back here. */
+export class BelowBackup extends BlockTrimmed {
+  constructor(
+    height: Height,
+    firstHeight: Height,
+    readonly target: string,
+  ) {
+    super(height, firstHeight, `the backup ${target}`, {
+      why: 'it was never saved there, or it was pruned',
+      next: [advice(`read from block ${firstHeight}, or from another store or backup that has the older blocks`)],
     });
   }
 }

@@ -1,7 +1,7 @@
 // Proves a range of blocks by the hash of its last one (docs/PROTOCOL.md section 7). No block is handed out before the
 // chain has been followed to that anchor. A long range is read twice: the first reading keeps one hash for each piece,
 // and the second hands a piece out once it ends in that hash. So memory does not grow with the range.
-import { BlockTrimmed } from '../base/trimmed.js';
+import { BelowBackup, BlockTrimmed } from '../base/trimmed.js';
 import type { CommittedBlock } from '../base/ports.js';
 import type { Hash, Height } from '../protocol/types.js';
 
@@ -105,6 +105,13 @@ export function joined(sources: readonly ReadBlocks[]): ReadBlocks {
   };
 }
 
+/** If a backup lacked the block too, the error says so, and still names the lowest first block of all sources. */
 export function lowestTrimmed(errors: readonly unknown[]): BlockTrimmed | undefined {
-  return errors.filter((error) => error instanceof BlockTrimmed).sort((a, b) => a.firstHeight - b.firstHeight)[0];
+  const [lowest] = errors
+    .filter((error) => error instanceof BlockTrimmed)
+    .sort((a, b) => a.firstHeight - b.firstHeight);
+  const backup = errors.find((error) => error instanceof BelowBackup);
+  return lowest && backup?.height === lowest.height
+    ? new BelowBackup(lowest.height, lowest.firstHeight, backup.target)
+    : lowest;
 }

@@ -2,7 +2,7 @@
 // rounds, each of which is read once for all of them. Every block is proven by its hash and by its link to the one
 // before. A prune may move blocks meanwhile, so the reader lists again for as long as that gets it further.
 import type { CommittedBlock } from '../../base/ports.js';
-import { BlockTrimmed } from '../../base/trimmed.js';
+import { BelowBackup } from '../../base/trimmed.js';
 import { genesisHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { fewAtOnce, mapAhead, readAhead } from './ahead.js';
@@ -184,7 +184,7 @@ function mustHold(target: BackupTarget, chain: BackedChain, from: Height, to: He
   const [gap] = gapsIn(heldOf(chain), from, to);
   if (gap === undefined) return;
   const missing = rangeAt(missingOf(chain), gap.from);
-  if (missing === undefined) throw new BlockTrimmed(gap.from, firstOf(chain), `the backup ${target.name}`);
+  if (missing === undefined) throw new BelowBackup(gap.from, firstOf(chain), target.name);
   throw backupDamaged(target.name, notHeld(chain.lane, missing));
 }
 

@@ -4,7 +4,7 @@
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { amended, EXIT, SeqError } from '../../base/errors.js';
 import { makeFolder } from '../../base/home.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
@@ -61,7 +61,7 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
   } catch (error) {
     throw cannotBeMade(dir, error);
   }
-  const lock = takeWriterLock(dir);
+  const lock = lockForRestore(dir);
   const draft = join(dir, 'restore.draft');
   const discard = (): void => rmSync(draft, { recursive: true, force: true });
   process.on('unhandledRejection', unlessFailedCommit);
@@ -87,6 +87,18 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
     // Node reports a rejection only at the end of its turn.
     await setImmediate();
     process.off('unhandledRejection', unlessFailedCommit);
+  }
+}
+
+/** STORE_LOCKED advises stopping the writer. Where it has a store, the restore would be refused all the same. */
+function lockForRestore(dir: string): ReturnType<typeof takeWriterLock> {
+  try {
+    return takeWriterLock(dir);
+  } catch (error) {
+    const hasStore = existsSync(lanesPath(dir)) || existsSync(chainPath(dir));
+    if (!(error instanceof SeqError && error.code === 'STORE_LOCKED' && hasStore)) throw error;
+    const { why, steps } = notEmpty(dir);
+    throw amended(error, { why, next: steps });
   }
 }
 
