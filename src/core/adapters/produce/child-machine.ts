@@ -7,11 +7,12 @@ import type { ChildFailure, ReplayPlan } from '../../base/child-report.js';
 import type { Applied } from '../../base/state-history.js';
 import type { Height } from '../../protocol/types.js';
 import { BlockWaiters } from './block-waiters.js';
-import { ChildDeadline, FLUSH_HINT, type DeadlineTimes } from './child-deadline.js';
+import { ChildDeadline, type DeadlineTimes } from './child-deadline.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
 import type { ChildHost, FailureKind, Session } from './child-host.js';
 import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
 import { appliedOf, type Ack, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
+import { whyNotUp, type Phase } from './child-phase.js';
 import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
@@ -47,15 +48,6 @@ export interface BlockMaker {
   /** The block that the child was asked for, and has not made yet. */
   asked(): Height | undefined;
 }
-
-type Phase =
-  /** `preparing`: its snapshot is being checked or fetched. `loading`: it has been sent `open` after that. */
-  | { phase: 'starting'; step?: 'preparing' | 'loading' }
-  /** The child is getting the blocks that it lacked when it started. */
-  | { phase: 'catching-up' }
-  | { phase: 'up' }
-  | { phase: 'down'; why: string }
-  | { phase: 'closed' };
 
 export class ChildMachine implements StateMachine {
   readonly session: Session;
@@ -184,22 +176,16 @@ export class ChildMachine implements StateMachine {
 
   ready(): ReturnType<Producer['ready']> {
     if (this.distrusted !== '') return { ready: false, why: this.distrusted };
-    switch (this.state.phase) {
-      case 'up':
-        return { ready: true };
-      case 'starting':
-        if (this.state.step === 'preparing') return this.notYet('is getting its snapshot');
-        if (this.replica.offered)
-          return this.notYet(`is loading the snapshot at height ${this.replica.offered.height}`);
-        return this.notYet(`has not said hello yet${this.wasUnheard ? `, as at its last start; ${FLUSH_HINT}` : ''}`);
-      case 'catching-up':
-        if (this.isAbsent) return { ready: false, why: 'the producer is busy with a snapshot' };
-        return this.notYet(`has applied block ${this.acked} of ${this.feed.target}`);
-      case 'down':
-        return { ready: false, why: this.state.why };
-      case 'closed':
-        return { ready: false, why: 'the producer is closed' };
-    }
+    if (this.state.phase === 'up') return { ready: true };
+    const why = whyNotUp(this.state, {
+      snapshot: this.replica.offered?.height,
+      applied: this.acked,
+      target: this.feed.target,
+      isAbsent: this.isAbsent,
+      wasUnheard: this.wasUnheard,
+      failure: this.failure,
+    });
+    return { ready: false, why };
   }
 
   /**
@@ -330,12 +316,6 @@ export class ChildMachine implements StateMachine {
 
   private get isEnded(): boolean {
     return this.state.phase === 'down' || this.state.phase === 'closed';
-  }
-
-  /** A child that fails at every start is starting most of the time, so its failure is told then, too. */
-  private notYet(state: string): ReturnType<Producer['ready']> {
-    const before = this.failure?.isOver === false ? `, after it failed: ${this.failure.why}` : '';
-    return { ready: false, why: `the producer ${state}${before}` };
   }
 
   /** The failure that is happening now, with what the child was doing. It may count against the offered snapshot. */
