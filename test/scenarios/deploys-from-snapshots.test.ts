@@ -176,6 +176,29 @@ describe.each([
   });
 });
 
+describe.each([
+  ['small', SMALL],
+  ['large', LARGE],
+])('a trusted rollback of a %s state has left the snapshot of the replaced history', (_, old) => {
+  test.each([
+    ['a sound build passes it over', old, 111],
+    ['changed logic is refused', doubled(old), 'diverged'],
+  ])('an empty store fetches it → %s', async (_, build, total) => {
+    const lane = await Deployment.of('a', old);
+    await lane.add(1);
+    await lane.snapshot();
+    await lane.restart('a', doubled(old), { trustsState: true });
+    await lane.add(10);
+    await lane.snapshot();
+    await lane.restart('a', { ...old, declines: '2' }, { trustsState: true });
+    await lane.add(100);
+    await lane.pass(3000);
+    lane.start('b', { ...build, version: '3' });
+    await lane.pass(15_000);
+    expect(await lane.totals()).toEqual([111, total]);
+  });
+});
+
 test('a large state, and a stop right after a burst → the changed build is refused', async () => {
   const lane = await Deployment.of('a', { ...LARGE, hashMs: () => 500 });
   await lane.add(0);

@@ -43,6 +43,8 @@ export class HistoryWatch {
   private isTrustPending: boolean;
   /** Whether the child began from a snapshot, and whether a digest has shown that it got the right state from it. */
   private load: 'none' | 'unchecked' | 'checked' = 'none';
+  /** The loaded snapshot, while only its own digest stands for it. `--trust-state` may have replaced its history. */
+  private unconfirmed: Applied | undefined;
   /** What the child said last about its state. */
   private last: { height: Height; applied: Applied } = { height: 0, applied: {} };
   /** The blocks above `last`, up to here, are empty, and the child did not get them. */
@@ -98,11 +100,12 @@ export class HistoryWatch {
 
   /** The difference may come from the snapshot that the child began with, and not from its logic. */
   get suspectsSnapshot(): boolean {
-    const { rewrite, load } = this;
+    const { rewrite, load, unconfirmed } = this;
     if (rewrite === undefined || load === 'none') return false;
     const { isOfLoad, recorded, replayed } = rewrite;
+    const mayBeReplaced = unconfirmed !== undefined && unconfirmed.version !== recorded.version;
     // Under a child of an earlier release, changed logic must not reach further back than it did there.
-    const mayBeOfLoad = load === 'unchecked' && replayed.version !== undefined;
+    const mayBeOfLoad = (load === 'unchecked' || mayBeReplaced) && replayed.version !== undefined;
     return isOfLoad === true || (mayBeOfLoad && differences(recorded, replayed).includes('digest'));
   }
 
@@ -170,6 +173,7 @@ export class HistoryWatch {
 
   opened({ height, loaded, snapshot }: OpenedState): void {
     this.load = snapshot === undefined ? 'none' : 'unchecked';
+    this.unconfirmed = undefined;
     this.last = { height, applied: loaded };
     this.reachedUpTo = height;
     if (this.landmark) this.landmark.isDue = height < this.landmark.height;
@@ -193,6 +197,7 @@ export class HistoryWatch {
     const own = this.history.get(height);
     const recorded = own?.digest === undefined ? snapshot : own;
     if (recorded?.digest !== undefined) this.checkedLoad();
+    if (own?.digest === undefined && !isTrusted) this.unconfirmed = snapshot;
     const rewrite = recorded && this.rewriteOf(height, recorded, loaded);
     if (rewrite === undefined) return;
     if (!isTrusted) return this.found({ ...rewrite, isOfLoad: snapshot !== undefined });
@@ -294,6 +299,7 @@ export class HistoryWatch {
   vouchedFor(height: Height): void {
     const { rewrite } = this;
     this.provenUpTo = Math.max(this.provenUpTo, height);
+    if (rewrite === undefined && height > this.openedAt) this.unconfirmed = undefined;
     if (rewrite === undefined || rewrite.wasAgreed || rewrite.height > height) return;
     // An equal state says nothing about results.
     if (rewrite.recorded.digest !== undefined && rewrite.recorded.digest === rewrite.replayed.digest) return;
@@ -342,6 +348,7 @@ export class HistoryWatch {
 
   private checkedLoad(): void {
     if (this.load === 'unchecked') this.load = 'checked';
+    this.unconfirmed = undefined;
   }
 
   private get mark(): HistoryMark {
