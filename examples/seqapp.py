@@ -245,4 +245,8 @@ class _Digests:
 def _plain(value):
     if isinstance(value, (set, frozenset)):
         return sorted(value)
-    return value.hex() if isinstance(value, (bytes, bytearray)) else vars(value)
+    if isinstance(value, (bytes, bytearray)):
+        return value.hex()
+    if not hasattr(value, "__dict__"):
+        raise TypeError(f"the kit cannot hash a value of class {type(value).__name__}")
+    return vars(value)

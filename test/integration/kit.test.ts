@@ -362,3 +362,10 @@ test('kit seqctl/app: a project without @types/node → its types check, and wro
   });
   expect([stdout, status]).toEqual(['', 0]);
 });
+
+test.skipIf(!PYTHON)('seqapp.py: a state that it cannot hash → the warning names the class', async () => {
+  const source = `import collections
+serve(initial=lambda lane: collections.deque(), apply=lambda *_: 1, save=list, load=lambda saved, _: saved)`;
+  const { stderr } = await talk(kitProgram('py', source), [open(), block(1, ['a'])]);
+  expect(stderr).toContain('the kit cannot hash a value of class deque');
+});
