@@ -1,6 +1,6 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
-import { seq } from '../../src/core/base/steps.js';
+import { advice, seq } from '../../src/core/base/steps.js';
 import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
@@ -73,6 +73,21 @@ test.each([
     reason: expect.stringMatching(reason),
     next: [seq('wait', { for: 'leader', timeout })],
   });
+});
+
+test.each([
+  ['b', '/copy', 'start a on h with its store /s; if that was emptied or restored, it is lost'],
+  ['a', '/s', 'a runs with another store: an emptied, copied or restored one'],
+  [
+    'a',
+    '/copy',
+    'a runs with /copy, and both stores count: run seq cluster recover --dry-run on h, with --store /s',
+  ],
+])('status while the store /s of a is away, and %s runs with %s → %s', (name, dir, text) => {
+  const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
+  const roster = seenWith({ a: { isLive: false }, b: {} });
+  roster.roster.stores.set('b', { name, host: 'h', dir });
+  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).next[0]).toEqual(advice(text));
 });
 
 test.each([

@@ -44,7 +44,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
   if (absent.length > 0)
     return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
-      ...absent.flatMap((seat) => bringBack(seat, seen, options)),
+      ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
       advice('only if a store is lost for good, a person recovers without it, and gives the others by --store DIR'),
       byHand,
     ]);
@@ -148,7 +148,20 @@ function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep
   return known(options.startSequencers?.(seat.name), start);
 }
 
-function isReplaced({ name, dir }: Seat, { roster, posts }: Posts): boolean {
-  const running = posts.flatMap(({ id, isLive }) => (isLive && roster.stores.get(id)) || []);
-  return running.some((seat) => seat.name === name && seat.dir === dir);
+/** A sequencer runs on one store. If it went back to this one, the recovery would wait for the other. */
+function giveSecondStore(seat: Seat, seen: Posts): NextStep | undefined {
+  const other = runningSeats(seen).find(({ name }) => name === seat.name);
+  if (other === undefined || isReplaced(seat, seen)) return undefined;
+  return advice(
+    `${seat.name} runs with ${other.dir}, and both stores count: ` +
+      `run seq cluster recover --dry-run on ${seat.host}, with --store ${seat.dir}`,
+  );
+}
+
+function isReplaced({ name, dir }: Seat, seen: Posts): boolean {
+  return runningSeats(seen).some((seat) => seat.name === name && seat.dir === dir);
+}
+
+function runningSeats({ roster, posts }: Posts): Seat[] {
+  return posts.flatMap(({ id, isLive }) => (isLive && roster.stores.get(id)) || []);
 }
