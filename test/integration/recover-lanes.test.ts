@@ -80,6 +80,32 @@ test(
 );
 
 test(
+  'a fleet starts on dumps → the status of its lanes leads to one recovery, also after a lane was recovered alone',
+  async () => {
+    const nodes = await cluster(['t-1', 't-2']);
+    const before = await run(nodes, ALL);
+    for (const lane of ['t-1', 't-2']) await before.submit(lane, 'k1');
+    await before.kill();
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    const status = async (...args: string[]) =>
+      (await seq(nodes, 'status', ...args)).data as unknown as { reason: string; next: string[] };
+    expect((await status('--lanes', '*')).next[0]).toMatch(/^seq cluster recover --dry-run(?!.* --lane )/);
+
+    await recover(nodes, '--lane', 't-1', '--store', before.store);
+    await run(nodes, ALL, before.store);
+    for (const flag of ['--lane', '--lanes']) {
+      const { next } = await until('the status to name the default lane', async () => {
+        const now = await status(flag, 't-1');
+        return now.reason.includes('the default lane has no quorum') ? now : undefined;
+      });
+      expect(next[0]).toMatch(/^seq status(?!.* --lane)/);
+    }
+  },
+  LONG_MS,
+);
+
+test(
   'dumps are older than a lane, and know two processes → the plan for that lane alone asks for both stores',
   async () => {
     const nodes = await cluster(['t-1']);

@@ -28,7 +28,10 @@ export const MOST_KEYS_JUDGED = 100_000;
  * Removed lanes are left out. Throws LANES_UNKNOWN unless q nodes answer.
  */
 export async function lanesHeld(at: RegistryNodes, mostKeys?: number): Promise<string[]> {
-  const { names, lists } = await scanNodes(at, mostKeys);
+  return namesIn(await scanNodes(at, mostKeys));
+}
+
+function namesIn({ names, lists }: { names: string[]; lists: Lanes[] }): string[] {
   const listed = [...mergeLanes(lists).values()].flatMap(({ name, state }) => (state === 'removed' ? [] : name));
   return [...new Set([...names, ...listed])].sort();
 }
@@ -62,22 +65,29 @@ export async function scanNodes(at: RegistryNodes, mostKeys?: number): Promise<{
   return { names: told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed'), lists };
 }
 
-/** The lanes that are in no list: `cluster init --lane` has made them. A user that may not scan sees none. */
+/**
+ * `names`: the lanes that are in no list that counts. A user that may not scan sees none. `separate`: those that
+ * `cluster init --lane` has made. The others are in the list of a node that is not admitted, as after a power cut.
+ */
 export async function unlistedLanes(
   at: LaneAccess & RegistryNodes,
   isListed: (lane: string) => boolean,
   isLeftOut: (found: FoundLane) => boolean = () => false,
-): Promise<string[]> {
-  const names = await lanesHeld(at, MOST_KEYS_JUDGED).catch((error: unknown) => {
+): Promise<{ names: string[]; separate: string[] }> {
+  const scan = await scanNodes(at, MOST_KEYS_JUDGED).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;
-    return [];
+    return { names: [], lists: [] };
   });
-  const others = names.filter((lane) => !isListed(lane));
+  const others = namesIn(scan).filter((lane) => !isListed(lane));
   const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
   // Nodes that have lost a lane know it only by the sequencers that came with its chain, which may have ended.
   const isThere = (view: NodeView): boolean =>
     view.sequencers.length > 0 || (view.cluster === '' ? (view.absent ?? []).length > 0 : !isRetired(view));
-  return found.flatMap((one) => (!isRemoved(one) && !isLeftOut(one) && memberViews(one).some(isThere) ? one.lane : []));
+  const names = found.flatMap((one) =>
+    !isRemoved(one) && !isLeftOut(one) && memberViews(one).some(isThere) ? one.lane : [],
+  );
+  const remembered = mergeLanes(scan.lists);
+  return { names, separate: names.filter((lane) => remembered.get(lane)?.state !== 'open') };
 }
 
 /** `lane add` has made it in this cluster, and has not listed it: nobody has run it, and the same command goes on. */

@@ -63,7 +63,7 @@ export class LaneReader {
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private cluster: string;
-  private unlisted = { names: [] as string[], nextAt: -Infinity };
+  private unlisted = { names: [] as string[], separate: [] as string[], nextAt: -Infinity };
 
   constructor(readonly options: LaneReaderOptions) {
     this.hanging = new HangingServers(options.clock);
@@ -130,12 +130,13 @@ export class LaneReader {
     const { withUnlisted, openLane, clock } = this.options;
     if (withUnlisted && clock.now() >= this.unlisted.nextAt) {
       const nodes = openLane(DEFAULT_LANE, '').filter(({ url }) => !this.hanging.hangs(url));
-      const names = await unlistedLanes({ ...this.access, nodes }, isListed, (found) =>
+      const found = await unlistedLanes({ ...this.access, nodes }, isListed, (found) =>
         isHalfAdded(found, this.cluster),
       );
-      this.unlisted = { names, nextAt: clock.now() + SCAN_MS };
+      this.unlisted = { ...found, nextAt: clock.now() + SCAN_MS };
     }
     this.unlisted.names = this.unlisted.names.filter((lane) => !isListed(lane));
+    this.unlisted.separate = this.unlisted.separate.filter((lane) => !isListed(lane));
     return this.unlisted.names.map((name) => ({ name, version: 0, state: 'open', writer: '', by: '', atMs: 0 }));
   }
 
@@ -159,7 +160,7 @@ export class LaneReader {
     const own = inLane(lane, steps);
     const lastRestart = own.findLast(isRestart);
     return own.flatMap((step): NextStep | NextStep[] => {
-      if (!isSeq(step) || this.unlisted.names.includes(lane)) return step;
+      if (!isSeq(step) || this.unlisted.separate.includes(lane)) return step;
       // One recovery covers all listed lanes.
       if (step.command === 'cluster recover') return { ...step, lane: DEFAULT_LANE };
       if (step.command !== 'run') return step;
@@ -197,7 +198,7 @@ export class LaneReader {
 
   private async inspect(entry: LaneEntry, nodes: readonly NodePort[], expectedCluster = ''): Promise<ListedLane> {
     const { options, infoOf } = this;
-    const isListed = !this.unlisted.names.includes(entry.name);
+    const isListed = !this.unlisted.separate.includes(entry.name);
     const { view, probes } = await inspectWithProbes({
       expectedCluster,
       brief: true,

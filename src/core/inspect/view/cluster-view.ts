@@ -201,6 +201,8 @@ export interface SummarizeOptions {
   isListed?: boolean;
   /** The list of lanes has it as closed or removed. Read only where the lane has no quorum. */
   wasRemoved?: boolean;
+  /** The default lane has lost its quorum, so the `fitting` processes cannot read the list of lanes. */
+  isHomeLost?: boolean;
   /** The command that starts a node's server, when it is known. */
   startCommand?: (nodeId: string) => NextStep | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */

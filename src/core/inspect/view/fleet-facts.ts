@@ -21,11 +21,22 @@ interface Asking {
 export async function fleetFacts(
   view: ClusterView,
   asking: Asking,
-): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved'> | undefined> {
+): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost'> | undefined> {
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
   if (view.reasonCode === 'NO_QUORUM') return (await wasRemoved(view, asking)) ? { wasRemoved: true } : undefined;
   const fitting = await fittingProcesses(view, asking);
-  return fitting.length > 0 ? { fitting } : undefined;
+  return fitting.length > 0 ? { fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
+}
+
+/** A lane can be recovered alone, but no process opens it before the default lane is recovered too. */
+async function isHomeLost(view: ClusterView, asking: Asking): Promise<boolean> {
+  if (asking.lane === DEFAULT_LANE) return false;
+  const home = await viewsIn(DEFAULT_LANE, admittedNodes(view, asking), asking);
+  return view.configured - home.filter(({ admission }) => admission !== 'admitted').length < view.quorum;
+}
+
+function admittedNodes(view: ClusterView, { nodes }: Asking): NodePort[] {
+  return nodes.filter((node) => view.nodes.some(({ id, admitted }) => id === node.id && admitted));
 }
 
 /** Nodes that hold nothing of a listed lane have lost it. */
@@ -58,10 +69,10 @@ async function listsOn(
  * recovered. An operator who is told to start a sequencer meanwhile starts one too many.
  */
 async function fittingProcesses(view: ClusterView, asking: Asking): Promise<string[]> {
-  const { nodes, lane, isListed } = asking;
+  const { lane, isListed } = asking;
   const isUnled = view.reasonCode === 'NO_LEADER' || view.reasonCode === 'LEADER_SILENT';
   if (!isUnled || view.sequencers.some(({ alive }) => alive) || isListed === false) return [];
-  const admitted = nodes.filter((node) => view.nodes.some(({ id, admitted }) => id === node.id && admitted));
+  const admitted = admittedNodes(view, asking);
   const fitting = liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking)).filter(
     (one) => one.runs(lane) && !one.draining,
   );

@@ -101,6 +101,10 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
   if (opening.length === 0) return withAbsent(`no sequencer announces itself${told}`, start);
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
+  if (options.isHomeLost)
+    return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
+      { ...seq('status'), lane: DEFAULT_LANE },
+    ]);
   return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
     advice(`if nobody leads then, the log of ${opening[0]} says why`),
