@@ -95,11 +95,11 @@ test(
     await recover(nodes, '--lane', 't-1', '--store', before.store);
     await run(nodes, ALL, before.store);
     for (const flag of ['--lane', '--lanes']) {
-      const { next } = await until('the status to name the default lane', async () => {
+      const told = await until('the status to name the default lane', async () => {
         const now = await status(flag, 't-1');
         return now.reason.includes('the default lane has no quorum') ? now : undefined;
       });
-      expect(next[0]).toMatch(/^seq status(?!.* --lane)/);
+      expect(JSON.stringify(told)).toContain('recover the default lane too');
     }
   },
   LONG_MS,

@@ -78,11 +78,7 @@ test.each([
 test.each([
   ['b', '/copy', 'start a on h with its store /s; if that was emptied or restored, it is lost'],
   ['a', '/s', 'a runs with another store: an emptied, copied or restored one'],
-  [
-    'a',
-    '/copy',
-    'a runs with /copy, and both stores count: run seq cluster recover --dry-run on h, with --store /s',
-  ],
+  ['a', '/copy', 'a runs with /copy, and both stores count: run seq cluster recover --dry-run on h, with --store /s'],
 ])('status while the store /s of a is away, and %s runs with %s → %s', (name, dir, text) => {
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
   const roster = seenWith({ a: { isLive: false }, b: {} });

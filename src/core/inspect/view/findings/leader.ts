@@ -103,7 +103,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
   if (options.isHomeLost)
     return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
-      { ...seq('status'), lane: DEFAULT_LANE },
+      advice('recover the default lane too: seq status without --lane and --lanes says how'),
     ]);
   return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
