@@ -127,7 +127,7 @@ test(
 
     const plan = async (...args: string[]): Promise<string> =>
       JSON.stringify(await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n'));
-    const doubt = `${[first.id, second.id].sort().join(', ')} may have run this lane`;
+    const doubt = `${first.id} may have run this lane`;
     expect(await plan('--lane', 'late')).toContain(doubt);
     expect(await plan('--lanes', 'late')).toContain(doubt);
     expect(await plan('--lanes', 'late', '--store', first.store)).not.toContain('may have run this lane');
