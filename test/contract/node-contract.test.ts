@@ -816,7 +816,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     expect(replies.map(line)).toEqual([wrote(1), wrote(2), 'GAP {"head":2}']);
   });
 
-  test('hints: a release and a request are heard', async () => {
+  test('hints: a request, a notice and a release are heard', async () => {
     await play(LED);
     const heard: string[] = [];
     const stop = port.onHint((hint) => heard.push(hint));
@@ -827,10 +827,12 @@ describe.each(KINDS)('contract on %s', (kind) => {
       await port.call({ script: 'request_leader', request, ttlMs: TTL }, LIMIT_MS);
       await new Promise((resolve) => setImmediate(resolve));
     }
+    port.hintLeaving!(LIMIT_MS);
+    while (!heard.includes('leaving') && Date.now() < deadline) await new Promise((resolve) => setImmediate(resolve));
     await port.call({ script: 'release_lock', owner: A }, LIMIT_MS);
     while (!heard.includes('released') && Date.now() < deadline) await new Promise((resolve) => setImmediate(resolve));
     stop();
-    expect(new Set(heard)).toEqual(new Set(['request', 'released']));
+    expect(new Set(heard)).toEqual(new Set(['request', 'leaving', 'released']));
   });
 });
 

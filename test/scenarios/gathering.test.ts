@@ -79,3 +79,28 @@ it.each([0, 1, 2, 3, 4, 5])(
     for (const read of reads) expect(read).not.toHaveBeenCalled();
   },
 );
+
+it.each([0, 1, 2, 3, 4, 5])(
+  'the leader gives notice %d blocks into a pause → it commits on, and the follower promotes without a probe',
+  async (blocks) => {
+    const { cluster, a, b, run } = await busy(2, 1000);
+    await run(blocks);
+    const { height } = a.store.head();
+    const notice = a.sequencer.giveNotice();
+    expect(await run(8)).toMatchObject({ mostBehind: 0 });
+    await notice;
+    expect(a.store.head().height).toBe(height + 8);
+    const call = vi.spyOn(b.nodes[0]!, 'call');
+    void a.sequencer.stop('SIGTERM', 'a test');
+    await cluster.until(() => cluster.leader() === b, 15, 'the follower leads');
+    expect(call.mock.calls[0]![0].script).toBe('promote_leader');
+  },
+);
+
+it('no release follows a notice → the follower stays one, and blocks gather again', async () => {
+  const { a, b, run } = await busy(2, 1000);
+  void a.sequencer.giveNotice();
+  await run(150);
+  expect((await run(300)).readsPerBlock).toBeLessThanOrEqual(0.25);
+  expect(b.events.filter(({ type }) => type === 'role')).toEqual([]);
+});

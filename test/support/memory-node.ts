@@ -171,6 +171,10 @@ export class MemoryNode implements NodePort {
     return this.server.onHint(listener);
   }
 
+  hintLeaving(): void {
+    this.server.hint('leaving');
+  }
+
   async close(): Promise<void> {
     for (const end of [...this.endings]) end();
   }

@@ -86,6 +86,9 @@ class SwitchablePort implements NodePort {
     this.port.onHint((hint) => {
       if (!this.cut) listener(hint);
     });
+  hintLeaving(limitMs: number): void {
+    if (!this.cut) this.port.hintLeaving?.(limitMs);
+  }
   close = () => this.port.close();
   moveTo(url: string): void {
     const port = this.at(url);

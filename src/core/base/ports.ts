@@ -91,6 +91,8 @@ export interface NodePort {
   readonly recordedRttMs?: number | null;
   /** Calls the listener for each hint. A hint proves nothing. Returns a function that stops it. */
   onHint(listener: (hint: NodeHint) => void): () => void;
+  /** Publishes the hint `leaving`. Like every hint it may be lost, so there is no answer. */
+  hintLeaving?(limitMs: number): void;
   /**
    * From now on, this node is the server at another address (`seq node replace`). The credentials stay the same. A port
    * without this method keeps its address.
@@ -124,9 +126,9 @@ export interface NodeReading {
 
 /**
  * `released`: the holder gave the lock back, and anybody may take it. `gone`: the lock is no longer there (it expired,
- * or somebody else got it), so a probe is useful. `request`: a request arrived.
+ * or somebody else got it), so a probe is useful. `request`: a request arrived. `leaving`: a release is near.
  */
-export type NodeHint = 'released' | 'gone' | 'request';
+export type NodeHint = 'released' | 'gone' | 'request' | 'leaving';
 
 export interface Clock {
   /** Monotonic, in ms with fractions. For leases and durations. */

@@ -27,6 +27,10 @@ export const TIMES = {
   batchingMs: 2,
   /** While blocks come in quick succession, a follower lets them gather at most this long between two reads. */
   gatherMs: 4 * ROUND_TRIP_MS,
+  /** After the hint `leaving`, a leader goes on for this long, while its followers read and sync what has gathered. */
+  noticeMs: 3 * ROUND_TRIP_MS,
+  /** After a hint that a hand-over may be near, no blocks gather for this long. */
+  attentiveMs: 50 * ROUND_TRIP_MS,
   /** A leader is not called stalled sooner, however short its block time is. */
   stalledMs: 250,
   /** A release is not awaited longer: the lock expires anyway. */

@@ -24,7 +24,6 @@ export class OneLane implements LaneSource {
   readonly endsHost = (): boolean => true;
   readonly isListed = (): boolean => true;
   readonly isClosed = (): boolean => false;
-  readonly leave = aborted;
   readonly close = (): Promise<void> => Promise.resolve();
 
   /** The lane as it runs now. A lossless recovery gives it another generation, and other connections. */
@@ -88,6 +87,11 @@ export class OneLane implements LaneSource {
       // The claims of a takeover end that wait, and a reading would go ahead of the first block.
       await pause(ports.clock, TIMES.takeoverMs, over);
     }
+  }
+
+  async leave(asked: AbortSignal): Promise<void> {
+    await aborted(asked);
+    await this.host.lanes.get(this.only)?.sequencer.giveNotice();
   }
 
   /** Throws CLUSTER_RECOVERED after a recovery that may have lost blocks. */

@@ -17,7 +17,7 @@ import type { DiskWatch } from './disk-watch.js';
 import { handOver } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
 import { Parts } from './parts.js';
-import { stop } from './stop.js';
+import { giveNotice, stop } from './stop.js';
 import { storedTerms } from './stored-terms.js';
 
 export type { SequencerOptions } from './options.js';
@@ -71,6 +71,11 @@ export class Sequencer implements SequencerApi {
     follower.start();
     if (seeksNodes) addresses.start();
     void storeRepairs.scrub();
+  }
+
+  /** Lets the followers prepare for a planned stop. It goes on leading meanwhile. */
+  giveNotice(): Promise<void> {
+    return giveNotice(this.options, this.parts);
   }
 
   /** Steps down, answers what waits, and closes nothing that it was given. */

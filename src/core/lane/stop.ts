@@ -8,6 +8,14 @@ import { TIMES } from '../base/times.js';
 import type { SequencerOptions } from './options.js';
 import type { Parts } from './parts.js';
 
+/** Followers of a busy leader let blocks gather. They are to take those while it still commits, not in the gap. */
+export async function giveNotice({ store, clock, timing }: SequencerOptions, parts: Parts): Promise<void> {
+  const committedMs = parts.commits.times.at(store.head().height)?.committedMs ?? -Infinity;
+  if (parts.role.current !== 'leader' || clock.wall() - committedMs > TIMES.gatherMs) return;
+  for (const node of parts.membership.nodes) node.hintLeaving?.(timing.nodeTimeoutMs);
+  await pause(clock, TIMES.noticeMs);
+}
+
 export async function stop(options: SequencerOptions, parts: Parts, code: StopCode, reason: string): Promise<void> {
   const { inbox, clock, emit } = options;
   const { role, election, commits } = parts;

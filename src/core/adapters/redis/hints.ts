@@ -115,7 +115,7 @@ export class Hints {
     const hint: NodeHint | null =
       lane !== channel || message === 'handed-over'
         ? 'gone'
-        : message === 'released' || message === 'request'
+        : message === 'released' || message === 'request' || message === 'leaving'
           ? message
           : null;
     if (hint !== null) for (const listener of [...(this.listeners.get(lane ?? DEFAULT_LANE) ?? [])]) listener(hint);

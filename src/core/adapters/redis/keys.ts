@@ -69,7 +69,7 @@ export function keysOf(lane: string): NodeKeys {
   };
 }
 
-/** Where scripts publish `released` and `request`. */
+/** Where hints are published. */
 export function hintChannelOf(lane: string): string {
   return `${prefixOf(lane)}hints`;
 }

@@ -425,6 +425,10 @@ export class RedisNode implements NodePort {
     };
   }
 
+  hintLeaving(limitMs: number): void {
+    void this.calls.run(limitMs, (client) => send(client, 'publish', [hintChannelOf(this.lane), 'leaving']));
+  }
+
   /** For `seq doctor`: settings, rights and round trips of this server, as far as this user may see them. */
   async checkup(limitMs: number): Promise<NodeReply<NodeCheckup>> {
     const answer = await this.bulk.run(limitMs, (client) => checkUp(client, this.rightsAsked));

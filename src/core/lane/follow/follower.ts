@@ -59,9 +59,10 @@ export class Follower {
     this.lastProbe = null;
     this.stopHints = this.options.nodes.map((node, i) =>
       node.onHint((hint) => {
+        if (hint === 'released' || hint === 'gone') return this.hints.note(i, hint === 'released');
+        this.tails.gathering.suspend();
         // A request may name a successor, which can then promote on the hints alone.
         if (hint === 'request') this.probeNow('routine');
-        else this.hints.note(i, hint === 'released');
       }),
     );
     this.tails.start();

@@ -14,6 +14,7 @@ export class Gathering {
   private pause: { over: Promise<void>; end(): void } | null = null;
   /** The last read that brought new blocks, and the time between two blocks until then. */
   private last = { at: -Infinity, height: 0, intervalMs: Infinity };
+  private suspendedUntil = -Infinity;
 
   constructor(private readonly clock: Clock) {}
 
@@ -34,7 +35,7 @@ export class Gathering {
     const blocks = Math.min(MOST_BLOCKS, retained * RETAINED_SHARE);
     // One slow round must not lengthen the pause: at the usual pace, too many blocks would gather in it.
     const ms = Math.min(TIMES.gatherMs, blocks * Math.min(intervalMs, last.intervalMs));
-    if (blocks === 0 || ms < 1 || ms < 2 * intervalMs) return undefined;
+    if (at < this.suspendedUntil || blocks === 0 || ms < 1 || ms < 2 * intervalMs) return undefined;
     let end!: () => void;
     const over = new Promise<void>((resolve) => {
       const cancel = this.clock.after(ms, () => this.end());
@@ -45,6 +46,12 @@ export class Gathering {
     });
     this.pause = { over, end };
     return over;
+  }
+
+  /** A hand-over may be near, and a follower with every block promotes without a probe. */
+  suspend(): void {
+    this.suspendedUntil = this.clock.now() + TIMES.attentiveMs;
+    this.end();
   }
 
   /** The reads go on at once. False when they had not paused. */
