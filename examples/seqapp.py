@@ -5,8 +5,8 @@
 
 docs/APPLICATIONS.md describes the arguments. They are those of `seqctl/app`, with `wake_at` for `wakeAt`.
 """
-import base64, hashlib, json, math, os, pathlib, sys, traceback
-from collections import namedtuple
+import base64, datetime, decimal, enum, hashlib, json, math, os, pathlib, sys, traceback, uuid
+from collections import deque, namedtuple
 
 Item = namedtuple("Item", "key bytes text")
 Block = namedtuple("Block", "height timestamp")
@@ -199,9 +199,9 @@ def _parts_of(value):
     """Only the parts that the digest has read, because those are known to have no cycle."""
     if isinstance(value, dict):
         return value
-    if isinstance(value, (list, tuple)):
+    if isinstance(value, (list, tuple, deque)):
         return dict(enumerate(value))
-    return {} if isinstance(value, (str, int, float)) else getattr(value, "__dict__", {})
+    return {} if isinstance(value, (str, int, float, enum.Enum)) else getattr(value, "__dict__", {})
 
 
 def _require_json(value, name):
@@ -247,6 +247,12 @@ def _plain(value):
         return sorted(value)
     if isinstance(value, (bytes, bytearray)):
         return value.hex()
+    if isinstance(value, (decimal.Decimal, datetime.date, datetime.time, datetime.timedelta, uuid.UUID)):
+        return str(value)
+    if isinstance(value, deque):
+        return [value.maxlen, *value]
+    if isinstance(value, enum.Enum):
+        return value.value
     if not hasattr(value, "__dict__"):
         raise TypeError(f"the kit cannot hash a value of class {type(value).__name__}")
     return vars(value)

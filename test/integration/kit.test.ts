@@ -364,8 +364,29 @@ test('kit seqctl/app: a project without @types/node → its types check, and wro
 });
 
 test.skipIf(!PYTHON)('seqapp.py: a state that it cannot hash → the warning names the class', async () => {
-  const source = `import collections
-serve(initial=lambda lane: collections.deque(), apply=lambda *_: 1, save=list, load=lambda saved, _: saved)`;
+  const source = `serve(initial=lambda lane: range(3), apply=lambda *_: 1, save=list, load=lambda saved, _: saved)`;
   const { stderr } = await talk(kitProgram('py', source), [open(), block(1, ['a'])]);
-  expect(stderr).toContain('the kit cannot hash a value of class deque');
+  expect(stderr).toContain('the kit cannot hash a value of class range');
+});
+
+test
+  .skipIf(!PYTHON)
+  .each([
+    'collections.deque([n])',
+    'collections.deque([], n)',
+    'decimal.Decimal(n)',
+    'datetime.datetime(2020, 1, n)',
+    'uuid.UUID(int=n)',
+    'enum.Enum("Side", "BUY SELL")(n)',
+  ])('seqapp.py: the state has %s → its digest changes with n, and only then', async (value) => {
+  const source = `import collections, datetime, decimal, enum, uuid
+def apply(state, item, block):
+    n = int(item.text)
+    state["value"] = ${value}
+serve(initial=lambda lane: {}, apply=apply, save=str, load=lambda saved, _: saved)`;
+  const blocks = ['1', '2', '1'].map((n, at) => block(at + 1, [n]));
+  const { replies } = await talk(kitProgram('py', source), [open(), ...blocks]);
+  const [first, second, third] = replies.filter(({ type }) => type === 'ack').map(({ state }) => state);
+  expect(second).not.toBe(first);
+  expect(third).toBe(first);
 });
