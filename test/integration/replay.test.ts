@@ -238,6 +238,18 @@ describe('replay', () => {
     expect(await replay(flags)).toMatchObject({ code: 0, data: { heightFrom: '152' } });
   });
 
+  test('replay: a trimmed store whose snapshot is damaged → the error names the damage', async () => {
+    const dir = await makeStore({ first: 100, snapshots: [151] });
+    const folder = snapshotFolder(dir, CHAIN);
+    for (const id of await folder.list()) writeFileSync(join(folder.pathOf(id), 'total'), 'x');
+    const { error } = await replay(['--store', dir, snapshot]);
+    expect(error).toMatchObject({
+      code: 'BLOCK_TRIMMED',
+      why: expect.stringContaining('the snapshot at block 151 is damaged'),
+      advice: [expect.stringContaining("another sequencer's store")],
+    });
+  });
+
   test('replay: SIGINT → the child is ended', async () => {
     const change = 'if (height) reply = null; if (height === 1) console.error(process.pid); setInterval(() => {}, 999)';
     const during: RunOptions['during'] = (seq) => void seq.stderr!.once('data', () => seq.kill('SIGINT'));

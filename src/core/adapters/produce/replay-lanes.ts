@@ -83,7 +83,8 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
   const { cluster, lane, generation } = source.chain;
   const { to = source.head } = request;
   if (to > source.head) throw beyondHead(source, request);
-  const snapshots = snapshotCopies(source, to, request);
+  const damages: string[] = [];
+  const snapshots = snapshotCopies(source, to, request, (text) => damages.push(text));
   const trialFolder = await mkdtemp(join(tmpdir(), 'seq-replay-')).catch(() => undefined);
   try {
     const replayed = await replay({
@@ -94,7 +95,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
       to,
       trialFolder,
       read(from) {
-        if (from < source.first) throw trimmed(source, from, request);
+        if (from < source.first) throw trimmed(source, from, request, damages);
         return source.read(from, to);
       },
       nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
@@ -127,7 +128,7 @@ async function isOfProducer({ read, head }: Source): Promise<boolean> {
 }
 
 /** The sound snapshots from which the child can reach block `to`, the newest first. Each is removed before the next. */
-async function* snapshotCopies(source: Source, to: Height, request: ReplayRequest) {
+async function* snapshotCopies(source: Source, to: Height, request: ReplayRequest, onDamage: (text: string) => void) {
   // The block that `--to` names is to be replayed, so it must not be in the snapshot.
   const highest = request.to === undefined ? to : to - 1;
   const { cluster, lane } = source.chain;
@@ -154,9 +155,14 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
     } catch (error) {
       if (!(error instanceof SeqError) || error.code !== 'SNAPSHOT_DAMAGED') throw error;
       const held = await snapshotIds(source, highest, { ...request, warn() {} });
-      if (held.includes(id)) request.warn(`the snapshot at block ${height} is damaged: ${error.why}`);
-      // A running sequencer has removed it, and has newer ones.
-      else ids.splice(0, ids.length, ...held.filter((one) => !tried.has(one)));
+      if (held.includes(id)) {
+        const damage = `the snapshot at block ${height} is damaged: ${error.why}`;
+        request.warn(damage);
+        onDamage(damage);
+      } else {
+        // A running sequencer has removed it, and has newer ones.
+        ids.splice(0, ids.length, ...held.filter((one) => !tried.has(one)));
+      }
     } finally {
       await rm(scratch, { recursive: true, force: true });
     }
@@ -208,16 +214,25 @@ function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
   });
 }
 
-function trimmed({ name, first }: Source, height: Height, request: ReplayRequest): SeqError {
+function trimmed(
+  { name, first }: Source,
+  height: Height,
+  request: ReplayRequest,
+  damages: readonly string[],
+): SeqError {
+  const why =
+    request.fromSnapshot || damages.length > 0
+      ? 'the older blocks were removed, and the child has loaded no snapshot that leads to the others'
+      : 'the older blocks were removed, and without --from-snapshot the child is offered no snapshot';
+  const elsewhere =
+    damages.length > 0
+      ? "replay another sequencer's store, or a backup that has a sound snapshot or the older blocks"
+      : 'replay a backup that has the older blocks, or a build that can load one of the snapshots';
   return new SeqError({
     code: 'BLOCK_TRIMMED',
     message: `the child needs block ${height}, but ${name} begins at block ${first}`,
-    why: request.fromSnapshot
-      ? 'the older blocks were removed, and the child has loaded no snapshot that leads to the others'
-      : 'the older blocks were removed, and without --from-snapshot the child is offered no snapshot',
+    why: [why, ...damages].join('; '),
     changed: 'nothing',
-    next: request.fromSnapshot
-      ? [advice('replay a backup that has the older blocks, or a build that can load one of the snapshots')]
-      : [replayStep(request, { 'from-snapshot': true, to: request.to })],
+    next: request.fromSnapshot ? [advice(elsewhere)] : [replayStep(request, { 'from-snapshot': true, to: request.to })],
   });
 }
