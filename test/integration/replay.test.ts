@@ -36,6 +36,7 @@ async function makeStore(
     lane?: string;
     wakeAt?: number;
     snapshots?: number[];
+    savedDigest?: string;
     ofEmpty?: Record<number, string>;
   } = {},
 ): Promise<string> {
@@ -66,7 +67,7 @@ async function makeStore(
     if (!snapshots.includes(height)) continue;
     const draft = await snapshotFolder(dir, { ...CHAIN, lane }).draft();
     writeFileSync(join(draft.path, 'total'), String(total));
-    const about = { height, hash, by: 'seq-a', version: 'old' };
+    const about = { height, hash, by: 'seq-a', version: 'old', state: options.savedDigest };
     await draft.publish(about);
   }
   await Promise.all(writes);
@@ -248,6 +249,16 @@ describe('replay', () => {
       why: expect.stringContaining('the snapshot at block 151 is damaged'),
       advice: [expect.stringContaining("another sequencer's store")],
     });
+  });
+
+  test.each([
+    ['saved', '--trust-state may have replaced it'],
+    ['other', 'this build loses or changes data'],
+  ])('replay: a snapshot that differs from history loads to the %s digest → %s', async (digest, hint) => {
+    const dir = await makeStore({ savedDigest: 'saved' });
+    const ran = await replay(['--store', dir, snapshot], `reply.state = '${digest}'`);
+    expect(ran).toMatchObject({ code: 1, data: { firstDifferent: { height: '151' } } });
+    expect(ran.data.advice[0]).toContain(hint);
   });
 
   test('replay: SIGINT → the child is ended', async () => {

@@ -56,13 +56,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const now = fieldsOf({ ...replayed.replayed, version });
     const ofBlock = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
     if (replayed.hasLaterSnapshot === true) ofBlock.splice(1, 0, IF_DEPLOYED);
-    const hints = block
-      ? ofBlock
-      : [
-          LOSSY,
-          'do not deploy it if the build that wrote the snapshot passes',
-          `if that build fails too, a sequencer passes over the snapshot: --to ${height} tries an older one`,
-        ];
+    const hints = block ? ofBlock : hintsAfterLoad(height, replayed);
     const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
     return {
       ...shared,
@@ -93,6 +87,12 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     facts: [...facts, ...keys],
     next: [seq('explain', 'REPLAY_FAILED')],
   };
+}
+
+function hintsAfterLoad(height: number, { loadedAsSaved }: ReplayOutcome): string[] {
+  const older = `a sequencer passes over the snapshot: --to ${height} tries an older one`;
+  if (loadedAsSaved) return [OTHER_HISTORY, older];
+  return [LOSSY, 'do not deploy it if the build that wrote the snapshot passes', `if that build fails too, ${older}`];
 }
 
 function presentPassed(
@@ -136,6 +136,8 @@ const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
 const IF_DEPLOYED =
   'if this build leads already, it may have begun from a snapshot of older logic: check it with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
+const OTHER_HISTORY =
+  'this build loads the state that was saved, but history has another: --trust-state may have replaced it since';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 const ONLY_LOADED = 'no item follows the snapshot, so how this build applies items is unchecked';
 const NO_SNAPSHOT = {

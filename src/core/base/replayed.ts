@@ -25,6 +25,8 @@ export type Replayed = ReplayEnd & {
   compared: { blocks: number; digests: number; results: number };
   /** The child began from a snapshot and got no item, so an agreement says nothing about how it applies items. */
   onlyLoaded: boolean;
+  /** The child loaded the snapshot to the digest that it was saved with, whatever history says of that block. */
+  loadedAsSaved: boolean;
 };
 
 /** Of several lanes it is that of the last one. If that got through too, `compared` counts all of them. */

@@ -56,6 +56,7 @@ class Replay {
   private offered: SnapshotOffer | undefined;
   /** What history has of the state in that snapshot. */
   private saved: Applied | undefined;
+  private loadedAsSaved = false;
   private openedAt: Height | undefined;
   private applied: Height = 0;
   private version: string | undefined;
@@ -121,14 +122,14 @@ class Replay {
     signal.removeEventListener('abort', abort);
     await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
     if (outcome instanceof Error) throw outcome;
-    const { version, openedAt, applied, compared, whyNoSnapshot } = this;
+    const { version, openedAt, applied, compared, whyNoSnapshot, loadedAsSaved } = this;
     if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
       this.options.warn(
         `no digest was compared from block ${this.uncheckedFrom} on, so the state that its items make is unchecked`,
       );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
-    return { ...outcome, version, snapshot, whyNoSnapshot, openedAt, applied, compared, onlyLoaded };
+    return { ...outcome, version, snapshot, whyNoSnapshot, openedAt, applied, compared, onlyLoaded, loadedAsSaved };
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
@@ -199,6 +200,7 @@ class Replay {
     if (height === this.offered?.height && state !== undefined && saved?.digest !== undefined) {
       this.compared.blocks++;
       this.compared.digests++;
+      this.loadedAsSaved = state === this.offered.state;
       if (state !== saved.digest)
         return this.finish({ end: 'different', height, recorded: saved, replayed: { digest: state } });
     }
