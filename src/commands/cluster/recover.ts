@@ -109,7 +109,16 @@ export default class ClusterRecover extends ChangeCommand {
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
-    if (!dryRun) await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss });
+    const toApply = (): NextStep[] => {
+      const { roster, readHere } = request;
+      const idleHere = idleStoresHere(roster?.others ?? [], readHere!);
+      return stepsToApply(plan, { command, acceptsLoss: acceptLoss, namesStores: stores.length > 0, idleHere, roster });
+    };
+    if (!dryRun)
+      await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss }).catch((error: unknown) => {
+        // The bare confirmation may give up a store that can be had.
+        throw plan.doubts.length > 0 && isUnconfirmed(error) ? amended(error, { next: toApply() }) : error;
+      });
     const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_STOPPED;
     const done = dryRun ? plan : await applyRecovery(plan, request).catch((error: unknown) => inPart(error, restart));
     const { result: home } = done.lanes.at(-1)!;
@@ -119,12 +128,9 @@ export default class ClusterRecover extends ChangeCommand {
     const view = asksNodes ? await inspectCluster({ ...askOptions(found), expectedCluster: cluster }) : null;
     // Nodes that may come back come first: a recovery without them may lose what only they hold.
     const first = home?.outcome === 'plan' ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover')) : [];
-    const { roster, readHere } = request;
-    const idleHere = dryRun ? idleStoresHere(roster?.others ?? [], readHere!) : [];
-    const asked = { command, acceptsLoss: acceptLoss, namesStores: stores.length > 0, idleHere, roster };
     const former = home?.outcome === 'plan' ? stepsForFormerMembers(found.nodes, home.plan.nodes) : [];
     const next = dryRun
-      ? [...first, ...stepsToApply(done, asked)]
+      ? [...first, ...toApply()]
       : done.recovers.length > 0
         ? [...former, restart, seq('status')]
         : [];
@@ -142,6 +148,10 @@ export default class ClusterRecover extends ChangeCommand {
 function inPart(error: unknown, restart: NextStep): never {
   if (!(error instanceof SeqError) || error.code !== 'PARTIAL') throw error;
   throw amended(error, { next: [restart, ...error.steps] });
+}
+
+function isUnconfirmed(error: unknown): error is SeqError {
+  return error instanceof SeqError && (error.code === 'CONFIRMATION_NEEDED' || error.code === 'DECLINED');
 }
 
 const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no fence';

@@ -46,7 +46,7 @@ interface Asked {
   roster: KnownRoster | undefined;
 }
 
-/** After a dry run. */
+/** After a dry run, or a run that was not confirmed. */
 export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   const { command, acceptsLoss, namesStores, idleHere, roster } = asked;
   const { lanes, recovers, relists, digest } = plan;
