@@ -533,3 +533,17 @@ test('recover: the clocks are set back → the fences begin above the one that t
     plan: { configuration: { settings: { fence: '7000000000@0' } } },
   });
 });
+
+test.each([
+  ['one dump has the replaced chain', ['r 9', 'w', 'w'], 'c.1', 'c_anew_0123abcd.2', ['r0']],
+  ['two dumps have it', ['r 9', 'w', 'r 5'], 'c.1', 'c_anew_0123abcd.2', ['r0', 'r2']],
+  ['the nodes have let go of it', ['w', 'w', 'w'], '', 'c_anew_0123abcd.2', 'c_anew_0123abcd.3'],
+  ['the first chain was taken up again later', ['m 9', 'm 9', 'w'], 'c.2', 'c_anew_0123abcd.1', 'c.3'],
+  ['the store is of another cluster', ['r 9', 'r 9', 'w'], 'c.1', 'x_anew_0123abcd.2', 'c.2'],
+])('recovery of a lane that was made anew: %s', (_, states, named, cluster, outcome) => {
+  const nodes = states.map((state, at) => node(`r${at}`, state));
+  const stores = [store('9', 0), { ...store('3bfrom1', 1), cluster }];
+  const decision = decideRecovery({ nodes, stores, oldGone: ['r0', 'r1', 'r2'] }, named);
+  const refused = decision.outcome === 'impossible' && decision.replacedOn?.map(({ id }) => id);
+  expect(decision.outcome === 'plan' ? decision.plan.cluster : refused).toEqual(outcome);
+});

@@ -22,6 +22,12 @@ export function clusterIdOf(cluster: string): string {
   return familyOf(cluster).replace(ANEW, '');
 }
 
+/** Whether `later` was made anew in the place of `earlier`, another chain of the same lane. */
+export function replaces(later: string, earlier: string): boolean {
+  const isOtherChain = ANEW.test(familyOf(later)) && familyOf(later) !== familyOf(earlier);
+  return isOtherChain && clusterIdOf(later) === clusterIdOf(earlier) && generationOf(later) > generationOf(earlier);
+}
+
 /** A recovery adds one, or leaps after a restore. No recovery can have written a larger number. */
 const MAX_GENERATION = 2 ** 31;
 

@@ -3,7 +3,7 @@
 // plan explains everything that was shown.
 import { createHash } from 'node:crypto';
 import { advice } from '../../base/steps.js';
-import { familyOf, losslessSince } from '../../format/generation.js';
+import { familyOf, losslessSince, replaces } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
 import { displaced, incarnationNamed, memberOf, type Configuration } from '../../protocol/configuration.js';
 import type { Seat } from '../../protocol/roster.js';
@@ -112,6 +112,8 @@ export type RecoveryDecision =
       strayAt?: string;
       /** Running stores that hold more than any that can be read from here. */
       outdoneBy?: Seat[];
+      /** Nodes that must first let go of a chain in whose place the lane was made anew. */
+      replacedOn?: AnsweringNode[];
     }
   | { outcome: 'plan'; plan: RecoveryPlan };
 
@@ -125,7 +127,7 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   if (moved !== null) return moved;
   const rest = notNeeded(scene);
   if (rest !== null) return rest;
-  const missing = stillLed(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
+  const missing = stillLed(scene) ?? replacedChain(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
   if (missing !== null) return missing;
   const candidates = candidatesOf(scene.ours, scene.stores);
   const best = chooseChain(candidates);
@@ -177,6 +179,19 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
   );
   if (leader === undefined) return null;
   return impossible('STILL_LED', `${leader.id} (${leader.url}) leads on a quorum that is not seen from here`);
+}
+
+/** Dumps have brought back a chain that was given up. To recover it would drop all that its successor acknowledged. */
+function replacedChain({ cluster, seen, ours, stores }: Scene): Impossible | null {
+  const holders = [...stores, ...seen.map(({ id, view }) => ({ id, cluster: view.cluster }))];
+  const replacedOn = ours.filter(({ view }) => view.cluster !== '');
+  const names = [cluster, ...holders.map((one) => one.cluster).filter((one) => familyOf(one) === familyOf(cluster))];
+  const successor = holders.find((one) => names.every((name) => replaces(one.cluster, name)));
+  if (successor === undefined || replacedOn.length === 0) return null;
+  const why =
+    `the chain on ${replacedOn.map(({ id }) => id).join(', ')} (${cluster}) was given up: ` +
+    `the lane was made anew as ${successor.cluster}, which ${successor.id} holds`;
+  return { ...impossible('NOTHING_TO_RECOVER_FROM', why), replacedOn };
 }
 
 /** The next generation begins above every epoch, and could never come down from this one. */

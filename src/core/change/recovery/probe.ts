@@ -9,10 +9,10 @@ import { familyOf } from '../../format/generation.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { NodePort } from '../../base/ports.js';
 import { commonCluster } from '../../nodes/cluster-name.js';
-import { deleteEpoch } from '../../inspect/view/epochs.js';
+import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
 import { giveStore, startStore } from './doubts.js';
-import type { Evidence } from './evidence.js';
+import type { AnsweringNode, Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
 import { hasBlocks, type FolderAtHand } from './read-store.js';
@@ -118,7 +118,7 @@ function hasOnlyFleetLanes(store: FolderAtHand): boolean {
 }
 
 function impossible(
-  { code: found, why, nodes = [], strayAt, outdoneBy = [] }: Impossible,
+  { code: found, why, nodes = [], strayAt, outdoneBy = [], replacedOn }: Impossible,
   { lane, listed, existed, roster }: LaneToProbe,
   { command, insteadOf, oldGone }: ProbeOptions,
   evidence: Gathered,
@@ -136,10 +136,15 @@ function impossible(
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
   const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));
+  const silent = evidence.nodes.filter(({ view }) => view === null);
+  const mayHold = silent.map(({ id, url }) => advice(`bring ${id} (${url}) back if you can: it may hold the chain`));
+  const sources = outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: [seq('explain', code)],
-    NO_QUORUM: [...bringBack(evidence.nodes.filter(({ view }) => view === null)), ...insteadOf(code, lane)],
-    NOTHING_TO_RECOVER_FROM: outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...insteadOf(code, lane)],
+    NO_QUORUM: [...bringBack(silent), ...insteadOf(code, lane)],
+    NOTHING_TO_RECOVER_FROM: replacedOn
+      ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]
+      : sources,
   };
   const usual = unsure.length > 0 ? confirmation : (steps[code] ?? insteadOf(code, lane));
   return new SeqError({
@@ -151,6 +156,11 @@ function impossible(
     next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,
   });
+}
+
+/** The stream goes first: without its record, it would pass for a chain of the new lane. */
+function letGo({ url, view }: AnsweringNode, lane: string): NextStep[] {
+  return [...(view.length > 0 ? [setStreamAside(url, lane, view.cluster)] : []), forgetRecord(url, lane)];
 }
 
 /** `seq status` may not know these nodes: dumps that are older than a resize name others than the stores do. */

@@ -43,6 +43,11 @@ export function forgetRecord(url: string, lane: string): NextStep {
   return redis(url, 'del', `${prefixOf(lane)}node:admission`);
 }
 
+/** The command that takes the blocks of a replaced chain out of a lane, and keeps them. */
+export function setStreamAside(url: string, lane: string, cluster: string): NextStep {
+  return redis(url, 'rename', `${prefixOf(lane)}block:stream`, `${prefixOf(lane)}block:orphans:${cluster}`);
+}
+
 /** The command that writes back which cluster a server belongs to. Everything else in its record is as it was. */
 export function restoreCluster(url: string, lane: string, cluster: string): NextStep {
   return redis(url, 'hset', `${prefixOf(lane)}node:admission`, 'cluster', cluster);

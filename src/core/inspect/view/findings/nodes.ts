@@ -1,9 +1,9 @@
 // Findings about single nodes, each with the command that helps. Pure.
 import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
-import { generationOf } from '../../../format/generation.js';
+import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
-import { deleteConfiguration, deleteEpoch, forgetRecord } from '../epochs.js';
+import { deleteConfiguration, deleteEpoch, forgetRecord, setStreamAside } from '../epochs.js';
 import type { Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
 import { letWrite, whyNoWrites } from '../write-refusal.js';
 import { isMisnamed, isOfFamily, letIn, members, reach, warning, type Facts } from './facts.js';
@@ -91,6 +91,13 @@ function foreignFinding(facts: Facts, n: NodeRow): Finding {
       `${id}: ${note}${byHand}; the others are ${facts.cluster}; ` +
       'once it has forgotten that, the leader fills it anew';
     return warning('NODE_FOREIGN', reason, [id], forgetRecord(url, facts.lane));
+  }
+  if (copy === undefined && replaces(facts.cluster, n.cluster) && others >= facts.quorum) {
+    const reason =
+      `${id} holds the chain in whose place the lane was made anew: ${note}; ` +
+      'once it has let go of that, the leader fills it';
+    const aside = (n.head ?? 0) > (n.floor ?? 0) ? [setStreamAside(url, facts.lane, n.cluster)] : [];
+    return warning('NODE_FOREIGN', reason, [id], ...aside, forgetRecord(url, facts.lane));
   }
   if (copy === undefined) return warning('NODE_FOREIGN', `${id}: ${note}`, [id], seq('config show'));
   const reason =
