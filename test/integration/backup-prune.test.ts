@@ -141,6 +141,27 @@ describe.each([
     expect(await damagesIn(target)).toMatchObject([{ snapshot: 25 }]);
   });
 
+  test.each([
+    ['has moved on', 40_500],
+    ['ends at the same block', 70_000],
+  ])('age: its snapshot is lost, keys hold every block, and it %s → a newer one replaces it', async (_, sinceMs) => {
+    const lanes = new Lanes(['t-1'], level);
+    lanes.settings = { dedupItems: 1000, dedupMs: 1_000_000 };
+    const target = await saved(memoryTarget(), lanes, { hasChild: true, snapshotsAt: [5, 25] });
+    await prune(target, sinceMs);
+    for (const name of target.names(/snapshots/)) target.files.delete(name);
+    const snapshots = snapshotFolder(join(base, 'other'), { cluster: 'c1', lane: 't-1' });
+    const draft = await snapshots.draft();
+    writeFileSync(join(draft.path, 'state'), '60');
+    await draft.publish({ height: 60, hash: lanes.blocks.get('t-1')![59]!.hash, by: 'b' });
+    await newWriter().save(target, lanes.source({ snapshots }), watcher);
+    await prune(target, 59_500);
+    expect(await damagesIn(target)).toMatchObject([{ snapshot: 25 }]);
+    await prune(target, 70_000);
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['1-60']]);
+    expect(await prune(target, 70_000)).toMatchObject({ writtenFiles: 0, removedFiles: 0 });
+  });
+
   test.each([25, 40])('age: the snapshot at %i is of a lost chain → the older one stays', async (height) => {
     const draft = await snapshotFolder(join(base, 'source'), { cluster: 'c1', lane: 't-1' }).draft();
     writeFileSync(join(draft.path, 'state'), 'lost');

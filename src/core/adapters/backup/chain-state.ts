@@ -2,6 +2,7 @@
 // the files. Writers work side by side, so two states can always be merged, and merging loses nothing. Pure.
 import type { EarlierWindow } from '../../base/store-folder.js';
 import { mergeWindows, widenedSince } from '../../format/earlier-windows.js';
+import { heightOfSnapshot } from '../../format/snapshot.js';
 import { compareVersions, parseConfiguration } from '../../protocol/configuration.js';
 import type { Height } from '../../protocol/types.js';
 import type { ChainNote } from './files.js';
@@ -93,7 +94,11 @@ function higher<Value>(a: Value | undefined, b: Value | undefined, rank: (one: V
 }
 
 export function higherFloor(older: Floor | undefined, newer: Floor | undefined): Floor | undefined {
-  return higher(older, newer, ({ first, keysWholeAt }) => [first, keysWholeAt]);
+  return higher(older, newer, ({ first, keysWholeAt, snapshot }) => [
+    first,
+    keysWholeAt,
+    snapshot === undefined ? 0 : heightOfSnapshot(snapshot),
+  ]);
 }
 
 export function mergeStates(older: ChainState, newer: ChainState): ChainState {

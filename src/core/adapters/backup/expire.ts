@@ -69,7 +69,10 @@ function expiryOf(
   const first = Math.max(floorOf(chain), Math.min(keysFrom, childFrom));
   const keptFor = childFrom < keysFrom ? 'snapshot' : keysFrom < to ? 'keys' : 'age';
   const freesSnapshots = chain.snapshots.countBelow(taken) > 0 && snapshot !== chain.floor?.snapshot;
-  if (first === floorOf(chain) && !freesSnapshots) return { chain, keptFor };
+  // The floor's snapshot may be lost. No file is freed then, but it counts as damage while the floor names it.
+  const passesSnapshot =
+    snapshot !== undefined && chain.floor?.snapshot !== undefined && heightOfSnapshot(chain.floor.snapshot) < taken;
+  if (first === floorOf(chain) && !freesSnapshots && !passesSnapshot) return { chain, keptFor };
   // A longer age than an earlier prune had brings back none of the keys that this one gave up.
   return { chain, keptFor, floor: { first, keysWholeAt: Math.max(to, chain.floor?.keysWholeAt ?? 0), snapshot } };
 }
