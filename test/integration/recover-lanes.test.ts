@@ -132,7 +132,7 @@ test(
     expect(await plan('--lanes', 'late')).toContain(doubt);
     expect(await plan('--lanes', 'late', '--store', first.store)).not.toContain('may have run this lane');
     for (const flags of [[], ['--accept-possible-loss']]) {
-      const { error } = await ask(nodes, 'cluster', 'recover', '--store', second.store, ...GONE, ...flags);
+      const { error } = await seq(nodes, 'cluster', 'recover', '--store', second.store, ...GONE, ...flags);
       expect(error).toMatchObject({ code: 'CONFIRMATION_NEEDED' });
       expect(error!.next.join()).not.toContain('--confirm');
       expect(JSON.stringify(error)).toContain('only to give up what the stores that were not read hold');
