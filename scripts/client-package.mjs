@@ -25,6 +25,8 @@ async function bundle(contents, outfile) {
     bundle: true,
     minifySyntax: true,
     minifyWhitespace: true,
+    // Node prints the line of an uncaught error.
+    lineLimit: 200,
     legalComments: 'none',
     format: 'esm',
     platform: 'node',
