@@ -263,6 +263,17 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['of a fleet', 'many', []],
+    ['of this lane alone', undefined, [{ kind: 'unread' }]],
+  ])('dumps name a sequencer %s, and a store of its id has only other lanes', (_, lanes, doubts) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    for (const one of nodes) Object.assign(one.view!, DUMP, { absent: [{ id: 'seq-0' }, { id: 'seq-1', lanes }] });
+    const stores = [{ ...store('5', 0), owner: 'seq-0' }];
+    const decision = decideRecovery({ nodes, stores, fleetStoresWithout: [{ owner: 'seq-1' }] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { doubts } });
+  });
+
+  test.each([
     ['the same servers', MARKED.config, ['r1', 'r2'], 'plan'],
     ['the same servers, of which it uses one', MARKED.config, ['r1'], 'OLD_SERVER_SILENT'],
     ['other servers', MARKED.config.replaceAll('//r', '//other'), ['r1', 'r2', 'r3'], 'OLD_SERVER_SILENT'],

@@ -98,7 +98,7 @@ export interface Evidence {
   remembered?: Configuration | undefined;
   /** Running sequencers, by id, that were asked and have no chain of this lane. */
   without?: readonly string[] | undefined;
-  /** For the default lane: the given stores that are a fleet's, and have blocks only of other lanes. */
+  /** For the default lane: the given or running stores that are a fleet's, and have blocks only of other lanes. */
   fleetStoresWithout?: readonly Owned[] | undefined;
   /** For another lane of a fleet: the ids of the processes that are away, when the store of one was not given. */
   unreadProcesses?: readonly string[] | undefined;

@@ -99,7 +99,7 @@ export async function withProbe<T>(
       members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
     const { now, evidence } = remembered === undefined ? first : await read();
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
-    const fleetStoresWithout = lane === DEFAULT_LANE ? stores.filter(hasOnlyFleetLanes) : [];
+    const fleetStoresWithout = lane === DEFAULT_LANE ? withOnlyFleetLanes(options, evidence) : [];
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
     const decision = decideRecovery({ ...evidence, ...told, homeRunsOn, unreadProcesses, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
@@ -107,6 +107,18 @@ export async function withProbe<T>(
   } finally {
     await Promise.all(opened.map((node) => node.close()));
   }
+}
+
+/** A process may never have held the default lane. The blocks of other lanes show that its store is the true one. */
+function withOnlyFleetLanes({ stores, known = [] }: ProbeOptions, shown: Evidence): Evidence['fleetStoresWithout'] {
+  const asked = [...(shown.without ?? []), ...shown.stores.map((one) => one.chain && (one.seat?.name ?? one.owner))];
+  const running = known.filter(({ seat, folder, posted }) => {
+    if (!seat.isRunning || !asked.includes(seat.name)) return false;
+    if (folder) return hasOnlyFleetLanes(folder);
+    const held = [...(posted?.heads ?? [])].flatMap(([lane, { height }]) => (height > 0 ? [lane] : []));
+    return held.length > 0 && !held.includes(DEFAULT_LANE);
+  });
+  return [...stores.filter(hasOnlyFleetLanes), ...running.map(({ seat }) => ({ owner: seat.name }))];
 }
 
 function hasOnlyFleetLanes(store: FolderAtHand): boolean {

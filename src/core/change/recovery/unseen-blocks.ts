@@ -2,6 +2,7 @@
 // section 8). Pure.
 import { namesText } from '../../base/names-text.js';
 import { advice, type NextStep } from '../../base/steps.js';
+import { runsManyLanes } from '../../format/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, type Doubt } from './doubts.js';
@@ -130,9 +131,19 @@ function unreadSequencers(scene: Scene, top: Height): { ids: string[]; text: str
   const read = [
     ...storeHeads(scene).filter(({ height }) => height > 0 || top === 0),
     ...(top === 0 ? without.map((owner) => ({ owner })) : []),
+    ...(scene.fleetStoresWithout ?? []).filter(({ owner }) => isOfFleet(scene, owner)),
   ];
   const ids = withoutStore([...sequencersKnown(scene)], read);
   if (ids.length === 0) return undefined;
   const areNamed = read.every(({ owner }) => owner !== undefined);
   return { ids, text: `${areNamed ? 'no store with blocks' : 'not every store'} of ${namesText(ids)} was read` };
+}
+
+/** A sequencer of one lane may have the id of a fleet's process, and another store. */
+function isOfFleet({ ours }: Scene, owner: string | undefined): boolean {
+  return ours.some(
+    ({ view }) =>
+      view.sequencers.some((one) => one.id === owner && runsManyLanes(one)) ||
+      view.absent?.some(({ id, lanes }) => id === owner && lanes === 'many'),
+  );
 }
