@@ -317,6 +317,25 @@ describe.each([
   });
 
   test.each([
+    ['no list of lanes', false, 't-1', 'c1', ['t-2']],
+    ['no list of lanes, and the recovered lane was made anew', false, 't-1', 'c1_anew_00000000', ['t-2']],
+    ['no list of lanes, and the recovery is of another cluster', false, 't-1', 'c2', []],
+    ['an old list, and the default lane was recovered', true, '', 'c1', ['t-2']],
+    ['an old list, and a lane was recovered alone', true, 't-1', 'c1', []],
+  ])('recovery: the backup has %s → readers are told what it shows', async (_, isListed, lane, cluster, behind) => {
+    const fleet = new Fleet(level);
+    fleet.lanes[0]!.name = lane;
+    const { chains, registry } = fleet.grow(0, 5).grow(1, 10).source();
+    const target = memoryTarget();
+    const save = (source: BackupSource) => new BackupWriter({ wall: Date.now }).save(target, source, watcher);
+    await save({ chains, registry: isListed ? registry : undefined });
+    await save({ ...fleet.recoverTo(11_000).grow(0, 1).grow(1, 1).source(), registry: undefined });
+    const catalog = await readCatalog(target);
+    catalog.chains.find((chain) => chain.lane === lane)!.note!.cluster = cluster;
+    expect(lanesLeftBehind(catalog)).toEqual(behind);
+  });
+
+  test.each([
     ['t-1', 3, false],
     ['t-2', 0, false],
     ['t-2', 3, true],
