@@ -359,6 +359,7 @@ test.each([
     10,
     expect.stringContaining('it needs a new target'),
   ]);
+  expect(facts.backupBehind).toMatch(/Z: (.{1,199}|.{200}…)$/);
 });
 
 test.each([

@@ -158,7 +158,8 @@ export class RunningBackup {
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
     if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
-      const why = this.failure.slice(0, MOST_REASON_CHARACTERS) || 'a round has not ended yet';
+      const mark = this.failure.length > MOST_REASON_CHARACTERS ? '…' : '';
+      const why = `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'a round has not ended yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;
