@@ -271,7 +271,7 @@ export class Operator {
     // A plan may be another one now.
     if (services.every(({ running }) => running))
       for (const key of this.taken)
-        if (/cluster recover.* --dry-run|run this command on/.test(key)) this.taken.delete(key);
+        if (/cluster recover.* --(dry-run|confirm)|run this command on/.test(key)) this.taken.delete(key);
     return services.find(({ running, last }) => running === undefined && last !== undefined)?.last;
   }
 

@@ -58,6 +58,8 @@ const MENDED = [
   ['an abandoned store returns when the nodes have trimmed its head', 14452],
   ['the store of a rival recovery is given while it runs', 16102],
   ['a lane of its own is recovered beside a default lane that runs', 16501],
+  ['two processes of one id wait for a recovery, one on an empty store', 16687],
+  ['a doubt arises between the dry run and its confirmation', 8304],
 ] as const;
 
 describe('rehearsal', () => {

@@ -42,9 +42,7 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const tops = nodes.flatMap((node) => (node.chain === null ? [] : [topOf(node.chain).height]));
   const lowest = tops.length === 0 ? null : Math.min(...tops);
   const blocks: StoreBlocks = new Map();
-  const ask = options.askStore ?? ((url, from, into) => storeEvidence(url, from, into, options));
-  const answers = await Promise.all(urlsToAsk(options, records, known).map((url) => ask(url, lowest, blocks)));
-  const asked = answers.filter((store) => store !== null);
+  const asked = await askStores(urlsToAsk(options, records, known), lowest, blocks, options);
   const isSame = ({ folder }: KnownStore, { url }: StoreAtHand): boolean => url === folder?.chainOf(lane)?.url;
   const isGiven = (one: KnownStore): boolean => given.some((store) => isSame(one, store));
   const unasked = known.filter(
@@ -77,6 +75,27 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
     retention,
     blocks,
   };
+}
+
+/** Without a quorum nothing ends a second process of one id. Its store must not hide that of the first. */
+async function askStores(
+  urls: readonly string[],
+  lowest: number | null,
+  blocks: StoreBlocks,
+  options: GatherOptions,
+): Promise<StoreEvidence[]> {
+  const ask = options.askStore ?? ((url, from, into) => storeEvidence(url, from, into, options));
+  const read = urls.map((): StoreBlocks => new Map());
+  const answers = await Promise.all(urls.map((url, at) => ask(url, lowest, read[at]!)));
+  const hashOf = ({ chain }: StoreEvidence): string | null => chain && topOf(chain).hash;
+  return answers.flatMap((store, at) => {
+    if (store === null) return [];
+    const first = answers.find((other) => other?.id === store.id)!;
+    const id = hashOf(first) === hashOf(store) ? store.id : `${store.id} (${store.url})`;
+    const own = read[at]!.get(store.id);
+    if (own !== undefined && !blocks.has(id)) blocks.set(id, own);
+    return { ...store, id };
+  });
 }
 
 async function gatherNodes(options: GatherOptions): Promise<NodeEvidence[]> {
