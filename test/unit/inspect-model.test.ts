@@ -366,6 +366,18 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     expect(stepTexts(found!.next)).toEqual(next);
   });
 
+  test('inspect: a node has the chain that --anew has replaced → its stream is set aside first', () => {
+    const probes = 'x9@3 x9@3 x9@3'.split(' ').map(node);
+    const views = probes.map(({ reply }) => (reply.outcome === 'accepted' ? reply.value : null));
+    for (const view of views) view!.cluster = 'c_anew_0123abcd.2';
+    Object.assign(views[2]!, { admission: 'foreign', cluster: 'c.1' });
+    const found = summarize(probes).findings.find(({ code }) => code === 'NODE_FOREIGN');
+    expect(stepTexts(found!.next)).toEqual([
+      'redis-cli -u redis://127.0.0.1:7002 rename seq:block:stream seq:block:orphans:c.1',
+      'redis-cli -u redis://127.0.0.1:7002 del seq:node:admission',
+    ]);
+  });
+
   test('inspect: its re-admission is unfinished, and nobody leads → nobody is said to be doing it', () => {
     const of = (words: string) => {
       const probes = words.split(' ').map(node);
