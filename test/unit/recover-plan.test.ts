@@ -215,6 +215,19 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
+    ['no store was read', ['r 5', 'r 5', 'r 5'], [], ['seq-0', 'seq-1']],
+    ['one store was read', ['r 5', 'r 5', 'r 5'], ['5'], ['seq-1']],
+    ['one store was read, and a node is silent', ['-', 'r 5', 'r 5'], ['5'], ['seq-1']],
+    ['both stores were read', ['r 5', 'r 5', 'r 5'], ['5', '4'], []],
+  ])('append-only files agree, %s → the sequencers that may hold more', (_, texts, heads, unreadSequencers) => {
+    const nodes = texts.map((text, at) => node(`r${at + 1}`, text));
+    for (const { view } of nodes) Object.assign(view ?? {}, DUMP, { info: { aof_enabled: '1' } });
+    const stores = heads.map((head, at) => ({ ...store(head, at), owner: `seq-${at}` }));
+    const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { unreadSequencers } });
+  });
+
+  test.each([
     ['two are empty', ['w', 'w', 'r 5'], ['5'], true],
     ['two are empty, and no store was read', ['w', 'w', 'r 5'], [], true],
     ['one is empty, and one silent', ['w', '-', 'r 5'], ['5'], true],

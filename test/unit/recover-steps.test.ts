@@ -21,9 +21,12 @@ function stepsFor(
   idleHere: readonly string[],
   roster: typeof ON | typeof AWAY | undefined,
   namesStores = false,
+  unreadSequencers: string[] = [],
 ) {
   const doubts = kinds.map((kind) => ({ kind, text: '' }));
-  const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
+  const lanes = [
+    { lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts, unreadSequencers } } },
+  ] as never[];
   const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
   return stepsToApply(plan, { command, acceptsLoss: false, namesStores, idleHere, roster });
 }
@@ -48,10 +51,21 @@ test.each([
   expect(stepLine(steps.at(-1)!).text).toContain('--confirm 12345678');
 });
 
+test.each([
+  [[], ['seq cluster recover --confirm 12345678']],
+  [['gap'], []],
+])('append-only files, an unread store and the doubts %j → it is named first', (kinds, commands) => {
+  const steps = stepsFor(kinds, [], undefined, true, ['seq-b']);
+  expect(stepLine(steps[0]!).text).toContain('seq-b may hold acknowledged blocks');
+  expect(commandsIn(steps)).toEqual(commands);
+});
+
 test('a store knows more members than are listed → the next command lists them all, and confirms nothing', () => {
   const members = ['r1', 'r2', 'r3'].map((id) => ({ id, url: `redis://${id}` }));
   const doubts = [{ kind: 'unknown', text: '', members }];
-  const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts } } }] as never[];
+  const lanes = [
+    { lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts, unreadSequencers: [] } } },
+  ] as never[];
   const listed = { ...command, words: ['--node', 'r1=redis://r1', '--store', '/a', '--old-server-is-gone=r1'] };
   const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
   expect(

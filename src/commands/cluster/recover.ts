@@ -117,7 +117,7 @@ export default class ClusterRecover extends ChangeCommand {
     if (!dryRun)
       await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss }).catch((error: unknown) => {
         // The bare confirmation may give up a store that can be had.
-        throw plan.doubts.length > 0 && isUnconfirmed(error) ? amended(error, { next: toApply() }) : error;
+        throw isUnconfirmed(error) ? amended(error, { next: toApply() }) : error;
       });
     const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_STOPPED;
     const done = dryRun ? plan : await applyRecovery(plan, request).catch((error: unknown) => inPart(error, restart));

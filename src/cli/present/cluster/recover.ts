@@ -1,4 +1,5 @@
 // A recovery as text and data: what is proven, what each node will do, and the doubts.
+import { namesText } from '../../../core/base/names-text.js';
 import { seq, type NextStep } from '../../../core/base/steps.js';
 import { laneNamesText } from '../../../core/change/members/every-lane.js';
 import type { Recovery } from '../../../core/change/recovery/recovery.js';
@@ -53,12 +54,16 @@ function chainText({ chain, top }: RecoveryPlan): string {
 }
 
 /** Of a plan without doubts. No node shows how often it syncs its append-only file. */
-function evidenceText({ stores }: RecoveryPlan): string {
-  const ofStores =
-    stores.length > 0
-      ? 'no store is ahead'
-      : 'no store was read: only with appendfsync always does a power cut leave the nodes every block';
+function evidenceText(plan: RecoveryPlan): string {
+  const whose = plan.stores.length === 0 ? '' : ` of ${namesText(plan.unreadSequencers)}`;
+  const ofStores = hasReadStores(plan)
+    ? 'no store is ahead'
+    : `no store${whose} was read: only with appendfsync always does a power cut leave the nodes every block`;
   return `every node answers, heads and epochs explain each other, ${ofStores}`;
+}
+
+function hasReadStores({ stores, unreadSequencers }: RecoveryPlan): boolean {
+  return stores.length > 0 && unreadSequencers.length === 0;
 }
 
 function planLines(plan: RecoveryPlan): string[] {
@@ -69,7 +74,7 @@ function planLines(plan: RecoveryPlan): string[] {
     ...nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
     ...stores.map((store) => `  store of ${store.id}  ${store.finding}`),
     ...(doubts.length === 0
-      ? [`${evidenceText(plan)}${stores.length === 0 ? '' : ': nothing is lost'}`]
+      ? [`${evidenceText(plan)}${hasReadStores(plan) ? ': nothing is lost' : ''}`]
       : ['what may be lost, or is not explained:', ...doubts.map((doubt) => `  - ${doubt}`)]),
     `the cluster goes on as ${cluster}, epochs above ${plan.epoch}; running sequencers of the old ` +
       'generation stop and have to be started again',

@@ -3,6 +3,7 @@
 // a store of the roster is away, it is one only for an operator who has chosen the stores.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { amended, type SeqError } from '../../base/errors.js';
+import { namesText } from '../../base/names-text.js';
 import { stepLine } from '../../base/step-lines.js';
 import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
@@ -53,7 +54,9 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
   if (!relists && !lanes.some(({ state }) => state === 'planned')) return [];
-  const doubts = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.doubts : []));
+  const plans = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? [result.plan] : []));
+  const doubts = plans.flatMap((one) => one.doubts);
+  const unread = [...new Set(plans.flatMap((one) => one.unreadSequencers))];
   const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? [])).slice(0, MOST_REMEDIES);
   const confirmed = withFlags(command, {
     'accept-possible-loss': doubts.length > 0 && !acceptsLoss,
@@ -67,7 +70,7 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   const onlyTo = [
     has('outdone') && 'give up what that store holds',
     members !== undefined && 'go on without the nodes that are not listed',
-    (has('unread') || (doubts.length > 0 && !namesStores && isStoreAway(roster))) &&
+    (has('unread') || (doubts.length > 0 && (unread.length > 0 || (!namesStores && isStoreAway(roster))))) &&
       'give up what the stores that were not read hold',
   ].find((text) => text !== false);
   const apply = onlyTo === undefined ? confirmed : advice(`only to ${onlyTo}: ${stepLine(confirmed).text}`);
@@ -79,6 +82,7 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   return distinct([
     ...wider,
     ...remedies,
+    ...(unread.length > 0 && !has('unread') ? [readStoresOf(unread)] : []),
     ...unnamed,
     ...former,
     ...later.filter((step) => !isSeq(step, 'lane add')),
@@ -97,6 +101,13 @@ export function stepsForFormerMembers(sought: readonly NodeAt[], members: readon
     advice(`the members are ${list}: take ${ids} out of the nodes that the context, --node or SEQ_NODE names`),
     advice('stop the sequencers that still run with the former list'),
   ];
+}
+
+function readStoresOf(ids: readonly string[]): NextStep {
+  return advice(
+    `start the sequencers, or give their stores by --store DIR: ${namesText(ids)} may hold acknowledged blocks ` +
+      'that the nodes lost in a power cut, unless every node has appendfsync always',
+  );
 }
 
 function isStoreAway(roster: KnownRoster | undefined): boolean {

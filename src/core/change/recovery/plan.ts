@@ -50,7 +50,7 @@ import { unlistedMembers } from './remembered-members.js';
 import { rosterDoubts } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
-import { dumpedNodes, unseenBlocks } from './unseen-blocks.js';
+import { dumpedNodes, unreadAfterRestart, unseenBlocks } from './unseen-blocks.js';
 
 export interface NodePlan {
   id: string;
@@ -84,6 +84,8 @@ export interface RecoveryPlan {
   knowsSettings: boolean;
   /** Only dumps say which sequencers there are, and one may have started since. */
   mayMissStores: boolean;
+  /** Their stores were not read, and may hold blocks that the append-only files have lost. */
+  unreadSequencers: string[];
   /** The nodes have trimmed blocks that no store among the evidence reaches, so none of those could lead. */
   isBeyondStores: boolean;
   /** Set when the lane begins at its genesis. */
@@ -338,6 +340,7 @@ function planOf(
     knowsSettings: newest !== null,
     mayMissStores:
       dumpedNodes(scene).length > 0 && (scene.roster?.isOff === true || (scene.roster?.isEveryMemberAway ?? true)),
+    unreadSequencers: unreadAfterRestart(scene, height),
     isBeyondStores: whole.floor > 0 && !scene.stores.some((one) => one.chain && topOf(one.chain).height >= whole.floor),
     emptyChain,
     assumed: scene.emptyChain,

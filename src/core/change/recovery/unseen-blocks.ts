@@ -23,6 +23,20 @@ export function unseenBlocks(scene: Scene, top: Height, judged: Judged): Doubt[]
   return [interrupted(scene, top) ?? afterDumps(scene, top) ?? afterGaps(scene, top, judged) ?? []].flat();
 }
 
+/**
+ * The stopped sequencers whose stores were not read. A power cut takes the same last blocks from every
+ * append-only file, so nodes that agree prove nothing. It is no doubt, because with `appendfsync always` nothing is
+ * missing, and no node shows that setting.
+ */
+export function unreadAfterRestart(scene: Scene, top: Height): string[] {
+  const { ours, roster } = scene;
+  // A roster names each missing store itself.
+  if (roster?.isVouched || roster?.others.length) return [];
+  if (!ours.some(({ view }) => view.admission !== 'pristine' && view.info?.['aof_enabled'] === '1')) return [];
+  const running = ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
+  return (unreadSequencers(scene, top)?.ids ?? []).filter((id) => !running.includes(id));
+}
+
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
 export function hasOnlyDumps(scene: Scene): boolean {
   const { stores, roster } = scene;
