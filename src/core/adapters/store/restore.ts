@@ -149,6 +149,10 @@ async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
       syncing.catch(() => undefined);
     }
     await syncing;
+    // A draft may begin below today's plan, and the source has no history of those blocks any more.
+    await Promise.all(
+      opened.flatMap(({ chain, store }) => (store.first() < chain.first ? store.trim(chain.first) : [])),
+    );
     await fillHistory(lanes, restoring, () => (resident.isDue() ? stores.mapAgain() : undefined));
     if (registry) await stores.keepRegistry(registry);
     await stores.noteRestored(Date.now());
