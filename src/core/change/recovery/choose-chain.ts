@@ -54,13 +54,16 @@ export function isAbandoned(one: Candidate, all: readonly Candidate[]): boolean 
   return all.some((other) => {
     const top = topOf(other.chain);
     if (other.provenance.timeUs === undefined || hashAt(one.chain, top.height) === top.hash) return false;
-    return isEarlier(one.provenance, other.provenance) || (differ(one.chain, other.chain) && seemsEarlier(one, other));
+    return isEarlier(one.provenance, other.provenance) || seemsEarlier(one, other);
   });
 }
 
 /** Not certain, so the plan has a doubt about it. */
-function seemsEarlier({ provenance: own }: Candidate, { provenance: other, store }: Candidate): boolean {
+function seemsEarlier({ provenance: own, chain }: Candidate, later: Candidate): boolean {
+  const { provenance: other, store } = later;
+  // It began earlier, so it does not come from the other one. `--keep` may have removed every height that both had.
   if (own.timeUs !== undefined) return BigInt(own.timeUs) < BigInt(other.timeUs!);
+  if (!differ(chain, later.chain)) return false;
   // The head of a node may be a block that was never committed.
   return own.generation < other.generation || (own.generation === other.generation && store !== undefined);
 }
