@@ -118,6 +118,7 @@ describe('run: refused, and why', () => {
       });
       expect(ran.code, ran.stderr).toBe(0);
       expect(ran.stdout).toMatch(new RegExp(`"level":"warn".*"code":"${code}".*it goes on without r3`));
+      expect(ran.stdout).not.toContain('[object Object]');
     } finally {
       redis(...(code === 'NODE_DENIED' ? ['-a', 'sesame-open'] : []), ...restore);
     }

@@ -37,6 +37,11 @@ const SHOW_STRANGERS: readonly string[] = ['status', 'watch', 'node:list'];
 /** These ask them who leads: two leaders of one cluster are critical. */
 const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
+function strangerText(command: string): string {
+  if (command === 'cluster:recover') return 'it counts only if a store knows it as a later member';
+  return ASK_STRANGERS.test(command) ? 'it is not counted' : 'it is not asked and not counted';
+}
+
 /** What these change must outlive the data of the nodes, where the sequencers recover them by themselves. */
 const SYNC_STORES = /^(hold|resume|lane:(add|rm|pin|unpin)|node:replace|cluster:(set|resize))$/;
 
@@ -86,7 +91,7 @@ export class CommandNodes {
     this.opened = aimAt(cluster);
     for (const { id, from, to } of cluster.readdressed)
       this.command.warning(`${id} is asked at ${to}: ${from} does not show the incarnation that counts as ${id}`);
-    const counted = ASK_STRANGERS.test(this.command.id) ? 'it is not counted' : 'it is not asked and not counted';
+    const counted = strangerText(this.command.id);
     if (!SHOW_STRANGERS.includes(this.command.id))
       for (const { port } of cluster.strangers)
         this.command.warning(

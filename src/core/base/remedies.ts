@@ -9,3 +9,7 @@ export const RAISE_BLOCK_LIMIT =
 export const SUBMIT_MISSING_LINES =
   'submit only the lines that the chain lacks, under a --key-prefix of their own: the whole input under new keys ' +
   'would repeat the others';
+
+/** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
+export const IF_MEMBERS_CHANGED =
+  'if the members have changed since the nodes last saved their data, a store knows that';

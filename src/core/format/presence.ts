@@ -90,6 +90,8 @@ const SEQUENCER = {
   retainBytes: number,
   /** Present when its process runs many lanes. */
   lanes: oneOf('many'),
+  /** With `lanes`: the generation in which it runs the lane. */
+  generation: positive,
   /** Where its blocks can be read, in a lane that it only holds. Its `url` is empty then, as it takes no items. */
   feed: text,
   /** Whether it could lead, and what stands in its way. */

@@ -5,8 +5,9 @@ import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
 import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
-import { findLane, memberViews, openFound } from '../nodes/find-lane.js';
+import { currentViews, findLane, memberViews, openFound } from '../nodes/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';
+import { generationOf } from '../format/generation.js';
 import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
@@ -100,12 +101,12 @@ export class FleetLanes implements LaneSource {
     const identity = { cluster: found.cluster, lane };
     return {
       identity,
-      agreed: cluster.agreedIn(lane, memberViews(found), chosen),
+      agreed: cluster.agreedIn(lane, currentViews(found), chosen),
       nodes: await openFound(cluster, found),
       openNode: (member) => cluster.openLaneNode(identity, member),
       schedule: this.process.share(lane),
       path: lane === DEFAULT_LANE ? null : `/lanes/${lane}`,
-      facts: { lanes: 'many' },
+      facts: { lanes: 'many', generation: generationOf(found.cluster) },
     };
   }
 
@@ -116,7 +117,7 @@ export class FleetLanes implements LaneSource {
   /** What cannot be read now is read later: the lanes that run go on. */
   async watch(over: AbortSignal): Promise<void> {
     const { ports, lanes, turns } = this.host;
-    if (!(await this.process.join(over))) return;
+    if (!(await this.process.join(over, () => this.home.follow()))) return;
     this.host.accepted();
     const hold = new DefaultLaneHold();
     const copy = new RegistryCopier(ports);

@@ -6,7 +6,7 @@ import type { SeqEvent } from '../base/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { aborted, pause } from '../nodes/pause.js';
 import type { NodePort, SequencerStatus } from '../base/ports.js';
-import { findLane, memberViews } from '../nodes/find-lane.js';
+import { currentViews, findLane } from '../nodes/find-lane.js';
 import { continues, familyOf, generationOf, losslessSince } from '../format/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
@@ -114,7 +114,7 @@ export class OneLane implements LaneSource {
     }
     const identity = isLater ? { ...before, cluster: found.cluster } : before;
     const openNode: OwnLane['openNode'] = (member) => openOwnNode(identity, member);
-    const agreed = isLater ? cluster.agreedIn(this.only, memberViews(found), chosen) : this.now.agreed;
+    const agreed = isLater ? cluster.agreedIn(this.only, currentViews(found), chosen) : this.now.agreed;
     return { identity, agreed, openNode, nodes: await Promise.all(found.members.map(openNode)) };
   }
 

@@ -131,7 +131,7 @@ export class ProbeReview {
   private endsWithLane(seen: ProbeResult): boolean {
     const { nodes, identity } = this.options;
     const { membership, failure } = this.parts;
-    const next = recoveredTo(seen, membership.quorum, identity.cluster);
+    const next = recoveredTo(seen, membership, identity.cluster);
     if (next !== null) {
       const reason = `this cluster was recovered: it is ${next} now, this sequencer was started in ${identity.cluster}`;
       failure.fail('CLUSTER_RECOVERED', reason);

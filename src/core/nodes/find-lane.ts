@@ -1,12 +1,12 @@
 // Finds the members of one lane, and their addresses. Each lane has a configuration of its own (docs/PROTOCOL.md
 // section 8). The nodes of the default lane are only the starting point of the search.
-import { clusterNamed, isOfRemovedLane } from '../format/generation.js';
+import { clusterNamed, generationOf, isOfRemovedLane } from '../format/generation.js';
 import { bounded } from './ask-all.js';
 import { whichAddress, isSoughtElsewhere } from './node-address.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import type { Configuration, Member } from '../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../protocol/types.js';
-import { clusterOf, newestOf } from './membership.js';
+import { clusterOf, newestOf, sinceGeneration } from './membership.js';
 
 export type NodeAt = Pick<Member, 'id' | 'url'>;
 
@@ -34,6 +34,8 @@ export interface FoundLane {
   /** Null: no node that answered knows one. Then `members` are the nodes of the default lane. */
   configuration: Configuration | null;
   members: AskedNode[];
+  /** The nodes of the default lane, with which the search began. */
+  listed?: AskedNode[];
 }
 
 /** A member that was just found may know a later configuration. */
@@ -62,7 +64,7 @@ export async function findLane(access: LaneAccess, lane: string): Promise<FoundL
       ),
     );
   }
-  return { lane, cluster: clusterOf(members), configuration, members };
+  return { lane, cluster: clusterOf(members), configuration, members, listed };
 }
 
 /** Opens the members that were found, under the lane's cluster or another one. The caller closes them. */
@@ -111,4 +113,9 @@ async function whereIs(
 /** What the members that answered show. */
 export function memberViews({ members }: FoundLane): NodeView[] {
   return members.flatMap(({ reply }) => (reply.outcome === 'accepted' ? [reply.value] : []));
+}
+
+/** Those whose settings count. */
+export function currentViews(found: FoundLane): readonly NodeView[] {
+  return sinceGeneration(generationOf(found.cluster), memberViews(found));
 }

@@ -1,7 +1,7 @@
 // Determines the nodes that count: the members of the newest configuration that this cluster's nodes know
 // (docs/PROTOCOL.md section 8, I13), whichever nodes were named by hand. A named node that is no member is a stranger:
 // it is shown but never counted. A member that nobody named counts as a node without an answer. Pure.
-import { clusterNamed, familyOf } from '../format/generation.js';
+import { clusterNamed, familyOf, generationOf } from '../format/generation.js';
 import {
   configurationText,
   contradicts,
@@ -42,7 +42,39 @@ export function newestOf(answers: readonly Answer[], expectedCluster: string): C
   const told = answers.flatMap(({ reply }) => (reply.outcome === 'accepted' ? [reply.value] : []));
   const family = expectedCluster === '' ? clearFamily(told) : familyOf(expectedCluster);
   if (family === '') return null;
-  return newest(...told.filter(({ cluster }) => familyOf(cluster) === family).map(({ config }) => config));
+  const counting = generationThatCounts(
+    answers.map(({ reply }) => reply),
+    family,
+  );
+  return newestSince(
+    generationOf(counting),
+    told.filter(({ cluster }) => familyOf(cluster) === family),
+  );
+}
+
+/**
+ * Leaves out the nodes that have missed the recovery to this generation, if another node knows a configuration. Theirs
+ * may have a higher version than all that the recovery has seen.
+ */
+export function sinceGeneration<View extends Pick<NodeView, 'cluster' | 'config'>>(
+  generation: number,
+  views: readonly View[],
+): readonly View[] {
+  const current = views.filter(({ cluster }) => generationOf(cluster) >= generation);
+  return current.some(({ config }) => config !== '') ? current : views;
+}
+
+export function newestSince(
+  generation: number,
+  views: readonly Pick<NodeView, 'cluster' | 'config'>[],
+): Configuration | null {
+  return newest(...sinceGeneration(generation, views).map(({ config }) => config));
+}
+
+/** No node counts, and one has come back with data. What they say of the members may then be of any age. */
+export function haveAllRestarted(views: readonly Pick<NodeView, 'admission'>[]): boolean {
+  const admissions = views.map(({ admission }) => admission);
+  return admissions.includes('restarted') && !admissions.includes('admitted');
 }
 
 /** The cluster that more nodes name than any other cluster. '' when there is none. */

@@ -4,7 +4,8 @@
 import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/generation.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import { factOf } from '../format/presence.js';
-import { memberOf, quorumFor, type Configuration } from '../protocol/configuration.js';
+import { memberOf, newest, quorumFor, type Configuration } from '../protocol/configuration.js';
+import { hasSameMembers } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
   isNearEnd,
@@ -245,20 +246,32 @@ export function leaderOf(
 }
 
 /** The later generation that a quorum shows (`seq cluster recover`). null: this generation continues. */
-export function recoveredTo(seen: ProbeResult, quorum: number, cluster: string): string | null {
-  const later = seen.replies.flatMap((reply) => {
+export function recoveredTo(
+  seen: ProbeResult,
+  { quorum, configuration }: { quorum: number; configuration: Configuration | null },
+  cluster: string,
+): string | null {
+  const views = seen.replies.flatMap((reply) => (reply?.outcome === 'accepted' ? reply.value : []));
+  const later = views.filter((view) => {
+    // A node that left the cluster since was a node of the later generation, too.
+    const shown = clusterNamed(view.cluster);
     // A mark alone may come from a recovery that was interrupted. Until a recovery is finished, it may still ask this
     // sequencer's store.
-    if (reply?.outcome !== 'accepted' || reply.value.pending !== '') return [];
-    // A node that left the cluster since was a node of the later generation, too.
-    const shown = clusterNamed(reply.value.cluster);
-    return familyOf(shown) === familyOf(cluster) && generationOf(shown) > generationOf(cluster) ? [shown] : [];
+    return view.pending === '' && familyOf(shown) === familyOf(cluster) && generationOf(shown) > generationOf(cluster);
   });
+  if (later.length === 0) return null;
   // A sequencer that was away may count members that left before the recovery. They will never show it.
-  const left = seen.replies.filter(
-    (reply) => reply?.outcome === 'accepted' && isRetired(reply.value) && clusterNamed(reply.value.cluster) === cluster,
-  );
-  return later.length + left.length >= quorum ? (later.sort().at(-1) ?? null) : null;
+  const left = views.filter((view) => isRetired(view) && clusterNamed(view.cluster) === cluster);
+  // Neither will those that a dump has named, where the recovery has taken later members from a store.
+  const theirs = newest(...later.map(({ config }) => config));
+  const hasOtherMembers = theirs !== null && configuration !== null && !hasSameMembers(theirs, configuration);
+  const isOver = later.length + left.length >= quorum || (hasOtherMembers && admittedViews(seen).length === 0);
+  return isOver
+    ? later
+        .map((view) => clusterNamed(view.cluster))
+        .sort()
+        .at(-1)!
+    : null;
 }
 
 /** The nodes that have given the lane up (`seq lane rm`), when too few are left for a quorum. [] otherwise. */

@@ -2,7 +2,7 @@
 import { continues, familyOf, generationOf } from '../format/generation.js';
 import { commonCluster } from './cluster-name.js';
 import { tellAll } from './ask-all.js';
-import { newest } from '../protocol/configuration.js';
+import { newestSince } from './membership.js';
 import type { OpenCluster } from './found-cluster.js';
 
 /** The nodes have gone on to a later generation, and the cluster has to be opened again under that name. */
@@ -20,6 +20,8 @@ export async function showsLaterGeneration(opened: OpenCluster): Promise<boolean
 
 async function shownNow({ nodes, nodeTimeoutMs }: OpenCluster): Promise<Parameters<typeof continues>[0]> {
   const replies = await tellAll(nodes, (node) => node.call({ script: 'inspect', brief: true }, nodeTimeoutMs));
-  const shown = newest(...replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : '')));
-  return { cluster: commonCluster(replies), lossless: shown?.settings.lossless };
+  const cluster = commonCluster(replies);
+  const views = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : []));
+  const shown = newestSince(generationOf(cluster), views);
+  return { cluster, lossless: shown?.settings.lossless };
 }

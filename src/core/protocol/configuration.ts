@@ -410,8 +410,8 @@ export function memberOf(configuration: Configuration | null, id: string): Membe
 /** Nodes that a person lists at an old address, although the records of the nodes say that they were moved. */
 export function displaced(
   nodes: readonly { id: string; url: string; view: { config: string } | null }[],
+  configuration: Configuration | null = newest(...nodes.map(({ view }) => view?.config ?? '')),
 ): { id: string; url: string; to: string }[] {
-  const configuration = newest(...nodes.map(({ view }) => view?.config ?? ''));
   return nodes.flatMap(({ id, url, view }) => {
     const member = configuration === null ? undefined : memberOf(configuration, id);
     if (member?.since === undefined || view === null || url === member.url) return [];

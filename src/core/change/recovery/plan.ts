@@ -84,7 +84,7 @@ export interface RecoveryPlan {
   knowsSettings: boolean;
   /** Only dumps say which sequencers there are, and one may have started since. */
   mayMissStores: boolean;
-  /** Their stores were not read, and may hold blocks that the append-only files have lost. */
+  /** Their stores were not read, and may hold blocks that the nodes have lost. */
   unreadSequencers: string[];
   /** The nodes have trimmed blocks that no store among the evidence reaches, so none of those could lead. */
   isBeyondStores: boolean;
@@ -159,12 +159,13 @@ function impossible(code: Impossible['code'], why: string): Impossible {
   return { outcome: 'impossible', code, why };
 }
 
-function movedNode({ nodes, ours, oldGone }: Scene): Impossible | null {
+function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impossible | null {
   const [elsewhere] = displaced(
     nodes.map((node) => ({
       ...node,
       view: node.view && { config: ours.some(({ id }) => id === node.id) ? node.view.config : '' },
     })),
+    configuration,
   ).filter(({ id }) => !oldGone.includes(id));
   if (elsewhere === undefined) return null;
   return impossible(

@@ -2,12 +2,15 @@
 // A lane that cannot be recovered is an error that says what is missing.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { asDryRun, withFlags } from '../../base/given-step.js';
-import { advice, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import { IF_MEMBERS_CHANGED } from '../../base/remedies.js';
+import { stepLine } from '../../base/step-lines.js';
+import { advice, blank, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
 import { familyOf } from '../../format/generation.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { NodePort } from '../../base/ports.js';
+import { haveAllRestarted } from '../../nodes/membership.js';
 import { commonCluster } from '../../nodes/cluster-name.js';
 import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
@@ -153,7 +156,7 @@ function impossible(
   const sources = outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: [seq('explain', code)],
-    NO_QUORUM: [...bringBack(silent), ...insteadOf(code, lane)],
+    NO_QUORUM: [...bringBack(silent), ...byLaterMembers(evidence, command), ...insteadOf(code, lane)],
     NOTHING_TO_RECOVER_FROM: replacedOn
       ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]
       : sources,
@@ -173,6 +176,13 @@ function impossible(
 /** The stream goes first: without its record, it would pass for a chain of the new lane. */
 function letGo({ url, view }: AnsweringNode, lane: string): NextStep[] {
   return [...(view.length > 0 ? [setStreamAside(url, lane, view.cluster)] : []), forgetRecord(url, lane)];
+}
+
+function byLaterMembers({ nodes, stores }: Gathered, command: GivenStep): NextStep[] {
+  if (stores.some(({ chain }) => chain !== null) || !haveAllRestarted(nodes.flatMap(({ view }) => view ?? [])))
+    return [];
+  const line = stepLine(asDryRun(withFlags(command, { store: blank('DIR') }))).text;
+  return [advice(`${IF_MEMBERS_CHANGED}: ${line}`)];
 }
 
 /** `seq status` may not know these nodes: dumps that are older than a resize name others than the stores do. */

@@ -1,6 +1,7 @@
 // What the evidence of a recovery says about one cluster: which nodes and stores are its own. Pure.
 import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
-import { newest as newestOf, type Configuration } from '../../protocol/configuration.js';
+import { newestSince } from '../../nodes/membership.js';
+import type { Configuration } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { topOf, type AnsweringNode, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 
@@ -48,7 +49,12 @@ export function sceneOf(
       !view.newer && (view.cluster === '' || (familyOf(view.cluster) === familyOf(cluster) && view.node === id)),
   );
   const newest = Math.max(0, ...ours.map((node) => generationOf(node.view.cluster)));
-  const configuration = remembered ?? newestOf(...ours.map((node) => node.view.config));
+  const configuration =
+    remembered ??
+    newestSince(
+      newest,
+      ours.map(({ view }) => view),
+    );
   // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
   const unknown = (configuration?.members ?? [])
     .filter(({ id }) => !asked.some((node) => node.id === id))

@@ -145,12 +145,14 @@ export class FleetProcess {
 
   /**
    * Resolves when lanes may be started: no other process has this id. The record of one that was killed a moment ago
-   * is waited out. False: it was stopped before.
+   * is waited out. False: it was stopped before. `seekNodes` is called between two tries: a recovery may change the
+   * members meanwhile.
    */
-  async join(over?: AbortSignal): Promise<boolean> {
+  async join(over?: AbortSignal, seekNodes?: () => Promise<unknown>): Promise<boolean> {
     const { clock, timing } = this.options;
     const stopped = (): boolean => this.ended.signal.aborted || over?.aborted === true;
-    while (!stopped() && !(await this.read())) await pause(clock, timing.pollMs / 2, over);
+    while (!stopped() && !(await this.read()))
+      await Promise.all([pause(clock, timing.pollMs / 2, over), seekNodes?.()]);
     if (stopped()) return false;
     this.joined = true;
     await this.announce();

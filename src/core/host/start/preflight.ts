@@ -2,12 +2,15 @@
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { stepLine } from '../../base/step-lines.js';
 import { advice, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { familyOf, isRetired } from '../../format/generation.js';
+import { familyOf, generationOf, isRetired } from '../../format/generation.js';
+import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
 import { pause } from '../../nodes/pause.js';
 import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
 import { runningStores } from '../../change/edit-roster.js';
+import { hasSameMembers } from '../../protocol/provenance.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import { nodeListDigest } from '../../lane/own-presence.js';
@@ -30,6 +33,8 @@ import { unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 
 const RETRY_MS = 1000;
+/** Hosts that boot together start about this far apart. */
+const BOOT_MS = 2000;
 
 /**
  * Opens the nodes and waits while fewer than a quorum answer. Returns the cluster and the settings from its
@@ -68,7 +73,11 @@ export async function waitForCluster<Cluster extends FoundCluster>(
         );
         const agreed = hasLostQuorum(cluster, replies)
           ? agreedForNow(settings.agreed, views)
-          : agreedBy(settings.agreed, views, settings.adoptProducer);
+          : agreedBy(
+              settings.agreed,
+              sinceGeneration(generationOf(cluster.identity.cluster), views),
+              settings.adoptProducer,
+            );
         await warnOfFormerChain(cluster, settings, ports);
         return { cluster, agreed };
       }
@@ -102,7 +111,8 @@ async function usable(
   // An identity that only few nodes reported is not enough to refuse a node: ask again.
   if (cluster.identity.cluster === '' && seen.some(({ view }) => view.cluster !== '')) return false;
   if (!sameCluster(seen, log)) return false;
-  if (!quorumAnswers(cluster, replies, seen, log)) return false;
+  if (!quorumAnswers(cluster, replies, seen, log))
+    return hasLostQuorum(cluster, replies) && knowsOtherMembers(cluster, settings, ports);
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
     const remembered = await rememberedCluster(cluster.settings, settings, ports);
     if (remembered !== null) return remembered;
@@ -112,6 +122,7 @@ async function usable(
     if (!settings.bootstrap) {
       const held = await storeWithChain(cluster.identity, settings, ports);
       if (held !== undefined) await leaveTrace(cluster, settings);
+      else if (cluster.identity.lane === DEFAULT_LANE && (await isRecoveredSoon(cluster, ports, signal))) return false;
       throw notInitialised(cluster.identity.lane, held);
     }
     await firstBootstrap(cluster, settings, ports, signal);
@@ -131,7 +142,16 @@ async function usable(
  */
 function hasLostQuorum({ quorum }: FoundCluster, replies: readonly Answer[]): boolean {
   const views = replies.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
-  return views.length >= quorum && views.filter(({ admission }) => admission === 'admitted').length < quorum;
+  if (views.length < quorum) return haveAllRestarted(views);
+  return views.filter(({ admission }) => admission === 'admitted').length < quorum;
+}
+
+/** The nodes may name members that were removed long ago, and that never answer. */
+async function knowsOtherMembers(cluster: FoundCluster, settings: StartSettings, ports: StartPorts): Promise<boolean> {
+  const listing = { ...cluster.settings, cluster: cluster.identity.cluster };
+  const kept = (await rememberedCluster(listing, settings, ports))?.members;
+  const shown = cluster.configuration;
+  return kept !== undefined && shown !== null && !hasSameMembers({ ...shown, members: kept }, shown);
 }
 
 /** A new, emptied or restored store remembers no cluster. The posts of the other stores show that there is one. */
@@ -146,6 +166,12 @@ async function awaitsRecovery(
     `${names.join(', ')} is recovered; seq status says what that needs`;
   log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
   return true;
+}
+
+/** No service manager repeats a refused start, and the store that knows the cluster may be starting just now. */
+async function isRecoveredSoon(cluster: FoundCluster, ports: StartPorts, signal: AbortSignal): Promise<boolean> {
+  await pause(ports.clock, BOOT_MS, signal);
+  return signal.aborted || awaitsRecovery(cluster, ports);
 }
 
 /**
@@ -207,7 +233,7 @@ function tolerate(cluster: FoundCluster, replies: readonly Answer[], faults: rea
     log.line(
       'warn',
       `it goes on without ${node.id}, which would be refused alone: ${error.message}; ${error.why}; ` +
-        `to fix it: ${error.steps[0] ?? seq('doctor')}`,
+        `to fix it: ${stepLine(error.steps[0] ?? seq('doctor')).text}`,
       { code: error.code, node: node.id },
       `${node.id} ${error.code}`,
     );
