@@ -15,6 +15,7 @@ import {
   type Document,
   type Nodes,
 } from '../support/fleet-operator.js';
+import { newHome } from '../support/spawn-seq.js';
 import { client, endAllAfterEach, until } from '../support/live-sequencers.js';
 
 endAllAfterEach();
@@ -85,6 +86,7 @@ test(
     const nodes = await cluster(['t-1', 't-2']);
     const before = await run(nodes, ALL);
     for (const lane of ['t-1', 't-2']) await before.submit(lane, 'k1');
+    await until('its record', async () => (await client(nodes['r1']!).zcard('seq:t-2:sequencers')) || undefined);
     await before.kill();
     await Promise.all(Object.values(nodes).map((server) => client(server).save()));
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
@@ -93,7 +95,7 @@ test(
     expect((await status('--lanes', '*')).next[0]).toMatch(/^seq cluster recover --dry-run(?!.* --lane )/);
 
     await recover(nodes, '--lane', 't-1', '--store', before.store);
-    await run(nodes, ALL, before.store);
+    await run(nodes, ALL, before.store, [], {}, before.id);
     for (const flag of ['--lane', '--lanes']) {
       const told = await until('the status to name the default lane', async () => {
         const now = await status(flag, 't-1');
@@ -101,6 +103,9 @@ test(
       });
       expect(JSON.stringify(told)).toContain('recover the default lane too');
     }
+    await until('the process to be shown as waiting in the other lane', async () =>
+      JSON.stringify(await status('--lane', 't-2')).includes('"waiting":true') ? true : undefined,
+    );
   },
   LONG_MS,
 );
@@ -130,6 +135,7 @@ test(
     const doubt = `${first.id} may have run this lane`;
     expect(await plan('--lane', 'late')).toContain(doubt);
     expect(await plan('--lanes', 'late')).toContain(doubt);
+    expect(await plan('--lanes', '*')).toContain(`no store of ${first.id} was read`);
     expect(await plan('--lanes', 'late', '--store', first.store)).not.toContain('may have run this lane');
     for (const flags of [[], ['--accept-possible-loss']]) {
       const { error } = await seq(nodes, 'cluster', 'recover', '--store', second.store, ...GONE, ...flags);
@@ -313,6 +319,46 @@ test(
       expect.stringContaining('another store has its path: keep that one'),
     ]);
     expect(await second.submit('t-1', 'k1')).toBe(height);
+  },
+  LONG_MS,
+);
+
+test(
+  'only an abandoned store has the beginning of a chain → the advice of status makes the lane commit again',
+  async () => {
+    const nodes = await cluster(['t-1']);
+    const servers = Object.values(nodes);
+    const short = ['--retain-blocks', '40', '--rest'];
+    const away = await run(nodes, ALL, undefined, short, ELSEWHERE);
+    const first = await away.submit('t-1', 'k0');
+    for (let at = 1; at < 120; at++) await away.submit('t-1', `k${at}`);
+    await Promise.all(servers.map((server) => client(server).save()));
+    await done({}, 'backup', 'create', `${away.store}-copy`, '--store', away.store);
+    const copy = `${newHome()}/copy`;
+    await done({}, 'backup', 'restore', `${away.store}-copy`, '--store', copy);
+    await away.submit('t-1', 'given-up');
+    await away.kill();
+    await Promise.all(servers.map((server) => server.restart()));
+    await until('a recovery without that store', async () => {
+      const words = ['cluster', 'recover', '--store', copy, '--accept-possible-loss'];
+      const { data } = await seq(nodes, ...words, '--dry-run');
+      return (data && (await seq(nodes, ...words, '--confirm', data.digest)).data) ?? undefined;
+    });
+    const lost = await run(nodes, ALL, copy, short);
+    const later = await lost.submit('t-1', 'later');
+    await lost.kill();
+
+    await run(nodes, ALL, away.store, short, ELSEWHERE, away.id);
+    const empty = await run(nodes, ALL, undefined, short);
+    const lines = await until('the advice', async () => {
+      const status = JSON.stringify(await seq(nodes, 'status', '--lane', 't-1'));
+      return /seq (backup create [^,]*), then seq (backup restore [^,]*),/.exec(status)?.slice(1);
+    });
+    const blanks = { TARGET: `${newHome()}/backup`, DIR: away.store, NEW: `${newHome()}/new` };
+    for (const line of lines) await done({}, ...line.split(' ').map((word) => blanks[word as 'DIR'] ?? word));
+    await run(nodes, ALL, blanks.NEW, short);
+    expect([await empty.submit('t-1', 'k0'), await empty.submit('t-1', 'later')]).toEqual([first, later]);
+    expect(await empty.submit('t-1', 'new')).toBeGreaterThan(later);
   },
   LONG_MS,
 );

@@ -21,6 +21,9 @@ interface Answer {
     hash: string;
     doubts: string[];
     rejoined: string[];
+    stores: unknown[];
+    next: string[];
+    advice?: string[];
     nodes: { id: string; action: string; finding: string }[];
   };
   error: { code: string; exit: number; next: string[] } | null;
@@ -146,6 +149,28 @@ describe('recover', () => {
         await lab.waitForHeight(next, height + 3);
         await untilIdentical(lab);
         expect((await readStreams(lab)).get('r2')!.find((entry) => entry.height === height)?.hash).toBe(hash);
+      });
+    },
+    300_000,
+  );
+
+  it.each([
+    ['always', 'next'],
+    ['everysec', 'advice'],
+  ] as const)(
+    'recover: appendfsync %s, and no store was read → the confirmation is %s, and needs no other flag',
+    async (persist, label) => {
+      await withLab({ sequencers: 1, persist }, async (lab) => {
+        const leader = await lab.waitForLeader();
+        await lab.waitForHeight(leader, 3);
+        await lab.kill(leader);
+        await powerCut(lab);
+        const { data } = await lab.waitFor('the record of the sequencer to expire', 120_000, async () => {
+          const plan = await recover(lab, '--dry-run');
+          return plan.data.stores.length === 0 ? plan : undefined;
+        });
+        expect((['next', 'advice'] as const).filter((one) => data[one]?.join().includes('--confirm'))).toEqual([label]);
+        expect(await recover(lab, '--confirm', data.digest)).toMatchObject({ code: 0 });
       });
     },
     300_000,

@@ -58,7 +58,8 @@ export class Operator {
       if (status.code === 'STORE_OVER_BOUND') return 'WARN';
       // It has no backup.
       const namesBackup = status.steps.some(({ text }) => text.includes('only a backup has these blocks'));
-      if (namesBackup && (await this.needsBackup())) throw new EndsEarly();
+      const abandoned = /the store DIR of (\S+) may still have them/.exec(status.text)?.[1];
+      if (namesBackup && (await this.needsBackup(abandoned))) throw new EndsEarly();
       const before = steps;
       // What it has tried is tried again only after it has waited in vain.
       const isStuck = pauseMs > 8 * READING_MS * site.stage.slowness;
@@ -76,15 +77,18 @@ export class Operator {
     }
   }
 
-  /** The nodes have the end of a chain, and every store that had its beginning is lost, or is trimmed above its end. */
-  private async needsBackup(): Promise<boolean> {
+  /**
+   * The nodes have the end of a chain, and every store that had its beginning is lost, or is trimmed above its end. An
+   * abandoned store gives its blocks only through a backup (test/integration/recover-lanes.test.ts).
+   */
+  private async needsBackup(abandoned: string | undefined): Promise<boolean> {
     const { site } = this;
     for (const lane of ['', ...site.lanes]) {
       const views = await site.views(lane);
       const floor = Math.max(...views.map((view) => view.floor));
       const head = Math.max(...views.map((view) => view.head));
       const lacks = (one: Service) => (site.headOf(one, lane) ?? 0) < floor || site.firstOf(one, lane) > head + 1;
-      if (floor > 0 && site.services.every(lacks)) return true;
+      if (floor > 0 && site.services.every((one) => lacks(one) || one.id === abandoned)) return true;
     }
     return false;
   }
@@ -143,6 +147,8 @@ export class Operator {
       return async () => {
         site.note(`# ${line} fails, so ${server} is started`);
         await site.startServer(server);
+        // A plan may be another one now.
+        for (const key of this.taken) if (key.includes('seq cluster recover')) this.taken.delete(key);
         return undefined;
       };
     if (program !== 'seq' || ONLY_SHOWS.test(line)) return undefined;
@@ -168,6 +174,14 @@ export class Operator {
     if (text.includes('or run this command there') && !named(started).some((one) => this.hasStore(one)))
       return undefined;
     if (named(started).length > 0) return this.starting(named(started), repairs);
+    // It does not give up a store that is named, and whose host can be repaired.
+    const [, owners] = /^start the sequencers, .*: (.*) may hold acknowledged blocks/.exec(text) ?? [];
+    const missed = owners?.split(/, | and /).flatMap(named) ?? [];
+    const startMissed = this.starting(
+      missed.filter((one) => this.hasStore(one)),
+      true,
+    );
+    if (startMissed !== undefined) return startMissed;
     if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) {
       const start = this.starting(services, repairs);
       if (start !== undefined || !text.includes('give their stores')) return start;
@@ -178,7 +192,7 @@ export class Operator {
       const words = recovery.replace(CONFIRMATION, '').split(' ');
       return () => this.type([...words, '--store', there, '--dry-run']);
     }
-    if (/--store DIR|--store to seq cluster recover/.test(text) && !text.startsWith('seq run')) {
+    if (/--store DIR|--store to seq cluster recover/.test(text) && !/^(seq run|the store DIR)/.test(text)) {
       const last = this.answered === recovery ? recovery : undefined;
       const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
       const [, lane] = /--lane (\S+)/.exec(given ?? '') ?? [];
@@ -194,7 +208,7 @@ export class Operator {
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
     }
-    const [, anew] = /^only if no store has its chain: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
+    const [, anew] = /^only if no store and no backup has its chain: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
     if (anew !== undefined) {
       const lanes = anew.split(' ').slice(3, -1);
       const holders = services.filter((service) => lanes.some((lane) => site.headOf(service, lane)));

@@ -3,7 +3,9 @@ import { expect, test } from 'vitest';
 import { advice, seq } from '../../src/core/base/steps.js';
 import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
-import { powerCutOf, powerCutOfAll } from '../../src/core/inspect/view/power-cut.js';
+import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
+import { withWaiting } from '../../src/core/inspect/view/presence.js';
+import { madeAnew } from '../../src/core/format/generation.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
@@ -115,4 +117,24 @@ test.each([
   [undefined, null],
 ])('power cut: the lanes without automatic recovery are %j → %j', (manual, recovers) => {
   expect(powerCutOfAll({ recovers: true, why: '' }, manual).recovers).toBe(recovers);
+});
+
+test('power cut: a node holds the chain in whose place the lane was made anew → a person is needed', () => {
+  const old = '0123456789abcdef.1';
+  const cluster = madeAnew('0123456789abcdef.2', '0000abcd');
+  const nodes = [old, cluster, ''].map((name, at) => ({ id: `r${at + 1}`, cluster: name }));
+  const facts = { lane: 'x', isAgreed: true, isAnswered: true, isKnown: true, seen: seenWith({ a: {} }), nowMs: 0 };
+  expect(powerCutOf({ ...facts, foreign: withReplacedChain({ cluster, nodes }) })).toEqual({
+    recovers: false,
+    why: expect.stringContaining('another chain on r1 may'),
+  });
+});
+
+test.each([
+  ['calls the lane lost', { lost: [''] }, true],
+  ['calls another lane lost', { lost: ['x'] }, undefined],
+  ['has stopped', { lost: [''], hasStopped: true }, undefined],
+  ['posts no more', { lost: [''], isLive: false }, undefined],
+])('a sequencer announces nothing, and its store %s → whether it is shown as waiting', (_, post, waiting) => {
+  expect(withWaiting([{ id: 'a', seenMs: 9 }], { roster: seenWith({ a: post }) })[0]!.waiting).toBe(waiting);
 });

@@ -308,6 +308,7 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     );
     const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
     expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-b') }] : []);
+    expect(decision).toMatchObject({ plan: { unreadSequencers: held === 'w' ? [] : unreadProcesses } });
   });
 
   test.each([

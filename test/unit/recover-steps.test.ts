@@ -21,14 +21,14 @@ function stepsFor(
   idleHere: readonly string[],
   roster: typeof ON | typeof AWAY | undefined,
   namesStores = false,
-  unreadSequencers: string[] = [],
+  { unreadSequencers = [] as string[], areNodesDurable = false } = {},
 ) {
   const doubts = kinds.map((kind) => ({ kind, text: '' }));
   const lanes = [
     { lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts, unreadSequencers } } },
   ] as never[];
   const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
-  return stepsToApply(plan, { command, acceptsLoss: false, namesStores, idleHere, roster });
+  return stepsToApply(plan, { command, acceptsLoss: false, namesStores, idleHere, roster, areNodesDurable });
 }
 
 const commandsIn = (steps: ReturnType<typeof stepsFor>) =>
@@ -52,11 +52,13 @@ test.each([
 });
 
 test.each([
-  [[], ['seq cluster recover --confirm 12345678']],
-  [['gap'], []],
-])('append-only files, an unread store and the doubts %j → it is named first', (kinds, commands) => {
-  const steps = stepsFor(kinds, [], undefined, true, ['seq-b']);
-  expect(stepLine(steps[0]!).text).toContain('seq-b may hold acknowledged blocks');
+  [[], true, ['seq cluster recover --confirm 12345678']],
+  [[], false, []],
+  [['gap'], true, []],
+  [['unread'], false, []],
+])('an unread store, the doubts %j, durable nodes %s → a command, or its name', (kinds, areNodesDurable, commands) => {
+  const steps = stepsFor(kinds, [], undefined, true, { unreadSequencers: ['seq-b'], areNodesDurable });
+  expect(stepLine(steps[0]!).text).toContain(commands[0] ?? 'seq-b may hold acknowledged blocks');
   expect(commandsIn(steps)).toEqual(commands);
 });
 

@@ -13,7 +13,10 @@ import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import type { Cluster } from './open-cluster.js';
+import { checkNode, type Cluster } from './open-cluster.js';
+
+/** A checkup makes some dozens of round trips. */
+const CHECKUP_MS = 10_000;
 
 interface Reader {
   /** The name of this machine. */
@@ -100,6 +103,13 @@ export function atHand(
     return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
   return { lanes, registry, roster, owner, restoredAtMs, chainOf };
+}
+
+/** Whether every node has `appendfsync always`. One that does not show its settings may not. */
+export async function syncEveryWrite({ nodes }: Cluster): Promise<boolean> {
+  const replies = await Promise.all(nodes.map((node) => checkNode(node, CHECKUP_MS)));
+  const settings = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : null));
+  return settings.every((one) => one?.['appendonly'] === 'yes' && one['appendfsync'] === 'always');
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan without doubts. */

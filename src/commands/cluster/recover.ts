@@ -2,10 +2,10 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { chosen } from '../../cli/cluster/settings.js';
-import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
+import { confirmRecovery, recoveryOf, syncEveryWrite } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
 import { everyLaneResult } from '../../cli/present/cluster/every-lane.js';
-import { recoveryResult } from '../../cli/present/cluster/recover.js';
+import { recoveryResult, unreadLines } from '../../cli/present/cluster/recover.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
@@ -22,6 +22,7 @@ import {
   oneByOne,
   stepsForFormerMembers,
   stepsToApply,
+  unreadIn,
 } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
@@ -109,10 +110,12 @@ export default class ClusterRecover extends ChangeCommand {
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
+    const areNodesDurable = unreadIn(plan).length > 0 && plan.doubts.length === 0 && (await syncEveryWrite(found));
     const toApply = (): NextStep[] => {
       const { roster, readHere } = request;
       const idleHere = idleStoresHere(roster?.others ?? [], readHere!);
-      return stepsToApply(plan, { command, acceptsLoss: acceptLoss, namesStores: stores.length > 0, idleHere, roster });
+      const namesStores = stores.length > 0;
+      return stepsToApply(plan, { command, acceptsLoss: acceptLoss, namesStores, idleHere, roster, areNodesDurable });
     };
     if (!dryRun)
       await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss }).catch((error: unknown) => {
@@ -135,6 +138,8 @@ export default class ClusterRecover extends ChangeCommand {
         ? [...former, restart, seq('status')]
         : [];
     if (flags.lanes === undefined) return recoveryResult(done, { dryRun, view, next });
+    // This document has no steps.
+    if (dryRun && !areNodesDurable) done.warnings.push(...unreadLines(plan));
     return everyLaneResult(done, {
       change: 'recover',
       digest: done.digest,

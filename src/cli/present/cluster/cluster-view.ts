@@ -171,8 +171,8 @@ function sequencerTable({ sequencers, absent }: ClusterView, leader: string | un
 }
 
 /** Without a failure in its final presence record, the reason for its absence is unknown. */
-function absentRow({ id, seenMs, lastWord }: ClusterView['absent'][number]) {
-  return { sequencer: id, role: 'gone', seen: seconds(seenMs), why: lastWord };
+function absentRow({ id, seenMs, lastWord, waiting }: ClusterView['absent'][number]) {
+  return { sequencer: id, role: waiting ? 'waiting' : 'gone', seen: seconds(seenMs), why: lastWord };
 }
 
 function sequencerRow(s: SequencerRow, leader: string | undefined) {

@@ -2,6 +2,7 @@
 import { namesText } from '../../../core/base/names-text.js';
 import { seq, type NextStep } from '../../../core/base/steps.js';
 import { laneNamesText } from '../../../core/change/members/every-lane.js';
+import { unreadIn } from '../../../core/change/recovery/next-steps.js';
 import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
@@ -14,9 +15,19 @@ import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 type NotNeeded = Extract<RecoveryDecision, { outcome: 'not-needed' }>;
 
 /** What is shown before the question: the evidence of a single lane, or a row for each kind of lane. */
-export function recoveryLines({ lanes, warnings }: Recovery): string[] {
+export function recoveryLines(recovery: Recovery): string[] {
+  const { lanes, warnings } = recovery;
   const only = lanes.length === 1 ? lanes[0]!.result : undefined;
-  return [...(only?.outcome === 'plan' ? planLines(only.plan) : everyLaneLines(lanes)), ...warnings];
+  return [
+    ...(only?.outcome === 'plan' ? planLines(only.plan) : everyLaneLines(lanes)),
+    ...unreadLines(recovery),
+    ...warnings,
+  ];
+}
+
+export function unreadLines(recovery: Recovery): string[] {
+  const ids = unreadIn(recovery);
+  return ids.length === 0 ? [] : [`no store of ${namesText(ids)} was read: a block that is only there would be lost`];
 }
 
 /** The home lane in detail, and the other lanes in rows. `result`, `digest` and `doubts` speak of all lanes. */
@@ -53,7 +64,7 @@ function chainText({ chain, top }: RecoveryPlan): string {
   return `${blocks}, head ${top.hash.slice(0, 16)}`;
 }
 
-/** Of a plan without doubts. No node shows how often it syncs its append-only file. */
+/** Of a plan without doubts. */
 function evidenceText(plan: RecoveryPlan): string {
   const whose = plan.stores.length === 0 ? '' : ` of ${namesText(plan.unreadSequencers)}`;
   const ofStores = hasReadStores(plan)

@@ -25,6 +25,8 @@ export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Dou
   return { kind, text, remedy };
 }
 
+export const ASK_STORES: NextStep = advice('start the sequencers, or give their stores by --store DIR');
+
 export const GIVE_FORMER_STORE: NextStep = advice(
   'if a store that was drained or forgotten is still there, start its sequencer, or give it by --store DIR',
 );

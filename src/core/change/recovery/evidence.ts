@@ -100,7 +100,7 @@ export interface Evidence {
   without?: readonly string[] | undefined;
   /** For the default lane: the given or running stores that are a fleet's, and have blocks only of other lanes. */
   fleetStoresWithout?: readonly Owned[] | undefined;
-  /** For another lane of a fleet: the ids of the processes that are away, when the store of one was not given. */
+  /** For a lane of a fleet: the ids of the processes that are away, when the store of one was not given. */
   unreadProcesses?: readonly string[] | undefined;
   /** What the nodes may be given. Absent: no sequencer has said. */
   retention?: Retention | undefined;

@@ -180,12 +180,13 @@ export function unreadProcesses(
   { away, processes, stored }: Pick<KnownLanes, 'away' | 'processes' | 'stored'>,
   { stores, known = [] }: Pick<LaneSearch, 'stores' | 'known'>,
 ): string[] {
-  if (lane === DEFAULT_LANE || away.length === 0) return [];
+  if (away.length === 0) return [];
   const running = known.flatMap(({ folder }) => folder ?? []);
   // An empty store may stand where the true one is not mounted.
   const given = stores.filter((store) => !running.includes(store) && store.lanes.some((one) => hasBlocks(store, one)));
   // No fleet runs a lane of `cluster init --lane`.
   const isOfFleet =
+    lane === DEFAULT_LANE ||
     [...processes.values(), ...stored.values()].some((names) => names.has(lane)) ||
     [...stores, ...running].some(({ registry }) => registry?.entries.some(({ name }) => name === lane));
   return isOfFleet ? withoutStore(away, given) : [];

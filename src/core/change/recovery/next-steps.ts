@@ -10,7 +10,7 @@ import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextS
 import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
-import { GIVE_FORMER_STORE, type Doubt } from './doubts.js';
+import { ASK_STORES, GIVE_FORMER_STORE, type Doubt } from './doubts.js';
 import type { ProbeOptions } from './probe.js';
 import type { RecoveryDecision } from './plan.js';
 import type { KnownRoster } from './roster-evidence.js';
@@ -45,19 +45,23 @@ interface Asked {
   /** The directories of the roster's stores on this machine that neither run nor were given. */
   idleHere: readonly string[];
   roster: KnownRoster | undefined;
+  /** Every node is known to sync each write, so a plan without doubts needs no store. */
+  areNodesDurable?: boolean;
 }
 
 /** After a dry run, or a run that was not confirmed. */
 export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
-  const { command, acceptsLoss, namesStores, idleHere, roster } = asked;
+  const { command, acceptsLoss, namesStores, idleHere, roster, areNodesDurable } = asked;
   const { lanes, recovers, relists, digest } = plan;
   const refused = lanes.find(({ state }) => state === 'refused');
   const later = refused?.error === undefined ? [] : inLane(refused.lane, refused.error.steps);
   if (!relists && !lanes.some(({ state }) => state === 'planned')) return [];
   const plans = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? [result.plan] : []));
   const doubts = plans.flatMap((one) => one.doubts);
-  const unread = [...new Set(plans.flatMap((one) => one.unreadSequencers))];
-  const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? [])).slice(0, MOST_REMEDIES);
+  const unread = areNodesDurable && doubts.length === 0 ? [] : unreadIn(plan);
+  const remedies = distinct(doubts.flatMap(({ remedy }) => remedy ?? []))
+    .filter((step) => step !== ASK_STORES || unread.length === 0)
+    .slice(0, MOST_REMEDIES);
   const confirmed = withFlags(command, {
     'accept-possible-loss': doubts.length > 0 && !acceptsLoss,
     confirm: recovers.length > 0 && digest.slice(0, 8),
@@ -70,7 +74,7 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   const onlyTo = [
     has('outdone') && 'give up what that store holds',
     members !== undefined && 'go on without the nodes that are not listed',
-    (has('unread') || (doubts.length > 0 && (unread.length > 0 || (!namesStores && isStoreAway(roster))))) &&
+    (has('unread') || (doubts.length > 0 && !namesStores && isStoreAway(roster)) || unread.length > 0) &&
       'give up what the stores that were not read hold',
   ].find((text) => text !== false);
   const apply = onlyTo === undefined ? confirmed : advice(`only to ${onlyTo}: ${stepLine(confirmed).text}`);
@@ -82,7 +86,7 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
   return distinct([
     ...wider,
     ...remedies,
-    ...(unread.length > 0 && !has('unread') ? [readStoresOf(unread)] : []),
+    ...(unread.length > 0 ? [readStoresOf(unread)] : []),
     ...unnamed,
     ...former,
     ...later.filter((step) => !isSeq(step, 'lane add')),
@@ -103,10 +107,17 @@ export function stepsForFormerMembers(sought: readonly NodeAt[], members: readon
   ];
 }
 
+/** The sequencers whose stores may hold more than the plan of some lane. */
+export function unreadIn({ recovers }: Pick<Planned, 'recovers'>): string[] {
+  return [
+    ...new Set(recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.unreadSequencers : []))),
+  ];
+}
+
 function readStoresOf(ids: readonly string[]): NextStep {
   return advice(
     `start the sequencers, or give their stores by --store DIR: ${namesText(ids)} may hold acknowledged blocks ` +
-      'that the nodes lost in a power cut, unless every node has appendfsync always',
+      'that the nodes have lost; then make the plan again',
   );
 }
 
@@ -167,7 +178,7 @@ export function lostTogether<Result>(
   const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
   const mayHaveStore = isStoreAway(roster) || !isOfRoster;
   const givingUp = mayHaveStore
-    ? [advice(`only if no store has its chain: ${stepLine(anew).text} begins a new one`)]
+    ? [advice(`only if no store and no backup has its chain: ${stepLine(anew).text} begins a new one`)]
     : [
         advice('only if no store and no backup has this lane, it begins a new chain'),
         { ...anew, flags: { anew: true, 'dry-run': true } },

@@ -5,11 +5,9 @@ import { advice, type NextStep } from '../../base/steps.js';
 import { runsManyLanes } from '../../format/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
-import { doubt, type Doubt } from './doubts.js';
+import { ASK_STORES, doubt, type Doubt } from './doubts.js';
 import { topOf, withoutStore, type AnsweringNode, type StoreEvidence } from './evidence.js';
 import type { Scene } from './scene.js';
-
-const ASK_STORES = advice('start the sequencers, or give their stores by --store DIR');
 
 /** What the plan doubts of each node and store. */
 interface Judged {
@@ -24,17 +22,23 @@ export function unseenBlocks(scene: Scene, top: Height, judged: Judged): Doubt[]
 }
 
 /**
- * The stopped sequencers whose stores were not read. A power cut takes the same last blocks from every
- * append-only file, so nodes that agree prove nothing. It is no doubt, because with `appendfsync always` nothing is
- * missing, and no node shows that setting.
+ * The sequencers whose stores were not read, and that can be started on these nodes. A power cut takes the same last
+ * blocks from every append-only file, so nodes that agree prove nothing. That is no doubt, because with `appendfsync
+ * always` nothing is missing.
  */
 export function unreadAfterRestart(scene: Scene, top: Height): string[] {
-  const { ours, roster } = scene;
+  const { ours, roster, without = [], unreadProcesses = [] } = scene;
   // A roster names each missing store itself.
-  if (roster?.isVouched || roster?.others.length) return [];
-  if (!ours.some(({ view }) => view.admission !== 'pristine' && view.info?.['aof_enabled'] === '1')) return [];
-  const running = ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
-  return (unreadSequencers(scene, top)?.ids ?? []).filter((id) => !running.includes(id));
+  if (roster?.isVouched || roster?.others.length || ours.every(({ view }) => view.cluster === '')) return [];
+  // The record of a killed sequencer lives on for some seconds, so only an answer shows that it runs.
+  const answered = [...without, ...storeHeads(scene).map(({ owner }) => owner)];
+  const runs = (id: string): boolean => answered.includes(id) && announcing(scene).includes(id);
+  const ids = new Set([...(unreadSequencers(scene, top)?.ids ?? []), ...unreadProcesses]);
+  return [...ids].filter((id) => !runs(id)).sort();
+}
+
+function announcing({ ours }: Scene): string[] {
+  return ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
 }
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
@@ -68,14 +72,22 @@ function afterDumps(scene: Scene, top: Height): Doubt | undefined {
   const hasStores = top > 0 || sequencersKnown(scene).size > 0;
   // With a roster, `seq status` and the plan name each store that is missing, with its host and path.
   const isUnread = hasReadNoStore(scene) || !scene.roster?.others.length;
-  return doubt(hasStores && isUnread ? 'unread' : 'unknown', text, ASK_STORES);
+  return doubt(hasStores && isUnread ? 'unread' : 'unknown', text, afterEmptyStores(scene, top) ?? ASK_STORES);
+}
+
+/** Every sequencer that the nodes know runs, so there is none to start. */
+function afterEmptyStores(scene: Scene, top: Height): NextStep | undefined {
+  const ids = unreadSequencers(scene, top)?.ids;
+  if (!ids || hasReadNoStore(scene) || scene.roster?.others.length) return undefined;
+  if (unreadAfterRestart(scene, top).length > 0) return undefined;
+  return advice(`if ${namesText(ids)} had another store before the outage, give that by --store DIR`);
 }
 
 /** The nodes that kept their data may have missed the newest blocks. A sequencer that is gone may have them. */
 function afterGaps(scene: Scene, top: Height, judged: Judged): Doubt | undefined {
   // A roster names each missing store itself.
   if (scene.roster?.others.length || !mayLackBlocks(scene, judged)) return undefined;
-  const running = scene.ours.flatMap(({ view }) => view.sequencers.map(({ id }) => id));
+  const running = announcing(scene);
   if (scene.ours.every(({ view }) => view.cluster === '')) return turnedAway(scene, running) ?? awayFromFleet(scene);
   const unread = unreadSequencers(scene, top);
   if (unread === undefined || unread.ids.every((id) => running.includes(id))) return undefined;

@@ -12,6 +12,7 @@ import type { LaneList, ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
+import { withReplacedChain } from '../view/power-cut.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -31,7 +32,7 @@ interface Share {
   led: number;
   /** It could take these over. */
   standby: number;
-  /** False: it announces itself in no lane any more. */
+  /** False: nothing shows that its process runs. */
   alive: boolean;
 }
 
@@ -53,7 +54,7 @@ export interface Overview {
   margin: number | null;
   /** Why no node may be restarted now. '' when the list of lanes and every open lane allow it. */
   restartUnsafe: string;
-  /** The open lanes that have not agreed on automatic recovery. */
+  /** The open lanes that automatic recovery does not cover. */
   manual: string[];
   silent: LaneList['silent'];
 }
@@ -79,7 +80,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<
     const agreed = configurationAmong(lane.probes)?.settings;
     // A listed lane that the nodes have lost has its settings in the stores.
     const isManual = !lane.isListed || (lane.view.cluster !== '' && !agreed?.autoRecover);
-    if (row.state === 'open' && isManual) manual.push(row.name);
+    if (row.state === 'open' && (isManual || withReplacedChain(lane.view).length > 0)) manual.push(row.name);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
   });
@@ -175,7 +176,7 @@ class Tally {
     const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
     for (const finding of firsts.values()) this.findings.push(laneVerdict(name, judgementOf(finding)));
     if (view.leader !== null) this.share(view.leader.id).led += 1;
-    for (const { id } of view.absent) this.share(id);
+    for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
     for (const { id, alive, ready, role } of view.sequencers) {
       const share = this.share(id);
       share.alive ||= alive;

@@ -195,6 +195,8 @@ export interface SummarizeOptions {
     /** The highest block that a sequencer had announced then: q nodes held it. */
     announced?: { id: string; height: Height };
   };
+  /** The fleet's processes that run, and will open this lane once it has a quorum again. */
+  waiting?: readonly string[];
   /** The lane that the nodes were opened for. '' or absent: the default lane. */
   lane?: string;
   /** The list of lanes names this lane, so nodes that hold nothing of it have lost it. */

@@ -21,11 +21,22 @@ interface Asking {
 export async function fleetFacts(
   view: ClusterView,
   asking: Asking,
-): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost'> | undefined> {
+): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting'> | undefined> {
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
-  if (view.reasonCode === 'NO_QUORUM') return (await wasRemoved(view, asking)) ? { wasRemoved: true } : undefined;
+  if (view.reasonCode === 'NO_QUORUM')
+    return (await wasRemoved(view, asking)) ? { wasRemoved: true } : waitingProcesses(view, asking);
   const fitting = await fittingProcesses(view, asking);
   return fitting.length > 0 ? { fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
+}
+
+/** A process that was started after the outage opens no lane, so the lane's own records show it as gone. */
+async function waitingProcesses(view: ClusterView, asking: Asking): Promise<{ waiting: string[] } | undefined> {
+  if (view.absent.length === 0 || asking.isListed === false) return undefined;
+  const restarted = asking.nodes.filter((node) =>
+    view.nodes.some(({ id, state }) => id === node.id && state === 'OUT'),
+  );
+  const running = liveProcesses(await viewsIn(PROCESS_LANE, restarted, asking));
+  return { waiting: running.filter((one) => one.runs(asking.lane)).map(({ id }) => id) };
 }
 
 /** A lane can be recovered alone, but no process opens it before the default lane is recovered too. */

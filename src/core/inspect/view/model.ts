@@ -25,12 +25,12 @@ import { membershipOf } from '../../nodes/membership.js';
 import { offClocks } from './off-clocks.js';
 import { otherLeaderOf } from './other-leader.js';
 import { leaseTiming, whyStuck } from './lease.js';
-import { absentSequencers, mergePresence, type SequencerRow } from './presence.js';
+import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './presence.js';
 import { proveCommitted, type Committed, type Conflict, type Pending } from './proof.js';
 import { judge } from './verdict.js';
 import { canVote, whyNoWrites } from './write-refusal.js';
 import { isHanging } from '../../protocol/no-answer.js';
-import { powerCutOf } from './power-cut.js';
+import { powerCutOf, withReplacedChain } from './power-cut.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);
@@ -81,12 +81,13 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
   const views = admitted.map((a) => a.view);
-  const absent = absentSequencers(own.map((a) => a.view));
+  const absent = withWaiting(absentSequencers(own.map((a) => a.view)), options);
   const producer = configuration?.settings.producer ?? '';
   // Every sequencer's term begins with a block, so one that has ever led is never forgotten.
   const hadSequencer = producer !== '' || sequencers.length + absent.length > 0 || own.some((a) => a.view.head > 0);
+  const cluster = mostNamed(own.map((a) => a.view.cluster));
   const facts = {
-    cluster: mostNamed(own.map((a) => a.view.cluster)),
+    cluster,
     configured,
     answered: answers.length,
     quorum,
@@ -123,6 +124,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       isAnswered: answers.length >= quorum,
       isKnown: own.some(({ view }) => view.cluster !== ''),
       wasRemoved: options.wasRemoved,
+      foreign: withReplacedChain({ cluster, nodes: rows }),
       seen: options.roster,
       nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),

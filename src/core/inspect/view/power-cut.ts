@@ -3,6 +3,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { HOST_TIMES } from '../../base/times.js';
+import { replaces } from '../../format/generation.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import { isMember, isOn } from '../../protocol/roster.js';
 
@@ -20,6 +21,8 @@ export interface PowerCutFacts {
   /** A node knows the lane. Otherwise only the stores know its settings. */
   isKnown: boolean;
   wasRemoved?: boolean;
+  /** Members that hold another chain, which no recovery overwrites. */
+  foreign?: readonly string[];
   /** Undefined: the posts were not read. */
   seen: Posts | undefined;
   /** By the nodes' clocks. */
@@ -32,7 +35,8 @@ export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 const no = (why: string): PowerCut => ({ recovers: false, why });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
-export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, wasRemoved, seen, nowMs }: PowerCutFacts): PowerCut {
+export function powerCutOf(facts: PowerCutFacts): PowerCut {
+  const { lane, isAgreed, isAnswered, isKnown, wasRemoved, foreign = [], seen, nowMs } = facts;
   if (wasRemoved) return no('the lane was removed');
   if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
   const isOfRoster = lane === DEFAULT_LANE || seen?.posts.some(({ lost }) => lost.includes(lane));
@@ -48,6 +52,7 @@ export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, wasRemoved, se
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
   if (!running.some((post) => isMember(post, roster))) return no('no store that runs is a member of the roster');
   if (running.some((post) => post.roster.home.config === '')) return no('a store does not know the nodes yet');
+  if (foreign.length > 0) return no(`the data of another chain on ${namesText(foreign)} may come back with the power`);
   const [doubted, doubt] = running.flatMap(({ doubts }) => [...doubts])[0] ?? [];
   if (doubt !== undefined) return no(doubted === lane ? doubt : `${doubted || 'the default lane'}: ${doubt}`);
   const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
@@ -62,6 +67,14 @@ export function powerCutOf({ lane, isAgreed, isAnswered, isKnown, wasRemoved, se
   const stores =
     running.length === 1 ? 'the one store of the roster runs' : `all ${running.length} stores of the roster run`;
   return { recovers: true, why: stores };
+}
+
+/** The nodes that hold a chain in whose place the lane was made anew. */
+export function withReplacedChain(view: {
+  cluster: string;
+  nodes: readonly { id: string; cluster: string }[];
+}): string[] {
+  return view.nodes.filter(({ cluster }) => replaces(view.cluster, cluster)).map(({ id }) => id);
 }
 
 /** With the other lanes. `manual`: those without automatic recovery; undefined when the lanes were not read. */

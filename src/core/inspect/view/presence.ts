@@ -1,5 +1,7 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import { factOf, runsManyLanes } from '../../format/presence.js';
@@ -67,6 +69,22 @@ export interface AbsentSequencer {
   lastWord?: string;
   /** Present for a process of a fleet. That may run on without this lane. */
   lanes?: 'many';
+  /** Its process runs, and has closed the lane until that is recovered. */
+  waiting?: true;
+}
+
+/** Marks those whose stores post that the lane is lost, and the processes of `waiting`. */
+export function withWaiting(
+  absent: readonly AbsentSequencer[],
+  {
+    roster: seen,
+    lane = DEFAULT_LANE,
+    waiting = [],
+  }: { roster?: Posts | undefined; lane?: string | undefined; waiting?: readonly string[] },
+): AbsentSequencer[] {
+  const posting = seen?.posts.filter(({ isLive, hasStopped, lost }) => isLive && !hasStopped && lost.includes(lane));
+  const ids = [...waiting, ...(posting ?? []).map(({ id }) => seen!.roster.stores.get(id)?.name)];
+  return absent.map((one) => (ids.includes(one.id) ? { ...one, waiting: true } : one));
 }
 
 export function mergePresence(views: readonly NodeView[], committed: Height | null): SequencerRow[] {

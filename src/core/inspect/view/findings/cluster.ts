@@ -1,5 +1,6 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
 import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { familyOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
@@ -9,6 +10,7 @@ import { unknownLaneSteps } from '../../../nodes/unknown-lane.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
+import { isHeld } from '../standstill.js';
 import { canVote, letWrite } from '../write-refusal.js';
 import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
@@ -62,7 +64,9 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
           : `${able ? '' : `start ${id} again with its store: `}when it leads, it writes back what its store has`),
       idsOf(admitted),
       [
-        ...(own?.alive === true ? handOver : start),
+        ...(own?.alive === true ? [] : start),
+        ...(facts.hold !== null || isHeld(facts) ? [advice(`a hold keeps ${id} from leading`), seq('resume')] : []),
+        ...handOver,
         seq('wait', { for: `height=${height}`, timeout: '1m' }),
         advice(`if the store of ${id} is lost: stop ${id}; the others go on then, without the blocks above ${head}`),
       ],
@@ -236,6 +240,10 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
+  const bringBack = silent.map((n) => letIn(n, options));
+  // A plan would have nothing to go on with.
+  const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
+  const sources = hasNoSource ? [...bringBack, seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : [];
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
     return crit(
       'NO_QUORUM',
@@ -248,8 +256,17 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
     'NO_QUORUM',
     `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
-    enoughWithSilent ? silent.map((n) => letIn(n, options)) : [seq('cluster recover', { 'dry-run': true })],
+    enoughWithSilent
+      ? [...bringBack, ...byLaterMembers(facts)]
+      : [...sources, seq('cluster recover', { 'dry-run': true })],
   );
+}
+
+/** The operator lists a node that the dumps do not know. */
+function byLaterMembers({ nodes }: Facts): NextStep[] {
+  if (!nodes.some((n) => n.state === 'STRANGER')) return [];
+  if (nodes.some((n) => n.admitted) || !nodes.some((n) => n.admission === 'restarted')) return [];
+  return [advice(`${IF_MEMBERS_CHANGED}: seq cluster recover --store DIR --dry-run`)];
 }
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */

@@ -119,6 +119,20 @@ function fetchTrimmed(facts: Facts): NextStep[] {
   return [
     advice(`start a sequencer whose store has block ${floor}: no store that runs reaches what the nodes retain`),
     advice('if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET'),
+    ...fromAbandonedStore(facts, floor),
+  ];
+}
+
+/** Its chain is the cluster's up to the block at which they part. If that is lower, the new store is refused too. */
+function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] {
+  const abandoned = absent.find(holdsOtherChain);
+  if (abandoned === undefined) return [];
+  const which = lane === DEFAULT_LANE ? ' --lanes default' : ` --lane ${lane}`;
+  return [
+    advice(
+      `the store DIR of ${abandoned.id} may still have them: seq backup create TARGET --store DIR, ` +
+        `then seq backup restore TARGET${which} --to-height ${floor} --store NEW, and start another sequencer on NEW`,
+    ),
   ];
 }
 
