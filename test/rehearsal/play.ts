@@ -6,7 +6,7 @@ import { changeOf } from './commands.js';
 import { Ledger, nameOf } from './ledger.js';
 import { Operator, statusOf } from './operator.js';
 import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
-import { pick, type Event, type Manner, type PowerCut } from './story.js';
+import { pick, THOROUGH, type Event, type Manner, type PowerCut } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
 const FAILOVER_MS = 15_000;
@@ -15,7 +15,6 @@ const LEASE_MS = 3000;
 const RECOVERY_MS = 45_000;
 /** Events come this far apart. */
 const BETWEEN_MS = 300;
-const THOROUGH: Manner = { isPatient: true, haste: 0, leavesWarnings: false };
 
 export class Play {
   private readonly ledger: Ledger;
@@ -250,6 +249,8 @@ export class Play {
   private async powerCut(cut: PowerCut): Promise<void> {
     const { site, ledger } = this;
     const { stage } = site;
+    this.lastSync();
+    for (const lane of site.servedLanes()) await this.items(lane, site.deployment.unsyncedItems ?? 0);
     // Nobody can know of a killed process before its next post is missed.
     const isKnowable = stage.now() - site.killedAt > LATE_MS;
     const { data } = await site.ask(['status', '-o', 'json']);
@@ -269,6 +270,7 @@ export class Play {
     const isMountedLate = cut.unmountedAt !== undefined && cut.hitsSequencers && isPromised && !casualty;
     await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined);
     if (cut.againAfterMs !== undefined) {
+      this.lastSync();
       await stage.sleep(cut.againAfterMs);
       await this.switchOff(cut);
       await this.switchOn(cut, casualty);
@@ -301,6 +303,13 @@ export class Play {
     await this.operate(cut.manner);
   }
 
+  private lastSync(): void {
+    const { site } = this;
+    if (site.deployment.unsyncedItems === undefined) return;
+    site.note('# what the nodes write from here to the power cut does not reach their disks');
+    for (const name of site.servers.keys()) site.stage.lastSync(name);
+  }
+
   /** A hold outlasts a power cut on purpose. */
   private async isHeld(): Promise<boolean> {
     const views = await Promise.all(['', ...this.site.lanes].map((lane) => this.site.views(lane)));
@@ -317,12 +326,12 @@ export class Play {
   }
 
   private async switchOn(
-    { lateNodeMs, apartMs, bootsAll, downMs }: PowerCut,
+    { lateNodeMs, apartMs, bootsAll, downMs, deadNodesAt }: PowerCut,
     casualty: Service | undefined,
     unmounted?: Service,
   ): Promise<void> {
     const { site } = this;
-    const names = [...site.servers.keys()];
+    const names = deadNodesAt === undefined ? [...site.servers.keys()] : this.survivors(deadNodesAt);
     const late = lateNodeMs > 0 && names.length > 1 ? names.pop() : undefined;
     const clocks = site.clockBackMs === 0 ? '' : `, their clocks ${site.clockBackMs / 60_000} min back`;
     site.note(`# the nodes boot after ${downMs / 1000} s${clocks}${late ? `, ${late} ${lateNodeMs} ms later` : ''}`);
@@ -351,6 +360,14 @@ export class Play {
     unmounted.dir = mounted!;
     await beforeStart(unmounted);
     site.start(unmounted);
+  }
+
+  private survivors(deadAt: number): string[] {
+    const members = this.site.members();
+    const dead = Array.from({ length: (members.length - 1) >> 1 }, (_, at) => pick(members, deadAt + at));
+    const names = members.filter((name) => !dead.includes(name));
+    this.site.note(`# of the servers, only ${names.join(', ')} will boot`);
+    return names;
   }
 
   private async operate(manner: Manner): Promise<void> {

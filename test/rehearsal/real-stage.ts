@@ -1,7 +1,7 @@
 // A stage of real processes on loopback: redis-server, the built program, and stores on the disk. It has no `maxmemory`
 // and cannot set a clock back, and a process that is killed keeps its page cache.
 import { spawn } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -25,6 +25,7 @@ export class RealStage implements Stage {
   readonly slowness = 4;
   private readonly home = mkdtempSync(join(tmpdir(), 'seq-rehearsal-'));
   private readonly servers = new Map<string, RedisServer>();
+  private readonly loseTail = new Map<string, () => void>();
   private readonly down = new Set<string>();
   private readonly running = new Set<Running>();
   private readonly startedAt = performance.now();
@@ -98,7 +99,8 @@ export class RealStage implements Stage {
   }
 
   async startServer(name: string): Promise<string> {
-    const persist = this.story.deployment.persistence === 'append-only' ? 'always' : 'none';
+    const { persistence, unsyncedItems } = this.story.deployment;
+    const persist = persistence !== 'append-only' ? 'none' : unsyncedItems === undefined ? 'always' : 'everysec';
     const server = this.servers.get(name) ?? (await startRedis({ persist }));
     this.servers.set(name, server);
     if (this.down.delete(name)) await server.restart();
@@ -108,6 +110,18 @@ export class RealStage implements Stage {
   async killServer(name: string): Promise<void> {
     this.down.add(name);
     await this.servers.get(name)!.kill();
+    this.loseTail.get(name)?.();
+    this.loseTail.delete(name);
+  }
+
+  lastSync(name: string): void {
+    const dir = join(this.servers.get(name)!.dir, 'appendonlydir');
+    const file = join(
+      dir,
+      readdirSync(dir).find((one) => one.endsWith('.incr.aof'))!,
+    );
+    const { size } = statSync(file);
+    this.loseTail.set(name, () => truncateSync(file, size));
   }
 
   setClocksBack(ms: number): void {

@@ -60,6 +60,18 @@ const MENDED = [
   ['a lane of its own is recovered beside a default lane that runs', 16501],
   ['two processes of one id wait for a recovery, one on an empty store', 16687],
   ['a doubt arises between the dry run and its confirmation', 8304],
+  ['a process of a fleet is away, and the dumps of the default lane do not know it', 2859],
+  ['a fleet without a roster has one host down', 19752],
+  ['a store could write its blocks back, and a hold keeps it from leading', 5253],
+  ['the dumps are older than a resize, and the removed servers stay off', 327],
+  ['the cluster has grown since the dumps, and a majority of its first members stays off', 534],
+  ['sequencers wait among former members while an operator recovers the later ones', 1443],
+  ['two recoveries give out one generation, and --keep leaves no common height', 3143],
+  ['a late node has a higher version of the configuration than the recovery has seen', 5969],
+  ['an empty store starts together with the store that knows the cluster', 6901],
+  ['a fleet has held the default lane only before the recovery', 13090],
+  ['the dumps know an earlier move of a node that has been replaced since', 1512],
+  ['the nodes that answer are empty, and the others come back one by one', 19437],
 ] as const;
 
 describe('rehearsal', () => {

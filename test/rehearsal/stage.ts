@@ -35,6 +35,8 @@ export interface Stage {
   setClocksBack(ms: number): void;
   /** SAVE. */
   dump(name: string): Promise<void>;
+  /** Its append-only file is synced for the last time: the next kill takes what is written from now on. */
+  lastSync(name: string): void;
   /** For the judge: it reads a lane of any cluster. */
   openNode(name: string, lane: string): NodePort;
 

@@ -8,6 +8,8 @@ export type Duty = { lane: string } | { lanes: string };
 export interface Deployment {
   nodes: number;
   persistence: 'none' | 'dumps' | 'append-only';
+  /** With `appendfsync everysec`: a power cut takes this many items of each lane from the append-only files. */
+  unsyncedItems?: number;
   autoRecover: boolean;
   /** Lanes of `seq lane add`. */
   lanes: string[];
@@ -42,6 +44,8 @@ export interface Manner {
   isCareful?: boolean;
 }
 
+export const THOROUGH: Manner = { isPatient: true, haste: 0, leavesWarnings: false };
+
 export interface PowerCut {
   is: 'power cut';
   /** Otherwise only the nodes lose power. */
@@ -57,6 +61,8 @@ export interface PowerCut {
   /** The last node boots this much later, and the sequencers this far apart. */
   lateNodeMs: number;
   apartMs: number;
+  /** The servers that are no members stay off, and so does a minority of the members, from this one on. */
+  deadNodesAt?: number;
   /** The power fails once more, this long after it came back. */
   againAfterMs?: number;
   manner: Manner;
@@ -135,6 +141,8 @@ export function drawStory(seed: number, isShort = false): Story {
   const random = new Prng(seed, 'story');
   const habits = new Prng(seed, 'habits');
   const deployment = { ...drawDeployment(random, habits), isSpread: new Prng(seed, 'hosts').chance(0.6) };
+  const files = new Prng(seed, 'files');
+  if (deployment.persistence === 'append-only' && files.chance(0.6)) deployment.unsyncedItems = files.pick([0, 1, 8]);
   const kinds = (Object.keys(WEIGHTS) as Event['is'][])
     .filter((kind) => kind === 'items' || kind === 'power cut' || random.chance(0.4))
     .filter((kind) => !isShort || kind !== 'wait')
@@ -154,7 +162,19 @@ export function drawStory(seed: number, isShort = false): Story {
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
-  return { seed, deployment, events };
+  return { seed, deployment, events: [...events, ...(isShort ? [] : drawHardware(seed, deployment))] };
+}
+
+/** Servers come and go, and some do not survive a power cut. */
+function drawHardware(seed: number, deployment: Deployment): Event[] {
+  const random = new Prng(seed, 'hardware');
+  if (!random.chance(deployment.persistence === 'dumps' ? 0.15 : 0.05)) return [];
+  const changes = Array.from({ length: random.int(0, 2) }, (): Event => {
+    const what = random.pick(['add node', 'add node', 'remove node', 'replace node'] as const);
+    return { is: 'change', what, at: random.int(0, 59) };
+  });
+  const cut = { ...(drawEvent('power cut', random, deployment) as PowerCut), deadNodesAt: random.int(0, 59) };
+  return [{ is: 'operator', manner: THOROUGH }, drawEvent('dump', random, deployment), ...changes, cut];
 }
 
 function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'> {

@@ -171,7 +171,7 @@ export class MemoryNode implements NodePort {
     return this.server.onHint(listener);
   }
 
-  hintLeaving(): void {
+  hintLeaving(_limitMs?: number): void {
     this.server.hint('leaving');
   }
 

@@ -29,12 +29,13 @@ export class Server {
   readonly listeners = new Set<{ lane: string; tell: (hint: NodeHint) => void }>();
   readonly onKill = new Set<() => void>();
   private saved: Keys = new Map();
+  private syncs = true;
 
   constructor(
     readonly name: string,
     readonly latencyMs: number,
     private readonly wall: () => number,
-    private readonly settings: Pick<Deployment, 'persistence' | 'maxmemory'>,
+    private readonly settings: Pick<Deployment, 'persistence' | 'maxmemory' | 'unsyncedItems'>,
   ) {}
 
   start(): void {
@@ -45,9 +46,24 @@ export class Server {
   }
 
   kill(): void {
-    if (this.settings.persistence === 'append-only') this.dump();
+    if (this.settings.persistence === 'append-only' && this.syncs) this.dump();
+    this.syncs = true;
     this.lanes = undefined;
     for (const tell of [...this.onKill]) tell();
+  }
+
+  lastSync(): void {
+    this.dump();
+    this.syncs = false;
+  }
+
+  /** What CONFIG GET shows. */
+  config(): Record<string, string> {
+    const { persistence, unsyncedItems } = this.settings;
+    return {
+      appendonly: persistence === 'append-only' ? 'yes' : 'no',
+      appendfsync: unsyncedItems === undefined ? 'always' : 'everysec',
+    };
   }
 
   dump(): void {
@@ -165,6 +181,21 @@ export class ServerPort implements NodePort {
       this.endings.add(wake);
     });
     return read();
+  }
+
+  readAudit(limit: number): ReturnType<NonNullable<NodePort['readAudit']>> {
+    return this.ask((server) => {
+      const value = server.lane(this.lane).state.audit.slice(-limit).reverse();
+      return { outcome: 'accepted', incarnation: '', value } as const;
+    });
+  }
+
+  checkup(): ReturnType<NonNullable<NodePort['checkup']>> {
+    return this.ask((server) => {
+      const rights = { user: 'default', denied: [], grant: '', scriptsOnly: [], aclRule: '' };
+      const value = { ...rights, info: server.info(), config: server.config(), roundTripsMs: [1], clockMs: 0 };
+      return { outcome: 'accepted', incarnation: '', value } as const;
+    });
   }
 
   scanLanes(): ReturnType<NonNullable<NodePort['scanLanes']>> {

@@ -123,6 +123,10 @@ export class MemoryStage implements Stage {
     this.servers.get(urlOf(name))!.dump();
   }
 
+  lastSync(name: string): void {
+    this.servers.get(urlOf(name))!.lastSync();
+  }
+
   openNode(name: string, lane: string): NodePort {
     const options = { id: name, url: urlOf(name), identity: { cluster: '', lane }, guessed: true };
     return new ServerPort(options, this.servers, this.world);
