@@ -281,7 +281,8 @@ export class Play {
     const isDue = this.changes.autoRecover === true && isAllBack;
     // Two recoveries have each done without the other's store. Only a person can choose between their chains.
     const meetsRival = site.services.some(({ running, dir }) => running && ledger.rivals.has(dir));
-    if (isDue || (isPromised && !casualty && !meetsRival)) {
+    const hasQuorum = 2 * site.members().filter((name) => !site.down.has(name)).length > site.members().length;
+    if (hasQuorum && (isDue || (isPromised && !casualty && !meetsRival))) {
       // Automatic recovery is a setting of a cluster, and a lane of `cluster init --lane` is not part of that.
       const isCovered = ({ duty }: Service) => !('lane' in duty && site.deployment.ownLanes.includes(duty.lane));
       const due = [...(isDue ? site.services.filter(isCovered) : []), ...(isPromised ? ran : [])];
@@ -326,12 +327,12 @@ export class Play {
   }
 
   private async switchOn(
-    { lateNodeMs, apartMs, bootsAll, downMs, deadNodesAt }: PowerCut,
+    { lateNodeMs, apartMs, bootsAll, downMs, deadNodesAt, bootingBits }: PowerCut,
     casualty: Service | undefined,
     unmounted?: Service,
   ): Promise<void> {
     const { site } = this;
-    const names = deadNodesAt === undefined ? [...site.servers.keys()] : this.survivors(deadNodesAt);
+    const names = deadNodesAt === undefined ? [...site.servers.keys()] : this.survivors(deadNodesAt, bootingBits);
     const late = lateNodeMs > 0 && names.length > 1 ? names.pop() : undefined;
     const clocks = site.clockBackMs === 0 ? '' : `, their clocks ${site.clockBackMs / 60_000} min back`;
     site.note(`# the nodes boot after ${downMs / 1000} s${clocks}${late ? `, ${late} ${lateNodeMs} ms later` : ''}`);
@@ -362,10 +363,13 @@ export class Play {
     site.start(unmounted);
   }
 
-  private survivors(deadAt: number): string[] {
+  private survivors(deadAt: number, bits: number | undefined): string[] {
     const members = this.site.members();
     const dead = Array.from({ length: (members.length - 1) >> 1 }, (_, at) => pick(members, deadAt + at));
-    const names = members.filter((name) => !dead.includes(name));
+    const names =
+      bits === undefined
+        ? members.filter((name) => !dead.includes(name))
+        : [...this.site.servers.keys()].filter((_, at) => (bits >> at) & 1);
     this.site.note(`# of the servers, only ${names.join(', ')} will boot`);
     return names;
   }

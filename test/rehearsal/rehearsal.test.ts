@@ -64,7 +64,7 @@ const MENDED = [
   ['a fleet without a roster has one host down', 19752],
   ['a store could write its blocks back, and a hold keeps it from leading', 5253],
   ['the dumps are older than a resize, and the removed servers stay off', 327],
-  ['the cluster has grown since the dumps, and a majority of its first members stays off', 534],
+  ['the cluster has grown since the dumps, and too few of its first members boot', 376],
   ['sequencers wait among former members while an operator recovers the later ones', 1443],
   ['two recoveries give out one generation, and --keep leaves no common height', 3143],
   ['a late node has a higher version of the configuration than the recovery has seen', 5969],

@@ -63,6 +63,8 @@ export interface PowerCut {
   apartMs: number;
   /** The servers that are no members stay off, and so does a minority of the members, from this one on. */
   deadNodesAt?: number;
+  /** In place of that, a bit for each server that boots, be it a member or not. They need not be a quorum. */
+  bootingBits?: number;
   /** The power fails once more, this long after it came back. */
   againAfterMs?: number;
   manner: Manner;
@@ -174,7 +176,9 @@ function drawHardware(seed: number, deployment: Deployment): Event[] {
     return { is: 'change', what, at: random.int(0, 59) };
   });
   const cut = { ...(drawEvent('power cut', random, deployment) as PowerCut), deadNodesAt: random.int(0, 59) };
-  return [{ is: 'operator', manner: THOROUGH }, drawEvent('dump', random, deployment), ...changes, cut];
+  const dump = drawEvent('dump', random, deployment);
+  if (random.chance(0.3)) cut.bootingBits = random.int(0, 1023) | random.int(0, 1023);
+  return [{ is: 'operator', manner: THOROUGH }, dump, ...changes, cut];
 }
 
 function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'> {

@@ -1,6 +1,6 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
-import { advice, seq } from '../../src/core/base/steps.js';
+import { advice, redis, seq } from '../../src/core/base/steps.js';
 import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
@@ -73,7 +73,10 @@ test.each([
   const roster = seenWith({ a: { lost: [''] }, b: { ageMs } });
   expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster })).toMatchObject({
     reason: expect.stringMatching(reason),
-    next: [seq('wait', { for: 'leader', timeout })],
+    next: [
+      seq('wait', { for: 'leader', timeout }),
+      ...(ageMs === 0 ? [advice(expect.stringContaining('cluster recover --dry-run'))] : []),
+    ],
   });
 });
 
@@ -105,6 +108,23 @@ test.each([
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes };
   expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).reason).toMatch(reason);
 });
+
+test.each([
+  ['grown', 'r1 r2 r3 r4', 'OUT OUT DOWN STRANGER', ['r3', 'r4']],
+  ['shrunk', 'r1 r2 r3', 'DOWN DOWN OUT OUT OUT', ['r1', 'r2']],
+])(
+  'status: the cluster has %s since the dumps, and lacks a quorum → it names the silent members',
+  (_, ids, states, silent) => {
+    const members = ids.split(' ').map((id) => ({ id, url: `redis://${id}`, incarnation: '' }));
+    const roster = seenWith({ a: { lost: [''] } });
+    roster.roster.home.config = configurationText(firstConfiguration(members, undefined, 2));
+    const nodes = states.split(' ').map((state, at) => ({ id: `r${at + 1}`, state, admission: null }));
+    const facts = { cluster: 'c.1', lane: '', configured: nodes.length, nodes };
+    const { reason, next } = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster });
+    expect(reason).toMatch(/too few answer$/);
+    expect(next.slice(1)).toEqual(silent.map((id) => redis(`redis://${id}`, 'ping')));
+  },
+);
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {
   const facts = { lane: '', isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };

@@ -228,7 +228,10 @@ export const DATA = {
   NOTHING_TO_RECOVER_FROM: {
     meaning: "Neither a node nor a reachable sequencer's store holds a chain that can be verified.",
     causes: ['every node was wiped and no sequencer runs'],
-    todo: ['start a sequencer with its store, or name one: --peer URL'],
+    todo: [
+      'start a sequencer with its store, or name one: --peer URL',
+      'give the store of a sequencer that does not run: --store DIR',
+    ],
   },
   CLUSTER_RECOVERED: {
     meaning:

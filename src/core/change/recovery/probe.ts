@@ -155,7 +155,7 @@ function impossible(
   const mayHold = silent.map(({ id, url }) => advice(`bring ${id} (${url}) back if you can: it may hold the chain`));
   const sources = outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
-    STILL_LED: [seq('explain', code)],
+    STILL_LED: [seq('explain', code), seq('status')],
     NO_QUORUM: [...bringBack(silent), ...byLaterMembers(evidence, command), ...insteadOf(code, lane)],
     NOTHING_TO_RECOVER_FROM: replacedOn
       ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]

@@ -195,7 +195,7 @@ export interface SummarizeOptions {
     /** The highest block that a sequencer had announced then: q nodes held it. */
     announced?: { id: string; height: Height };
   };
-  /** The fleet's processes that run, and will open this lane once it has a quorum again. */
+  /** The fleet's processes that run, and have not opened this lane yet. */
   waiting?: readonly string[];
   /** The lane that the nodes were opened for. '' or absent: the default lane. */
   lane?: string;

@@ -26,7 +26,7 @@ export async function fleetFacts(
   if (view.reasonCode === 'NO_QUORUM')
     return (await wasRemoved(view, asking)) ? { wasRemoved: true } : waitingProcesses(view, asking);
   const fitting = await fittingProcesses(view, asking);
-  return fitting.length > 0 ? { fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
+  return fitting.length > 0 ? { fitting, waiting: fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
 }
 
 /** A process that was started after the outage opens no lane, so the lane's own records show it as gone. */

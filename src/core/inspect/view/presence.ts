@@ -69,7 +69,7 @@ export interface AbsentSequencer {
   lastWord?: string;
   /** Present for a process of a fleet. That may run on without this lane. */
   lanes?: 'many';
-  /** Its process runs, and has closed the lane until that is recovered. */
+  /** Its process runs, and has not opened the lane yet, as before a recovery. */
   waiting?: true;
 }
 
@@ -84,7 +84,7 @@ export function withWaiting(
 ): AbsentSequencer[] {
   const posting = seen?.posts.filter(({ isLive, hasStopped, lost }) => isLive && !hasStopped && lost.includes(lane));
   const ids = [...waiting, ...(posting ?? []).map(({ id }) => seen!.roster.stores.get(id)?.name)];
-  return absent.map((one) => (ids.includes(one.id) ? { ...one, waiting: true } : one));
+  return absent.map((one) => (ids.includes(one.id) && !one.lastWord ? { ...one, waiting: true } : one));
 }
 
 export function mergePresence(views: readonly NodeView[], committed: Height | null): SequencerRow[] {

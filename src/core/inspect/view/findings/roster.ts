@@ -1,12 +1,12 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, type Seat } from '../../../protocol/roster.js';
-import type { Finding, SummarizeOptions } from '../cluster-view.js';
+import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
@@ -14,6 +14,8 @@ const WITHOUT_SILENT = advice(
   `or wait: after ${HOST_TIMES.recovery.silentNodeMs / 1000} s the sequencers recover the nodes that answer, ` +
     'if all their stores run',
 );
+
+const IF_IT_LASTS = advice('if nobody leads then, seq cluster recover --dry-run says what is missing');
 
 /** A quorum that has lost its data is the sequencers' matter. The finding then says what they wait for. */
 export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
@@ -42,6 +44,12 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.
   const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
+  const { later, silent } = membersMissed(seen, facts);
+  if (silent.length > 0 && later.length === 0)
+    return crit('NO_QUORUM', `${lost}; of the members that the stores know, too few answer`, finding.nodes, [
+      startMembers(silent),
+      ...silent.map(({ url }) => redis(url, 'ping')),
+    ]);
   if (absent.length > 0)
     return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
       ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
@@ -51,12 +59,11 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
     return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
-  const later = laterMembers(seen, facts);
   if (later.length > 0) {
-    const where = list(later.map(({ id, url }) => `${id} (${url})`));
-    const reason = `${lost}, and do not know the members ${where}, which the recovery may wait for`;
+    const reason = `${lost}, and do not know the members ${placesOf(later)}, which the recovery may wait for`;
     return crit('NO_QUORUM', reason, finding.nodes, [
-      advice(`start ${where}; in place of a server that is gone for good, start an empty one at its address`),
+      startMembers([...later, ...silent]),
+      ...[...later, ...silent].map(({ url }) => redis(url, 'ping')),
       seq('wait', { for: 'leader', timeout: '1m' }),
     ]);
   }
@@ -72,21 +79,35 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const trying = failure === undefined ? doing : `try again to recover them, after this: ${failure}`;
   return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
-    ...(failure === undefined ? [] : [seq('doctor')]),
+    failure === undefined ? IF_IT_LASTS : seq('doctor'),
   ]);
 }
 
-/** Dumps may be older than a resize or a replacement. The sequencers go by the members that their stores have kept. */
-function laterMembers({ roster }: Posts, { nodes, lane }: Facts): readonly Member[] {
-  const kept = lane === DEFAULT_LANE ? parseConfiguration(roster.home.config) : null;
-  if (kept === null) return [];
+/**
+ * Dumps may be older than a resize or a replacement. The sequencers go by the members that their stores have kept.
+ * `later`: those that were not asked. `silent`: those without an answer, where the quorum depends on them.
+ */
+function membersMissed({ roster }: Posts, { nodes }: Facts): { later: Member[]; silent: Member[] } {
+  const kept = parseConfiguration(roster.home.config)?.members ?? [];
   const rowOf = ({ id }: Member) => nodes.find((node) => node.id === id);
-  const unseen = kept.members.filter(
+  const unseen = kept.filter(
     (member) => rowOf(member) === undefined || (member.since !== undefined && rowOf(member)?.url !== member.url),
   );
-  const answering = kept.members.filter((member) => !unseen.includes(member) && !isSilent(rowOf(member)!));
+  const isUnheard = (row: NodeRow): boolean => isSilent(row) || (row.state === 'STRANGER' && row.admission === null);
+  const silent = kept.filter((member) => !unseen.includes(member) && isUnheard(rowOf(member)!));
   // Another address may lead to the same server, so it is named only when the quorum depends on it.
-  return answering.length < quorumOf(kept.members.length) ? unseen : unseen.filter((member) => !rowOf(member));
+  if (kept.length - unseen.length - silent.length < quorumOf(kept.length)) return { later: unseen, silent };
+  return { later: unseen.filter((member) => !rowOf(member)), silent: [] };
+}
+
+function placesOf(some: readonly Member[]): string {
+  return list(some.map(({ id, url }) => `${id} (${url})`));
+}
+
+function startMembers(some: readonly Member[]): NextStep {
+  return advice(
+    `start ${placesOf(some)}; in place of a server that is gone for good, start an empty one at its address`,
+  );
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
