@@ -72,6 +72,7 @@ const MENDED = [
   ['a fleet has held the default lane only before the recovery', 13090],
   ['the dumps know an earlier move of a node that has been replaced since', 1512],
   ['the nodes that answer are empty, and the others come back one by one', 19437],
+  ['a fleet leaves the default lane to a sequencer that is dead', 2452],
 ] as const;
 
 describe('rehearsal', () => {

@@ -108,7 +108,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
     advice(`if nobody leads then, the log of ${opening[0]} says why`),
-    ...(absent.length > 0 && absent.every(({ waiting }) => waiting) ? [] : start),
+    ...start,
   ]);
 }
 
