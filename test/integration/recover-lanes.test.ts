@@ -362,3 +362,25 @@ test(
   },
   LONG_MS,
 );
+
+test(
+  'the dumps are older than the first sequencer of a lane → the plan names that lane, and its store brings the items back',
+  async () => {
+    const nodes = await cluster(['t-1', 'late']);
+    const fleet = await run(nodes, ['--lanes', 't-*']);
+    await fleet.submit('t-1', 'k1');
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    const late = await run(nodes, ['--lane', 'late']);
+    const height = await late.submit('late', 'k1');
+    await Promise.all([fleet.kill(), late.kill()]);
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    const words = ['cluster', 'recover', '--store', fleet.store, '--accept-possible-loss'];
+    const plan = await done(nodes, ...words, '--dry-run');
+    expect(JSON.stringify(plan)).toContain('only dumps were read of late:');
+    await done(nodes, ...words, '--confirm', plan.data!.digest);
+    const back = await run(nodes, ['--lane', 'late'], late.store);
+    expect(await back.submit('late', 'k2')).toBeGreaterThan(height);
+    expect(await back.submit('late', 'k1')).toBe(height);
+  },
+  LONG_MS,
+);

@@ -435,9 +435,13 @@ function cautions(
     stores.some((store) => (store.chainOf(lane)?.keysWholeAt?.() ?? 0) > top.height),
   );
   const leaderless = plans.filter(({ isBeyondStores, doubts }) => isBeyondStores && doubts.length > 0);
+  const storeless = plans.filter((one) => one.lane !== DEFAULT_LANE && one.mayMissStores && one.stores.length === 0);
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   return [
     plans.some(({ mayMissStores }) => mayMissStores) && MAY_MISS_STORES,
+    storeless.length > 0 &&
+      `only dumps were read of ${laneNamesText(storeless)}: if a sequencer has run there since, ` +
+        'start it with its store before any other one, or its items are lost',
     guessed !== undefined &&
       `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
         `${settingsText(chosenIn(guessed.configuration.settings))}; seq cluster set changes them`,
