@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../base/default-lane.js';
 import { factOf } from '../format/presence.js';
 import { amended, EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
-import { findLane, memberViews, openFound, type LaneAccess } from '../nodes/find-lane.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../nodes/find-lane.js';
 import { inTurns } from '../nodes/in-turns.js';
 import { LANES_AT_ONCE, lanesHeld } from '../fleet/lanes-held.js';
 import {
@@ -16,6 +16,7 @@ import {
   readRoster,
   switching,
   type RosterAt,
+  type RosterChange,
 } from './edit-roster.js';
 import { levelOf, requireLevel } from '../format/level.js';
 import { pause } from '../nodes/pause.js';
@@ -40,12 +41,18 @@ const membersIn = ({ posts, roster }: Posts) => posts.filter((post) => post.isLi
 export async function syncStores(cluster: OpenCluster): Promise<string[]> {
   const at = await rosterAt(cluster);
   const found = await findLane(at, cluster.identity.lane);
-  const holds = memberViews(found).flatMap(({ hold }) => hold ?? []);
-  const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorumOf(found.members.length) && holds[0]) || {};
-  const untilMs = pttlMs > 0 ? Math.round(at.clock.wall() + pttlMs) : 0;
-  const seen = await changeRoster(at, holding([found.lane], { by, reason, untilMs }));
+  const seen = await changeRoster(at, holdingAsOn([found], at));
   if (membersIn(seen).length > 0 || seen.roster.stores.size === 0) return [];
   return ['no sequencer runs: until one does, only the nodes know of this change, and a power cut may undo it'];
+}
+
+function holdingAsOn(lanes: readonly FoundLane[], { clock }: RosterAt): RosterChange {
+  const shown = lanes.map((found) => {
+    const holds = memberViews(found).flatMap(({ hold }) => hold ?? []);
+    const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorumOf(found.members.length) && holds[0]) || {};
+    return { lane: found.lane, by, reason, untilMs: pttlMs > 0 ? Math.round(clock.wall() + pttlMs) : 0 };
+  });
+  return holding(shown);
 }
 
 interface Switching {
@@ -104,7 +111,9 @@ export async function switchAutoRecover<Result>(
   if (!on) return { result };
   await untilAllJoined(at, request, !isKept);
   const least = await headsOnNodes(at);
-  await changeRoster(at, (roster) => ({ ...switching(true)(roster), least }));
+  // No store has heard of the holds that began or ended while the roster was off.
+  const held = holdingAsOn(isOn(before.roster) ? [] : await ownLanes(at), at);
+  await changeRoster(at, (roster) => ({ ...switching(true)(roster), ...held(roster), least }));
   return { result, effect };
 }
 
@@ -129,11 +138,14 @@ export function notJoined(running: readonly string[], joined: readonly (string |
   return [...new Set(running)].filter((id) => count(joined, id) < count(running, id));
 }
 
+async function ownLanes(at: RosterAt & LaneAccess): Promise<FoundLane[]> {
+  const found = await inTurns([DEFAULT_LANE, ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
+  return found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
+}
+
 /** One id for each process. Processes of different lanes may have the same. */
 async function runningSequencers(at: RosterAt & LaneAccess): Promise<string[]> {
-  const found = await inTurns([DEFAULT_LANE, ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
-  const own = found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
-  const records = own.flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
+  const records = (await ownLanes(at)).flatMap(memberViews).flatMap(({ sequencers }) => sequencers);
   const running = records.filter(({ role }) => role !== 'stopping');
   return [...new Map(running.map((one) => [`${one.id} ${factOf(one, 'instance')}`, one.id])).values()].sort();
 }

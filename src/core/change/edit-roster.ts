@@ -84,10 +84,12 @@ export function switching(on: boolean): RosterChange {
 }
 
 /** `untilMs` 0 lifts the hold. */
-export function holding(lanes: readonly string[], hold: { by: string; reason: string; untilMs: number }): RosterChange {
+export function holding(lanes: readonly { lane: string; by: string; reason: string; untilMs: number }[]): RosterChange {
   return ({ holds }) => {
-    const other = lanes.filter((lane) => (holds.get(lane)?.untilMs ?? 0) !== hold.untilMs);
-    return { holds: new Map(other.map((lane) => [lane, { ...hold, turn: (holds.get(lane)?.turn ?? 0) + 1 }])) };
+    const other = lanes.filter(({ lane, untilMs }) => (holds.get(lane)?.untilMs ?? 0) !== untilMs);
+    return {
+      holds: new Map(other.map(({ lane, ...hold }) => [lane, { ...hold, turn: (holds.get(lane)?.turn ?? 0) + 1 }])),
+    };
   };
 }
 
